@@ -1,4 +1,4 @@
-//! What encoding and decoding cost: the best of several rounds, in nanoseconds per call.
+//! Measures encoding and decoding, and prints the best of several rounds in nanoseconds per call.
 
 use std::hint::black_box;
 use std::time::Instant;

@@ -37,8 +37,8 @@ const SHARED_FROM: usize = 1024;
 /// The same as for [`decode`](crate::decode).
 pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
     /// Restores the previous value of `MESSAGE`, even after a panic.
-    struct Over(Option<Bytes>);
-    impl Drop for Over {
+    struct ClearOnDrop(Option<Bytes>);
+    impl Drop for ClearOnDrop {
         fn drop(&mut self) {
             MESSAGE.set(self.0.take());
         }
@@ -47,7 +47,7 @@ pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
         return crate::decode(&message);
     }
     let message = Bytes::from(message);
-    let _over = Over(MESSAGE.replace(Some(message.clone())));
+    let _over = ClearOnDrop(MESSAGE.replace(Some(message.clone())));
     crate::decode(&message)
 }
 
@@ -116,7 +116,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_that_share_their_memory_are_encoded_as_ever() {
+    fn sharing_memory_does_not_change_the_encoding() {
         let texts: Vec<String> = (0..50).map(|size| "x".repeat(size * size * 10)).collect();
         let encoded: Vec<Bytes> =
             texts.iter().map(|text| encode(text).expect("a text can be encoded")).collect();

@@ -1,5 +1,5 @@
-//! Goal: decoding allocates what the input justifies, however much the input claims.
-//! Method: an allocator that counts, and inputs that lie about their lengths.
+//! Checks that decoding allocates memory in proportion to the input, even if the input claims huge
+//! lengths. A counting allocator measures this, which requires `unsafe`.
 
 // An allocator cannot be written without `unsafe`; this one only counts and passes on.
 #![allow(unsafe_code)]
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use zoo::{Append, Scalars, Snapshot, Tree};
 
 thread_local! {
-    // Per thread, so that tests side by side do not disturb each other.
+    // The counters are per thread, so that parallel tests do not affect each other.
     static LIVE: Cell<isize> = const { Cell::new(0) };
     static PEAK: Cell<isize> = const { Cell::new(0) };
 }
@@ -29,7 +29,8 @@ fn count(bytes: isize) {
     PEAK.set(PEAK.get().max(live));
 }
 
-// SAFETY: every call is passed on unchanged to the system's allocator; counting allocates nothing.
+// SAFETY: every call is forwarded unchanged to the system allocator, and counting does not
+// allocate.
 unsafe impl GlobalAlloc for Counting {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
         count(layout.size() as isize);
@@ -42,7 +43,7 @@ unsafe impl GlobalAlloc for Counting {
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        // Old and new block may exist at once.
+        // The old and the new block may exist at the same time.
         count(size as isize);
         count(-(layout.size() as isize));
         unsafe { System.realloc(pointer, layout, size) }
@@ -52,7 +53,7 @@ unsafe impl GlobalAlloc for Counting {
 #[global_allocator]
 static ALLOCATOR: Counting = Counting;
 
-/// The most bytes that were allocated at one time while `bytes` were decoded as `T`, and whether that worked.
+/// Decodes `bytes` as `T`, and returns the peak allocation and whether decoding succeeded.
 fn peak<T: DeserializeOwned>(bytes: &[u8]) -> (usize, bool) {
     let before = LIVE.get();
     PEAK.set(before);
@@ -60,15 +61,15 @@ fn peak<T: DeserializeOwned>(bytes: &[u8]) -> (usize, bool) {
     (usize::try_from(PEAK.get() - before).unwrap(), decoded)
 }
 
-/// Error messages, and the first four elements that a `Vec` makes room for.
+/// A fixed allowance for error messages and the initial capacity of a `Vec`.
 const CONSTANT: usize = 4096;
 
-/// Growth by doubling: half of the room is used, and the block half as large is being copied from. Hash
-/// tables leave an eighth empty on top.
+/// The allowed overhead factor. A vector that doubles holds its old and new blocks at once, and a
+/// hash table also leaves an eighth of its slots empty.
 const SLACK: usize = 4;
 
-/// Decodes `body` with the tag of `T`. `element` is the size in memory of the largest thing that one byte
-/// of input can stand for.
+/// Decodes `body` as `T`, and checks the peak allocation. `element` is the largest in-memory size
+/// that one byte of input can represent.
 fn check<T: Serialize + DeserializeOwned + Default>(element: usize, body: &[u8]) {
     let bytes = [&encode(&T::default()).unwrap()[..4], body].concat();
     let (peak, _) = peak::<T>(&bytes);
@@ -98,7 +99,8 @@ fn check_all(body: &[u8]) {
     check::<Snapshot>(400, body);
 }
 
-/// Lengths from honest to absurd; the ones near `EMPTY_ELEMENTS_MAX` are those that are not refused at once.
+/// Returns length prefixes from small to huge. Those near `EMPTY_ELEMENTS_MAX` are the largest that
+/// are not refused immediately.
 fn claims() -> Vec<Vec<u8>> {
     let claimed =
         [3, 250, 4095, EMPTY_ELEMENTS_MAX as u64, 4097, 1 << 20, 1 << 32, 1 << 62, u64::MAX];
@@ -106,7 +108,7 @@ fn claims() -> Vec<Vec<u8>> {
 }
 
 #[test]
-fn a_claim_is_not_believed() {
+fn a_false_length_causes_no_large_allocation() {
     for claim in claims() {
         for filler in [0, 1, 2, 250] {
             for len in [0, 1, 10, 100, 5000] {
@@ -117,7 +119,8 @@ fn a_claim_is_not_believed() {
     }
 }
 
-/// Each level of a tree may announce as many children as there are bytes left, but not all levels together.
+/// Each level of a tree can claim as many children as there are bytes left. The memory reserved for
+/// all levels together must still be bounded.
 #[test]
 fn nested_claims_do_not_add_up() {
     for claim in claims() {
@@ -125,13 +128,13 @@ fn nested_claims_do_not_add_up() {
         check_all(&level.repeat(60));
         check_all(&claim.repeat(60));
     }
-    // One-byte claims, each believable alone: 120 levels of 250 children in 250 bytes.
+    // Each of these nested lengths is plausible by itself, but their sum is not.
     check_all(&[0, 120].repeat(125));
 }
 
-/// The same measure on honest input, so that it is known to measure something.
+/// Measures valid input, to show that the allocator really counts.
 #[test]
-fn honest_input_gets_what_it_needs() {
+fn valid_input_is_allocated_in_full() {
     let text = "x".repeat(100_000);
     let (peak_text, decoded) = peak::<String>(&encode(&text).unwrap());
     assert!(decoded && (100_000..100_100).contains(&peak_text), "exactly the text: {peak_text}");
@@ -167,8 +170,7 @@ fn empty_elements_are_bounded() {
     }
 }
 
-/// Goal: a server that has sent or received one large message does not need its memory for ever. Method: look at what
-/// is left when the message has gone.
+/// No buffer may keep the size of one large message after it has been dropped.
 #[test]
 fn nothing_large_is_kept() {
     let message = bytes::Bytes::from(vec![7; 1 << 20]);

@@ -1,5 +1,5 @@
-//! Goal: a refusal says what and where, in the very words written here.
-//! Method: one damaged input per rule. Offsets count the four bytes of the tag.
+//! Checks the exact message of each error, with one invalid input per rule. Offsets include the
+//! four bytes of the tag.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ struct Vote {
     granted: bool,
 }
 
-/// Of the same shape as [`Vote`], which is all that the bytes after the tag show.
+/// Has the same fields as [`Vote`], so only the tag tells them apart.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct Lease {
     number: u64,
@@ -41,7 +41,7 @@ fn vote() -> Vec<u8> {
     encode(&Vote { term: 1000, name: "server".to_owned(), granted: true }).unwrap()
 }
 
-/// `T`'s tag before bytes that may be anything.
+/// Returns `T`'s tag followed by `body`.
 fn tagged<T: Serialize>(any: &T, body: &[u8]) -> Vec<u8> {
     [&encode(any).unwrap()[..4], body].concat()
 }
@@ -50,7 +50,7 @@ fn message<T: DeserializeOwned + std::fmt::Debug>(bytes: &[u8]) -> String {
     decode::<T>(bytes).unwrap_err().to_string()
 }
 
-/// Where a varint says 2^60.
+/// The varint encoding of 2^60.
 const HUGE: [u8; 9] = [253, 0, 0, 0, 0, 0, 0, 0, 0x10];
 
 #[test]
@@ -126,16 +126,17 @@ fn oversized_lengths() {
     ));
 }
 
-/// Elements that take no bytes are bounded by nothing in the input, so a count bounds them.
+/// The input's length does not limit zero-sized elements, so there is a separate limit.
 #[test]
-fn elements_of_no_bytes_cannot_spin() {
+fn zero_sized_elements_are_limited() {
     let units = tagged(&vec![()], &HUGE);
     assert!(matches!(decode::<Vec<()>>(&units), Err(DecodeError::LengthTooLarge { .. })));
 
     let most = encode(&vec![(); EMPTY_ELEMENTS_MAX]).unwrap();
     assert_eq!(decode::<Vec<()>>(&most).unwrap().len(), EMPTY_ELEMENTS_MAX);
 
-    // A million sequences of 4,096 nothings each would be four billion steps for four megabytes.
+    // Without a total limit, four megabytes could encode a million sequences of 4,096 empty
+    // elements, which is four billion steps.
     let one = encode(&vec![(); EMPTY_ELEMENTS_MAX]).unwrap().split_off(4);
     let many = [&[252, 0x40, 0x42, 0x0F, 0][..], &one.repeat(1_000_000)].concat();
     assert_eq!(
@@ -163,9 +164,9 @@ fn another_type() {
     assert!(matches!(decode::<u32>(&encode(&1_u64).unwrap()), Err(DecodeError::WrongType { .. })));
 }
 
-/// A wrong guess does not cost the value: the stream is where it was.
+/// Decoding as the wrong type must not consume the value.
 #[test]
-fn a_refused_value_is_still_there() {
+fn a_failed_decode_does_not_consume_the_value() {
     let bytes = Encoder::new().put(&1_u8).unwrap().put("two").unwrap().finish();
     let mut decoder = Decoder::new(&bytes);
     decoder.get::<u8>().unwrap();
@@ -185,7 +186,7 @@ fn a_refused_value_is_still_there() {
 }
 
 #[test]
-fn bytes_that_mean_nothing() {
+fn invalid_bytes() {
     assert_eq!(
         message::<(u8, bool)>(&tagged(&(0_u8, true), &[0, 7])),
         "decoding (u8, bool) at byte 5: 7 is neither false (0) nor true (1)"
@@ -227,30 +228,30 @@ fn nesting_is_bounded() {
         message::<Chain>(&chain(DEPTH_MAX + 1)),
         "decoding errors::Chain at byte 133: nested deeper than 128 levels"
     );
-    // Side by side is not inside one another.
+    // Sibling elements do not count towards the depth.
     let wide: Vec<_> = (0..10 * DEPTH_MAX).map(|_| Some(Role::Leader)).collect();
     assert_eq!(decode(&encode(&wide).unwrap()), Ok(wide));
     assert!(matches!(decode::<Chain>(&chain(10_000_000)), Err(DecodeError::TooDeep { .. })));
 }
 
-/// `serde_json::Value` and its like ask the bytes what they are; these cannot answer.
+/// Types such as `serde_json::Value` need a self-describing format, which this is not.
 #[test]
-fn types_that_ask_what_comes_next() {
+fn types_that_need_a_self_describing_format() {
     #[derive(Debug, Serialize, Deserialize)]
     #[serde(untagged)]
-    enum Guess {
+    enum Untagged {
         Number(u64),
         Text(String),
     }
-    let bytes = encode(&Guess::Number(1)).unwrap();
+    let bytes = encode(&Untagged::Number(1)).unwrap();
     assert_eq!(
-        message::<Guess>(&bytes),
+        message::<Untagged>(&bytes),
         "decoding errors::types_that_ask_what_comes_next::Guess at byte 4: \
          the type asks what comes next (untagged, flatten, ...): the bytes cannot tell"
     );
 }
 
-/// A value that is one run of bytes of a given length.
+/// A value that is encoded as this many bytes.
 struct Blob(usize);
 
 impl Serialize for Blob {
@@ -261,7 +262,7 @@ impl Serialize for Blob {
 
 #[test]
 fn values_over_the_limit() {
-    // Tag, mark and length take nine bytes.
+    // The tag and the length prefix take nine bytes.
     assert_eq!(encoded_len(&Blob(ENCODED_BYTES_MAX - 9)), Ok(ENCODED_BYTES_MAX));
     let too_large =
         EncodeError::TooLarge { type_name: "errors::Blob", bytes_max: ENCODED_BYTES_MAX };
@@ -287,15 +288,15 @@ fn values_over_the_limit() {
 }
 
 #[test]
-fn values_that_refuse() {
+fn values_that_cannot_be_serialized() {
     struct Unsized;
     impl Serialize for Unsized {
         fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
             serializer.serialize_seq(None)?.end()
         }
     }
-    struct Sulking;
-    impl Serialize for Sulking {
+    struct FailsToSerialize;
+    impl Serialize for FailsToSerialize {
         fn serialize<S: Serializer>(&self, _: S) -> Result<S::Ok, S::Error> {
             Err(serde::ser::Error::custom("not today"))
         }
@@ -305,7 +306,7 @@ fn values_that_refuse() {
         "encoding errors::values_that_refuse::Unsized: a sequence or map without a known length (flatten?)"
     );
     assert_eq!(
-        encode(&Sulking).unwrap_err().to_string(),
+        encode(&FailsToSerialize).unwrap_err().to_string(),
         "encoding errors::values_that_refuse::Sulking: not today"
     );
 }

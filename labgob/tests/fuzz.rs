@@ -1,6 +1,6 @@
-//! Goal: no input whatsoever makes decoding panic, and whatever decodes is a value like any other. Method:
-//! 1,000,000 inputs, most of them valid encodings that were then damaged, each decoded as two types.
-//! Panics, overflows and aborts fail the test by themselves. Same seed, same inputs.
+//! Checks that no input makes decoding panic, and that every decoded value survives a round trip.
+//! The million inputs come from a fixed seed. Most are corrupted valid encodings, and each is
+//! decoded as two types.
 
 mod zoo;
 
@@ -14,7 +14,7 @@ use zoo::{Append, Bits, Command, Entry, Scalars, Snapshot, Tree};
 const INPUTS: usize = 1_000_000;
 const SEED: u64 = 0x6824_6824_6824_6824;
 
-/// Xorshift: random enough for this, and the same everywhere for ever.
+/// A xorshift generator, whose output never changes with a platform or a library version.
 struct Random(u64);
 
 impl Random {
@@ -31,13 +31,14 @@ impl Random {
 
     fn bytes(&mut self, len_max: usize) -> Vec<u8> {
         let len = self.below(len_max + 1);
-        // Small bytes are lengths, variants and booleans: they get further than others.
+        // Small bytes are valid lengths, variants and booleans, so they reach deeper into the
+        // decoder.
         let mask = if self.below(2) == 0 { 0xFF } else { 0x03 };
         (0..len).map(|_| self.next() as u8 & mask).collect()
     }
 }
 
-/// One type under attack.
+/// A type to decode the inputs as.
 struct Target {
     tag: [u8; 4],
     /// A valid value without its tag.
@@ -98,7 +99,7 @@ fn targets() -> Vec<Target> {
     ]
 }
 
-/// Every integer of the format can be written wider than it must be, so this is a length prefix in any position.
+/// Returns a huge integer, which acts as a false length prefix wherever it is inserted.
 fn huge_length(random: &mut Random) -> Vec<u8> {
     let value = random.next() >> random.below(64);
     match random.below(3) {
@@ -138,7 +139,7 @@ fn input(targets: &[Target], random: &mut Random) -> Vec<u8> {
     bytes
 }
 
-/// What became of the inputs, so that a fuzzer that tests nothing is found out.
+/// Counts the outcomes, to verify that the inputs reach all of them.
 #[derive(Debug, Default)]
 struct Tally {
     decoded: usize,
@@ -180,7 +181,7 @@ fn a_million_inputs() {
         let body = input(&targets, &mut random);
         for _ in 0..2 {
             let target = &targets[random.below(targets.len())];
-            // Nearly always with the right tag: else no input would get past the first four bytes.
+            // Use the right tag most of the time, or no input would get past the first four bytes.
             let tag = if random.below(50) == 0 { [0; 4] } else { target.tag };
             let bytes = [&tag, &body[..]].concat();
             tally.count((target.attempt)(&bytes), bytes.len());

@@ -1,5 +1,5 @@
-//! Goal: the format does not change unnoticed. What a server saved before the change must be readable after it.
-//! Method: bytes written down by hand. Tags are cut off: they depend on the compiler's spelling of names.
+//! Pins the binary format, because data that a server has saved must stay readable. The tags are
+//! omitted, because default tags depend on the compiler's type names.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,8 @@ fn body<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     encode(value).unwrap().split_off(4)
 }
 
-/// One byte up to 250; above it a mark (251, 252, 253, 254) and 2, 4, 8, 16 bytes, least significant first.
+/// Values up to 250 take one byte. Larger ones take a marker (251 to 254) and 2, 4, 8 or 16 bytes
+/// in little-endian order.
 #[test]
 fn unsigned_integers() {
     assert_eq!(body(&0_u64), [0]);
@@ -23,7 +24,7 @@ fn unsigned_integers() {
     assert_eq!(body(&7_usize), body(&7_u16), "the width of the type does not show");
 }
 
-/// 0, -1, 1, -2 become 0, 1, 2, 3, so that small ones stay small.
+/// Zigzag encoding maps 0, -1, 1, -2 to 0, 1, 2, 3, so that small negative numbers stay short.
 #[test]
 fn signed_integers() {
     assert_eq!(body(&0_i64), [0]);
@@ -86,7 +87,7 @@ fn a_struct_is_its_fields_and_nothing_else() {
     assert_eq!(decode(&bytes), Ok(state));
 }
 
-/// A type that has taken the place of another one in what is stored: either program reads what the other has written.
+/// A type can replace another in stored data by using its tag. Each then reads the other's bytes.
 #[test]
 fn a_type_can_take_the_place_of_another() {
     let mut bytes = encode("before").unwrap();
@@ -97,8 +98,8 @@ fn a_type_can_take_the_place_of_another() {
     assert_eq!(decoder.get_as::<Vec<u64>, (u8, [u64; 2])>(), Ok((2, [7, 8])));
 }
 
-/// TestBytes of the course allows 68 bytes over a string of 284, there and back; and 2D allows 2000 bytes
-/// for a state of a dozen entries.
+/// The course's `TestBytes` allows 68 bytes of overhead for a round trip with a 284-byte string.
+/// Lab 2D allows 2000 bytes for a state with a dozen entries.
 #[test]
 fn overhead_is_small() {
     let text = "x".repeat(284);

@@ -1,4 +1,5 @@
-//! Goal: a recorded layout shows each change of the format, and no other. Method: one type, and what may become of it.
+//! Checks that a type's layout changes whenever its encoding does, but not if it is moved or
+//! renamed.
 
 use std::collections::BTreeMap;
 
@@ -37,9 +38,9 @@ one of
     assert_eq!(layout::<Command>(), lines);
 }
 
-/// Types may move and get other names; their fields may not change places.
+/// Renaming a type keeps its layout, but reordering its fields does not.
 #[test]
-fn what_changes_no_byte_changes_no_layout() {
+fn only_changes_to_the_encoding_change_the_layout() {
     mod other {
         #[derive(serde::Deserialize)]
         #[expect(dead_code, reason = "nobody makes one")]
@@ -67,7 +68,7 @@ fn what_changes_no_byte_changes_no_layout() {
 
 #[test]
 #[should_panic = "it contains itself"]
-fn a_type_without_end_has_none() {
+fn a_recursive_type_has_no_layout() {
     #[derive(Deserialize)]
     #[expect(dead_code, reason = "nobody makes one")]
     struct List {

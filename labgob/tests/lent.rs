@@ -1,5 +1,4 @@
-//! Goal: payloads of a long message are parts of it, and what is decoded is the same as ever. Method: look where the
-//! bytes stand.
+//! Checks that the payloads of a long message share its memory, and that this changes no value.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -16,7 +15,7 @@ fn letters(text: &'static [u8]) -> Vec<Letter> {
 }
 
 #[test]
-fn payloads_of_a_long_message_are_parts_of_it() {
+fn payloads_share_the_memory_of_a_long_message() {
     let message = labgob::encode(&letters(b"a text that is not short")).expect("encodes");
     let place = message.as_ptr_range();
     let decoded: Vec<Letter> = labgob::lent::decode(message).expect("decodes");
@@ -45,7 +44,7 @@ fn empty_payloads_are_empty() {
     assert_eq!(decoded, letters(b""));
 }
 
-/// A letter that travels as a message of its own.
+/// Encodes a letter as a nested labgob message.
 mod sealed {
     use serde::{Deserializer, Serializer, de, ser};
 
@@ -73,7 +72,7 @@ struct Envelope {
 }
 
 #[test]
-fn a_message_can_stand_in_a_message() {
+fn messages_can_be_nested() {
     let letter = || Letter { number: 7, text: Bytes::from_static(b"text") };
     let message =
         labgob::encode(&Envelope { letter: letter(), stamps: vec![7; 2000] }).expect("encodes");

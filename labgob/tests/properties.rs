@@ -1,5 +1,5 @@
-//! Goal: whatever goes in comes out again, alone or among others, and the bytes are used up exactly.
-//! Method: random values of every shape in the zoo, 256 of each.
+//! Checks that values survive a round trip, alone or in a stream, and that decoding consumes
+//! exactly their bytes. Tries 256 random values of each example type.
 
 mod zoo;
 
@@ -74,7 +74,7 @@ fn tree() -> impl Strategy<Value = Tree> {
     })
 }
 
-/// The laws that hold for every value of every type.
+/// Checks the properties that must hold for every value.
 fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let bytes = encode(value).unwrap();
     assert_eq!(encoded_len(value), Ok(bytes.len()), "the length is known beforehand");

@@ -1,7 +1,7 @@
-//! What one RPC through the fake network costs on the virtual clock: 100 bytes there, 100 bytes back.
+//! Measures the cost of an RPC on the simulated network, with 100 bytes in each direction.
 //!
-//! `sequential` is one client that waits for each reply, so it pays for every jump of the clock alone. In
-//! `64 concurrent` as many clients share one end, as servers do that keep many commands in flight.
+//! `sequential` has one client that waits for each reply, so every call advances the virtual clock.
+//! In `64 concurrent`, 64 clients share one end, like a server with many commands in flight.
 
 use std::{
     hint::black_box,
@@ -24,9 +24,9 @@ trait Echo {
 type Client = EchoClient<ClientEnd<EchoRequest, EchoResponse>>;
 
 #[derive(Clone)]
-struct Mirror;
+struct EchoServer;
 
-impl Echo for Mirror {
+impl Echo for EchoServer {
     async fn echo(self, _: context::Context, payload: Bytes) -> Bytes {
         payload
     }
@@ -43,7 +43,7 @@ fn virtual_clock() -> Runtime {
 /// A reliable network with one server and one end.
 fn client() -> Client {
     let net = Network::new(1, Latency::Jitter);
-    let service = Service::new("Echo", |ctx, request| Mirror.serve().serve(ctx, request));
+    let service = Service::new("Echo", |ctx, request| EchoServer.serve().serve(ctx, request));
     net.add_server("server", Server::new().with(service));
     let end = net.make_end("end");
     net.connect("end", "server");
@@ -59,7 +59,7 @@ async fn calls(client: Client, count: u64) {
     }
 }
 
-/// Wall time of `count` calls, shared out among so many clients.
+/// Returns the real time that `count` calls take when they are divided among `clients` clients.
 async fn time(count: u64, clients: u64) -> Duration {
     let client = client();
     let start = Instant::now();

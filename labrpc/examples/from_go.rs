@@ -1,4 +1,5 @@
-//! What servers in the course's Go programs consist of, in Rust: `cargo run -p labrpc --example from_go`.
+//! The building blocks of the course's Go servers, in Rust. Run it with `cargo run -p labrpc
+//! --example from_go`.
 
 use std::{
     sync::{
@@ -15,7 +16,7 @@ use tarpc::{
 };
 use tokio::time::sleep;
 
-/// What servers ask of each other.
+/// The RPCs between the servers.
 #[tarpc::service]
 trait Greeter {
     async fn greet(from: usize) -> String;
@@ -30,7 +31,7 @@ struct Peer {
 struct Shared {
     me: usize,
     peers: Vec<GreeterClient<ClientEnd<GreeterRequest, GreeterResponse>>>,
-    /// Go: `mu sync.Mutex`. What it guards is inside.
+    /// Go: `mu sync.Mutex`. In Rust, the mutex contains the data that it protects.
     greeted: Mutex<Vec<usize>>,
     dead: AtomicBool,
 }
@@ -48,7 +49,7 @@ impl Peer {
     async fn ticker(self) {
         while !self.shared.dead.load(Ordering::Relaxed) {
             for to in 0..self.shared.peers.len() {
-                // Go: `go func() { … }()`. A dead peer keeps nobody but this task waiting.
+                // Go: `go func() { … }()`. A dead peer then blocks only this task.
                 tokio::spawn(self.clone().ask(to));
             }
             sleep(Duration::from_millis(100)).await;

@@ -1,4 +1,5 @@
-//! The state of a network: its ends, servers, modes and counters, and the decisions that they imply.
+//! The state of a network: its ends, servers, modes and counters, and the decisions that they
+//! imply.
 
 use std::{
     collections::{HashMap, VecDeque},

@@ -31,8 +31,8 @@ pub async fn idle_timeout<T>(idle_max: Duration, attempt: impl Future<Output = T
     idle_timeout_with(pin!(sleep(idle_max)), idle_max, pin!(attempt)).await
 }
 
-/// Like [`idle_timeout`], but reuses the caller's timer, which is cheaper than creating one for each
-/// attempt.
+/// Like [`idle_timeout`], but reuses the caller's timer, which is cheaper than creating one for
+/// each attempt.
 pub async fn idle_timeout_with<T>(
     mut timer: Pin<&mut impl AnySleep>,
     idle_max: Duration,

@@ -1,5 +1,5 @@
-//! Goal: a call that its caller takes along its way is like any other, whatever becomes of the caller, the handler
-//! and the server. Method: each of them gives up once, on a network without delays, on the virtual clock.
+//! Checks that a call that runs in its caller's task behaves like any other when the caller gives
+//! up, the handler panics, or the server is removed.
 
 use std::{
     future::poll_fn,
@@ -20,51 +20,51 @@ use tokio::{
 
 #[tarpc::service]
 trait Bell {
-    /// Rings after so many milliseconds.
+    /// Waits for `after` milliseconds, and returns the number of calls completed so far.
     async fn ring(after: u64) -> u32;
-    async fn crack();
+    async fn crash();
 }
 
 type Client = BellClient<ClientEnd<BellRequest, BellResponse>>;
 
 #[derive(Clone, Default)]
-struct Tower(Arc<AtomicU32>);
+struct BellServer(Arc<AtomicU32>);
 
-impl Bell for Tower {
+impl Bell for BellServer {
     async fn ring(self, _: context::Context, after: u64) -> u32 {
         sleep(Duration::from_millis(after)).await;
         self.0.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    async fn crack(self, _: context::Context) {
+    async fn crash(self, _: context::Context) {
         panic!("the bell is cracked, as it should be in this test");
     }
 }
 
-fn tower() -> (Network, Tower, Client) {
-    let (net, tower) = (Network::new(1, Latency::None), Tower::default());
-    let bell = tower.clone();
+fn bell_server() -> (Network, BellServer, Client) {
+    let (net, bell_server) = (Network::new(1, Latency::None), BellServer::default());
+    let bell = bell_server.clone();
     let service =
         Service::new("Bell", move |ctx, request| bell.clone().serve().serve(ctx, request));
     net.add_server("tower", Server::new().with(service));
     let end = net.make_end("end");
     net.connect("end", "tower");
     net.enable("end", true);
-    (net, tower, end.client().attended().into())
+    (net, bell_server, end.client().attended().into())
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_caller_that_gives_up_stops_nothing() {
-    let (_net, tower, client) = tower();
+async fn a_dropped_call_still_runs_its_handler() {
+    let (_net, bell_server, client) = bell_server();
     let given_up = timeout(Duration::from_millis(5), client.ring(context::current(), 50)).await;
     assert!(given_up.is_err(), "{given_up:?}");
     sleep(Duration::from_millis(60)).await;
-    assert_eq!(tower.0.load(Ordering::Relaxed), 1);
+    assert_eq!(bell_server.0.load(Ordering::Relaxed), 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn an_answer_wakes_its_caller_once() {
-    let (_net, _tower, client) = tower();
+    let (_net, _tower, client) = bell_server();
     let mut work = pin!(async {
         client.ring(context::current(), 5).await.expect("the tower answers");
         sleep(Duration::from_millis(50)).await;
@@ -80,38 +80,38 @@ async fn an_answer_wakes_its_caller_once() {
 
 #[tokio::test]
 async fn a_handler_that_panics_ends_its_call_only() {
-    let (_net, _tower, client) = tower();
-    client.crack(context::current()).await.expect_err("there is no answer");
+    let (_net, _tower, client) = bell_server();
+    client.crash(context::current()).await.expect_err("there is no answer");
     assert_eq!(client.ring(context::current(), 0).await.expect("the next one is answered"), 1);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_server_that_is_gone_is_noticed_at_the_next_look() {
+async fn a_deleted_server_is_noticed_at_the_next_liveness_check() {
     let ways: [fn(&Network); 3] = [
         |net| net.delete_server("tower"),
         |net| net.add_server("tower", Server::new()),
         |net| net.enable("end", false),
     ];
     for goes in ways {
-        let (net, tower, client) = tower();
+        let (net, bell_server, client) = bell_server();
         let start = Instant::now();
         let call = tokio::spawn(async move { client.ring(context::current(), 300).await });
         sleep(Duration::from_millis(130)).await;
         goes(&net);
         call.await.expect("the caller goes on").expect_err("there is no answer");
         assert_eq!(start.elapsed().as_millis(), 200);
-        // The handler runs on to its end, for nobody.
+        // The handler still runs to completion, although its reply is dropped.
         sleep(Duration::from_millis(150)).await;
-        assert_eq!(tower.0.load(Ordering::Relaxed), 1);
+        assert_eq!(bell_server.0.load(Ordering::Relaxed), 1);
     }
 }
 
-/// Goal: nobody hears what a server says that is cut off by then, and a cut that nobody has seen costs nothing. Method:
-/// both between two looks, which are 100 ms apart.
+/// Both disconnections happen between two liveness checks. The reply is lost only if the end is
+/// still disabled when the handler returns.
 #[tokio::test(start_paused = true)]
-async fn an_answer_counts_if_its_server_is_there() {
+async fn a_reply_is_delivered_only_if_the_end_is_enabled() {
     for (after, comes_back) in [(170, false), (250, true)] {
-        let (net, _tower, client) = tower();
+        let (net, _tower, client) = bell_server();
         let start = Instant::now();
         let call = tokio::spawn(async move { client.ring(context::current(), after).await });
         sleep(Duration::from_millis(130)).await;
@@ -123,11 +123,10 @@ async fn an_answer_counts_if_its_server_is_there() {
     }
 }
 
-/// Goal: a network holds replies back in that mode, and does nothing after its end. Method: twenty calls, of which most
-/// are held back, and one that is too late.
+/// Long reordering must delay most of twenty replies, and a call after `cleanup` must fail.
 #[tokio::test(start_paused = true)]
 async fn replies_are_held_back_until_the_network_ends() {
-    let (net, tower, client) = tower();
+    let (net, bell_server, client) = bell_server();
     net.long_reordering(true);
     let mut held = 0;
     for _ in 0..20 {
@@ -138,13 +137,13 @@ async fn replies_are_held_back_until_the_network_ends() {
     assert!((5..20).contains(&held), "of 20 replies, {held} were held back");
     net.cleanup();
     client.ring(context::current(), 0).await.expect_err("there is no network");
-    assert_eq!(tower.0.load(Ordering::Relaxed), 20);
+    assert_eq!(bell_server.0.load(Ordering::Relaxed), 20);
 }
 
-/// Makes calls on a network for a process that has none.
-struct Carriers([End; 2]);
+/// Forwards calls to a network, on behalf of a process that has none.
+struct Forwarder([End; 2]);
 
-impl Carrier for Carriers {
+impl Carrier for Forwarder {
     fn call(&self, end: u64, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
         let (way, (reply_to, reply)) =
             (self.0[end as usize].forward(method, request), oneshot::channel());
@@ -157,15 +156,14 @@ impl Carrier for Carriers {
     }
 }
 
-/// Goal: a process without a network has the same answers as one with it, and none where there is none. Method: two
-/// ends, of which one leads to nobody.
+/// Forwarded calls must have the same outcomes as direct ones, including on an unconnected end.
 #[tokio::test(start_paused = true)]
-async fn calls_can_be_carried_by_somebody_else() {
-    let (net, _tower, _) = tower();
+async fn a_carrier_forwards_calls() {
+    let (net, _tower, _) = bell_server();
     let [nowhere, end] = ["nowhere", "another"].map(|name| net.make_end(name));
     net.connect("another", "tower");
     net.enable("another", true);
-    let carriers = Arc::new(Carriers([nowhere, end]));
+    let carriers = Arc::new(Forwarder([nowhere, end]));
     for (number, server) in [(0, None), (1, Some("tower"))] {
         let end = End::carried(carriers.clone(), number).client();
         assert_eq!(end.server_name().as_deref(), server);

@@ -1,5 +1,5 @@
-//! Goal: the report of a hang blames the server whose handler waits, also if the call has died. Method: a handler that
-//! never returns, after its caller was cut off. In a program of its own: the list of tasks is the process's.
+//! Checks that a hang report attributes a stuck handler to its server, even after the call has
+//! failed. This test needs its own process, because the list of tasks is global.
 
 use labrpc::{ClientEnd, Latency, Network, Server, Service, tasks};
 use tarpc::{context, server::Serve};
@@ -7,16 +7,16 @@ use tokio::sync::{Notify, oneshot};
 
 #[tarpc::service]
 trait Bell {
-    async fn stay();
+    async fn hang();
 }
 
 static HAS_BEGUN: Notify = Notify::const_new();
 
 #[derive(Clone)]
-struct Tower;
+struct StuckServer;
 
-impl Bell for Tower {
-    async fn stay(self, _: context::Context) {
+impl Bell for StuckServer {
+    async fn hang(self, _: context::Context) {
         let (_never, waits) = oneshot::channel::<()>();
         HAS_BEGUN.notify_one();
         drop(waits.await);
@@ -24,16 +24,16 @@ impl Bell for Tower {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_handler_that_outlives_its_call_is_its_servers() {
+async fn a_handler_that_outlives_its_call_is_attributed_to_its_server() {
     tasks::know_all();
     let net = Network::new(1, Latency::None);
-    let service = Service::new("Bell", |ctx, request| Tower.serve().serve(ctx, request));
+    let service = Service::new("Bell", |ctx, request| StuckServer.serve().serve(ctx, request));
     net.add_server("tower", Server::new().with(service));
     let end = net.make_end("end");
     net.connect("end", "tower");
     net.enable("end", true);
     let client = BellClient::<ClientEnd<BellRequest, BellResponse>>::from(end.client());
-    let call = tokio::spawn(async move { client.stay(context::current()).await });
+    let call = tokio::spawn(async move { client.hang(context::current()).await });
     HAS_BEGUN.notified().await;
     net.enable("end", false);
     assert!(call.await.expect("no panic").is_err(), "the call has died");

@@ -1,5 +1,4 @@
-//! Goal: what can only be a mistake in the program stops it, and says what would have been right. Method: make each
-//! mistake, and read the message.
+//! Checks that each programming error causes a panic with a helpful message.
 
 use std::{
     panic::{self, PanicHookInfo},
@@ -32,28 +31,28 @@ fn spoken(name: &str) -> Service {
     Service::new(name, |ctx, request| Polite.serve().serve(ctx, request))
 }
 
-/// A network with a server that speaks and sings, but does not write.
+/// Returns a network whose server offers the services `Spoken` and `Sung`, but not `Written`.
 fn network() -> Network {
     let net = Network::new(1, Latency::Jitter);
     net.add_server("server", Server::new().with(spoken("Spoken")).with(spoken("Sung")));
     net
 }
 
-fn plug<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
+fn connected_end<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
     let end = net.make_end("end");
     net.connect("end", "server");
     net.enable("end", true);
     end.client()
 }
 
-/// What the program says when it makes this mistake.
+/// Returns the message of the panic that `mistake` causes.
 fn message(mistake: impl FnOnce()) -> String {
     let panic =
         panic::catch_unwind(panic::AssertUnwindSafe(mistake)).expect_err("this is a mistake");
     *panic.downcast().expect("the panic has a formatted message")
 }
 
-/// The network runs in tasks of its own, where only the panic hook sees a panic; the caller gets no answer.
+/// The panic happens in a task of the network, so only the panic hook sees it. The call just fails.
 #[tokio::test(start_paused = true)]
 async fn an_unknown_service_is_named_together_with_the_known_ones() {
     let heard = Arc::new(Mutex::new(Vec::new()));
@@ -69,7 +68,7 @@ async fn an_unknown_service_is_named_together_with_the_known_ones() {
     panic::set_hook(Box::new(note));
 
     let net = network();
-    let writer = WrittenClient::from(plug::<WrittenRequest, WrittenResponse>(&net));
+    let writer = WrittenClient::from(connected_end::<WrittenRequest, WrittenResponse>(&net));
     assert!(writer.hello(context::current()).await.is_err());
 
     let heard = heard.lock().expect("nobody panics under this lock");
@@ -83,23 +82,23 @@ async fn an_unknown_service_is_named_together_with_the_known_ones() {
 #[tokio::test(start_paused = true)]
 async fn a_known_service_answers() {
     let net = network();
-    let speaker = SpokenClient::from(plug::<SpokenRequest, SpokenResponse>(&net));
+    let speaker = SpokenClient::from(connected_end::<SpokenRequest, SpokenResponse>(&net));
     assert_eq!(speaker.hello(context::current()).await.expect("a reliable network"), "hello");
     assert_eq!(net.count("server"), 1);
 }
 
-/// Goal: a service for all requests does not take those of another one. Method: it comes first.
+/// A catch-all service must not receive another service's requests, even if it was added first.
 #[tokio::test(start_paused = true)]
-async fn a_service_comes_before_who_takes_all_requests() {
+async fn a_named_service_takes_precedence_over_a_catch_all() {
     let (net, all) = (network(), Service::elsewhere(|_, _| Box::pin(async { Vec::new() })));
     net.add_server("server", Server::new().with(all).with(spoken("Spoken")));
-    let speaker = SpokenClient::from(plug::<SpokenRequest, SpokenResponse>(&net));
+    let speaker = SpokenClient::from(connected_end::<SpokenRequest, SpokenResponse>(&net));
     assert_eq!(speaker.hello(context::current()).await.expect("a reliable network"), "hello");
 }
 
-/// A name that is missing, or there already, is part of the message.
+/// The message must contain the unknown or duplicate name.
 #[test]
-fn wrong_names_are_named() {
+fn unknown_and_duplicate_names_are_reported() {
     let net = network();
     net.make_end("once");
     assert_eq!(message(|| drop(net.make_end("once"))), "labrpc: an end called once exists already");

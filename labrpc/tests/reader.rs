@@ -1,12 +1,12 @@
-//! Goal: who reads the messages of a recorded run knows who says what to whom. Method: one request and its reply.
-//! Alone in its program, because what is listened to holds for all threads.
+//! Checks that a reader of a traced run sees the sender and the receiver of each message. This test
+//! needs its own process, because the tracing subscriber is global.
 
 use std::sync::{Arc, Mutex};
 
 use labrpc::{Latency, Message, Network, Server, Service};
 use tracing::{Event, Metadata, Subscriber, span};
 
-/// Somebody who records the run.
+/// A tracing subscriber that makes the run count as traced.
 struct Listener;
 
 impl Subscriber for Listener {

@@ -1,7 +1,8 @@
-//! Commits per second of three servers over labrpc, in one process on one thread, in real time: the CPU cost of the
-//! whole path of a command, from `start` over two encoded messages and three saves to the leader's apply channel.
+//! Measures the commits per second of three servers on one thread, in real time. This is the CPU
+//! cost of a command's whole path, from `start` through two requests and three saves to the
+//! leader's apply channel.
 //!
-//! Two questions: how much commands gain by travelling together, and whether a long log makes a commit dearer.
+//! The benchmarks show how much batching helps, and whether a long log makes commits slower.
 
 use std::time::{Duration, Instant};
 
@@ -28,7 +29,7 @@ impl Group {
         Group { runtime, leader, applied }
     }
 
-    /// Commits `count` commands, with up to `window` of them on their way at once, and says how long it took.
+    /// Commits `count` commands with up to `window` in flight, and returns the elapsed time.
     fn commit(&mut self, count: u64, window: u64) -> Duration {
         let start = Instant::now();
         let (leader, applied) = (&self.leader, &mut self.applied);
@@ -109,15 +110,16 @@ fn log_length(c: &mut Criterion) {
     }
 }
 
-/// Measures in rounds of at most a thousand commits, each on a log of `entries` entries, so that the measurement itself
-/// does not make the log longer than it says.
+/// Measures at most a thousand commits per group, each starting with `entries` entries, so that the
+/// benchmark itself barely lengthens the log.
 fn fresh_rounds(entries: u64, count: u64) -> Duration {
     let mut total = Duration::ZERO;
     let mut left = count;
     while left > 0 {
         let mut group = Group::new();
         group.commit(entries, 1024);
-        // The first ones on a new group pay for cold caches, whatever the length of the log.
+        // Warm up first, because the first commits of a new group are slow for any length of the
+        // log.
         group.commit(200, 1);
         let round = left.min(1000);
         total += group.commit(round, 1);

@@ -1,11 +1,12 @@
-//! Three Raft servers and one command, in one program: `cargo run -p raft --example three_servers`.
+//! Runs three Raft servers in one program, and commits one command. Run it with `cargo run -p raft
+//! --example three_servers`.
 
 use labrpc::{Latency, Network, Server};
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, apply_channel};
 
 const SERVERS: usize = 3;
 
-/// A server on this network, and the channel on which it delivers what is committed.
+/// Starts a server, and returns it with the channel on which it delivers committed commands.
 fn server(net: &Network, me: usize) -> (Raft, ApplyReceiver) {
     let peer = |to: usize| {
         let end = net.make_end(format!("{me} to {to}"));

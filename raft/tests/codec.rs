@@ -1,5 +1,5 @@
-//! What Raft saves and sends survives the codec, and what it saves keeps its form: a reordered field or a renumbered
-//! variant would make old storage unreadable, or worse, readable as something else.
+//! Checks that Raft's messages and saved state survive a round trip, and pins the encoding of the
+//! saved state. Reordering a field or a variant would make old storage unreadable or misread.
 
 use std::fmt::Debug;
 
@@ -13,7 +13,7 @@ use raft::{
 };
 use serde::{Serialize, de::DeserializeOwned};
 
-/// labgob puts a tag of the type's name in front.
+/// The size of the type tag at the start of each encoded value.
 const TAG_BYTES: usize = 4;
 
 fn entry(term: u64, command: &'static [u8]) -> Entry {
@@ -21,37 +21,37 @@ fn entry(term: u64, command: &'static [u8]) -> Entry {
 }
 
 #[track_caller]
-fn survives<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
+fn assert_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let bytes = labgob::encode(value).expect("it can be encoded");
     assert_eq!(labgob::decode::<T>(&bytes).as_ref(), Ok(value));
     assert!(labgob::check_round_trip(value));
 }
 
 #[track_caller]
-fn has_form<T: Serialize>(value: &T, form: &[u8]) {
+fn assert_encoding<T: Serialize>(value: &T, expected: &[u8]) {
     let bytes = labgob::encode(value).expect("it can be encoded");
-    assert_eq!(&bytes[TAG_BYTES..], form);
+    assert_eq!(&bytes[TAG_BYTES..], expected);
 }
 
 #[test]
-fn persisted_types_keep_their_form() {
+fn persisted_types_keep_their_encoding() {
     let head =
         Head { current_term: 3, voted_for: Some(2), last_included_index: 9, last_included_term: 1 };
-    has_form(&head, &[3, 1, 2, 9, 1]);
-    has_form(&Head { voted_for: None, ..head }, &[3, 0, 9, 1]);
-    has_form(&entry(7, b"abc"), &[7, 3, b'a', b'b', b'c']);
+    assert_encoding(&head, &[3, 1, 2, 9, 1]);
+    assert_encoding(&Head { voted_for: None, ..head }, &[3, 0, 9, 1]);
+    assert_encoding(&entry(7, b"abc"), &[7, 3, b'a', b'b', b'c']);
 }
 
 #[test]
 fn every_request_and_reply_survives() {
-    survives(&RequestVoteArgs {
+    assert_round_trip(&RequestVoteArgs {
         term: u64::MAX,
         candidate_id: 4,
         last_log_index: 0,
         last_log_term: 1,
     });
-    survives(&RequestVoteReply { term: 5, vote_granted: true });
-    survives(&AppendEntriesArgs {
+    assert_round_trip(&RequestVoteReply { term: 5, vote_granted: true });
+    assert_round_trip(&AppendEntriesArgs {
         term: 5,
         leader_id: 1,
         prev_log_index: 300,
@@ -60,18 +60,18 @@ fn every_request_and_reply_survives() {
         leader_commit: 299,
     });
     let conflict = Some(Conflict { conflict_index: 12, conflict_term: 2 });
-    survives(&AppendEntriesReply { term: 5, success: false, conflict });
-    survives(&InstallSnapshotArgs {
+    assert_round_trip(&AppendEntriesReply { term: 5, success: false, conflict });
+    assert_round_trip(&InstallSnapshotArgs {
         term: 5,
         leader_id: 1,
         last_included_index: 99,
         last_included_term: 4,
         data: Bytes::from_static(b"state"),
     });
-    survives(&InstallSnapshotReply { term: 6 });
+    assert_round_trip(&InstallSnapshotReply { term: 6 });
 }
 
-/// A request is refused where another is expected, even though their fields look alike.
+/// Decoding a request as another type must fail, even if their fields are similar.
 #[test]
 fn types_are_not_confused() {
     let vote = labgob::encode(&RequestVoteReply { term: 1, vote_granted: true })

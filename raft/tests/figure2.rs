@@ -1,12 +1,13 @@
-//! Goal: every sentence of Figure 2 and Figure 13 of the extended Raft paper has a test that bears its section.
-//! Method: one pure server, addressed by its peers in plain method calls; no clock, no network, no storage.
+//! One unit test for each sentence of Figures 2 and 13 of the extended Raft paper. The tests call a
+//! single `Core` directly, without a clock, a network or storage.
 //!
-//! The server under test is always number 0 of five. Logs are written as the terms of their entries.
+//! The server under test is always number 0 of five. Logs are written as the terms of their
+//! entries.
 
 mod figure2 {
     mod append_entries;
     mod append_entries_leader;
-    mod cast;
+    mod helpers;
     mod install_snapshot;
     mod install_snapshot_leader;
     mod request_vote;

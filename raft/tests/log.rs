@@ -1,6 +1,5 @@
-//! Goal: the log behaves like a plain list of entries of which a snapshot has taken the front.
-//! Method: random logs and random changes, compared with the simplest oracle that a page can hold; every seed is in
-//! the message of a failure.
+//! Compares the log with a simple model, using random logs and random changes. Each failure message
+//! includes its seed.
 
 use bytes::Bytes;
 use raft::{
@@ -9,14 +8,14 @@ use raft::{
 };
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
-/// The oracle: all entries ever, of which the first `dropped` are in a snapshot.
+/// The model: a list of all entries, of which the first `dropped` are in a snapshot.
 #[derive(Debug)]
-struct Plain {
+struct Model {
     all: Vec<Entry>,
     dropped: usize,
 }
 
-impl Plain {
+impl Model {
     fn last_index(&self) -> Index {
         self.all.len() as Index
     }
@@ -50,8 +49,9 @@ fn entry(rng: &mut SmallRng, term: Term) -> Entry {
     Entry { term, command: Bytes::from((0..length).map(|_| rng.random()).collect::<Vec<u8>>()) }
 }
 
-/// A log of up to 30 entries with long and short terms and gaps between them, often behind a snapshot.
-fn random_log(rng: &mut SmallRng) -> (Plain, Log) {
+/// Returns a log of up to 30 entries, often after a snapshot. Terms vary in length, and some are
+/// skipped.
+fn random_log(rng: &mut SmallRng) -> (Model, Log) {
     let mut all = Vec::new();
     let mut term = rng.random_range(1..4);
     for _ in 0..rng.random_range(0..=30) {
@@ -61,18 +61,18 @@ fn random_log(rng: &mut SmallRng) -> (Plain, Log) {
         }
     }
     let dropped = if rng.random() { 0 } else { rng.random_range(0..=all.len()) };
-    let plain = Plain { all, dropped };
-    let last_included_term = plain.known_term(dropped as Index).unwrap();
-    let log = Log::restore(dropped as Index, last_included_term, plain.all[dropped..].to_vec());
-    (plain, log)
+    let model = Model { all, dropped };
+    let last_included_term = model.known_term(dropped as Index).unwrap();
+    let log = Log::restore(dropped as Index, last_included_term, model.all[dropped..].to_vec());
+    (model, log)
 }
 
-fn for_random_logs(check: impl Fn(&mut SmallRng, Plain, Log)) {
+fn for_random_logs(check: impl Fn(&mut SmallRng, Model, Log)) {
     for seed in 0..500 {
         let mut rng = SmallRng::seed_from_u64(seed);
-        let (plain, log) = random_log(&mut rng);
-        println!("seed {seed}: {plain:?}");
-        check(&mut rng, plain, log);
+        let (model, log) = random_log(&mut rng);
+        println!("seed {seed}: {model:?}");
+        check(&mut rng, model, log);
     }
 }
 
@@ -83,7 +83,7 @@ fn of_terms(terms: &[Term]) -> Log {
 
 // --- Reading ---
 
-/// An empty log ends with index 0, term 0, and that place has a term to compare with.
+/// An empty log ends at index 0, whose term is 0.
 #[test]
 fn an_empty_log_ends_before_the_first_index() {
     let log = Log::default();
@@ -94,20 +94,21 @@ fn an_empty_log_ends_before_the_first_index() {
     assert_eq!(log.slice(1, 10, 10), []);
 }
 
-/// Terms and entries are found by index; those in the snapshot are gone, except for the last one's term.
+/// Terms and entries are found by index; those in the snapshot are gone, except for the last one's
+/// term.
 #[test]
 fn entries_are_found_by_index() {
-    for_random_logs(|_, plain, log| plain.agrees_with(&log));
+    for_random_logs(|_, model, log| model.agrees_with(&log));
 }
 
 /// A slice has the entries from its first index on, without a gap, and no more than were asked for.
 #[test]
 fn a_slice_is_a_run_of_entries() {
-    for_random_logs(|rng, plain, log| {
-        for from in plain.dropped as Index + 1..plain.last_index() + 3 {
+    for_random_logs(|rng, model, log| {
+        for from in model.dropped as Index + 1..model.last_index() + 3 {
             let (count_max, bytes_max) = (rng.random_range(0..10), rng.random_range(0..100));
             let slice = log.slice(from, count_max, bytes_max);
-            let expected = (from..).map_while(|index| plain.entry(index)).take(slice.len());
+            let expected = (from..).map_while(|index| model.entry(index)).take(slice.len());
             assert!(slice.iter().eq(expected), "from {from}");
             assert!(slice.len() <= count_max);
             let bytes: usize = slice.iter().map(|entry| entry.command.len()).sum();
@@ -119,17 +120,17 @@ fn a_slice_is_a_run_of_entries() {
     });
 }
 
-/// A slice is as long as may be: it ends where the log ends, or where the next entry would break a limit (empty
-/// commands count a little, too). One entry fits whatever its size.
+/// A slice ends only at the end of the log, or where the next entry would exceed a limit. Empty
+/// commands count towards the size too, and the first entry always fits.
 #[test]
 fn a_slice_leaves_nothing_out() {
-    for_random_logs(|rng, plain, log| {
-        for from in plain.dropped as Index + 1..=plain.last_index() {
+    for_random_logs(|rng, model, log| {
+        for from in model.dropped as Index + 1..=model.last_index() {
             let (count_max, bytes_max) = (rng.random_range(1..10), rng.random_range(0..100));
             let slice = log.slice(from, count_max, bytes_max);
             assert!(!slice.is_empty());
             if let Some(next) =
-                plain.entry(from + slice.len() as Index).filter(|_| slice.len() < count_max)
+                model.entry(from + slice.len() as Index).filter(|_| slice.len() < count_max)
             {
                 let with_next =
                     slice.iter().chain([next]).map(|entry| entry.command.len() + 1).sum::<usize>();
@@ -138,16 +139,16 @@ fn a_slice_leaves_nothing_out() {
                     "the next entry fits in: {with_next} of {bytes_max} bytes"
                 );
             }
-            assert_eq!(log.slice(from, usize::MAX, usize::MAX).last(), plain.all.last());
+            assert_eq!(log.slice(from, usize::MAX, usize::MAX).last(), model.all.last());
         }
     });
 }
 
-/// Entries in the snapshot cannot be sliced: an empty slice, not the wrong entries.
+/// A slice that starts inside the snapshot must be empty, rather than contain the wrong entries.
 #[test]
 fn a_slice_from_within_the_snapshot_is_empty() {
-    for_random_logs(|_, plain, log| {
-        for from in 0..=plain.dropped as Index {
+    for_random_logs(|_, model, log| {
+        for from in 0..=model.dropped as Index {
             assert_eq!(log.slice(from, usize::MAX, usize::MAX), []);
         }
     });
@@ -155,7 +156,7 @@ fn a_slice_from_within_the_snapshot_is_empty() {
 
 // --- The last index of a term (end of §5.3) ---
 
-/// By hand: within a term, between terms, before the first, after the end.
+/// Covers an index within a term, between terms, before the first entry and after the last.
 #[test]
 fn the_last_index_of_a_term_by_hand() {
     let log = of_terms(&[2, 2, 2, 5, 5, 7]);
@@ -178,15 +179,15 @@ fn the_last_index_of_a_term_by_hand() {
     }
 }
 
-/// Against brute force: going down from the index, one by one, as long as the term there is known and too high. It may
-/// lead just below the snapshot's last entry; an index below that is taken as it is.
+/// Compares with a linear search that moves back while the term is known and too high. The result
+/// can be just before the snapshot's last entry. An even lower index is returned unchanged.
 #[test]
 fn the_last_index_of_a_term_by_brute_force() {
-    for_random_logs(|_, plain, log| {
-        for index in 0..plain.last_index() + 3 {
+    for_random_logs(|_, model, log| {
+        for index in 0..model.last_index() + 3 {
             for term in 0..=log.last_term() + 1 {
-                let mut expected = index.min(plain.last_index());
-                while plain.known_term(expected).is_some_and(|known| known > term) {
+                let mut expected = index.min(model.last_index());
+                while model.known_term(expected).is_some_and(|known| known > term) {
                     expected -= 1;
                 }
                 assert_eq!(
@@ -201,14 +202,14 @@ fn the_last_index_of_a_term_by_brute_force() {
 
 // --- Changing ---
 
-/// Truncation takes the entry at the index and all after it, and nothing before it.
+/// Truncation removes the entry at the index and all later ones.
 #[test]
-fn truncation_takes_the_tail() {
-    for_random_logs(|rng, mut plain, mut log| {
-        let index = rng.random_range(plain.dropped as Index + 1..=plain.last_index() + 1);
+fn truncation_removes_the_tail() {
+    for_random_logs(|rng, mut model, mut log| {
+        let index = rng.random_range(model.dropped as Index + 1..=model.last_index() + 1);
         log.truncate_from(index);
-        plain.all.truncate(index as usize - 1);
-        plain.agrees_with(&log);
+        model.all.truncate(index as usize - 1);
+        model.agrees_with(&log);
     });
 }
 
@@ -221,23 +222,24 @@ fn truncation_within_the_snapshot_panics() {
 
 /// Compaction at an entry of the log keeps what follows it.
 #[test]
-fn compaction_takes_the_front() {
-    for_random_logs(|rng, mut plain, mut log| {
-        if plain.dropped < plain.all.len() {
-            plain.dropped = rng.random_range(plain.dropped + 1..=plain.all.len());
-            let index = plain.dropped as Index;
-            log.compact(index, plain.known_term(index).unwrap());
-            plain.agrees_with(&log);
+fn compaction_removes_the_front() {
+    for_random_logs(|rng, mut model, mut log| {
+        if model.dropped < model.all.len() {
+            model.dropped = rng.random_range(model.dropped + 1..=model.all.len());
+            let index = model.dropped as Index;
+            log.compact(index, model.known_term(index).unwrap());
+            model.agrees_with(&log);
         }
     });
 }
 
-/// Compaction at an entry of another term drops everything: it is another history (Figure 13, step 7).
+/// If the entry at the snapshot's index has a different term, the whole log is dropped (Figure 13,
+/// step 7).
 #[test]
-fn compaction_of_another_history_leaves_nothing() {
-    for_random_logs(|rng, plain, mut log| {
-        let index = rng.random_range(plain.dropped as Index + 1..plain.last_index() + 5);
-        let term = plain.known_term(index).unwrap_or(log.last_term()) + 1;
+fn compaction_at_a_conflicting_entry_drops_the_log() {
+    for_random_logs(|rng, model, mut log| {
+        let index = rng.random_range(model.dropped as Index + 1..model.last_index() + 5);
+        let term = model.known_term(index).unwrap_or(log.last_term()) + 1;
         log.compact(index, term);
         assert_eq!(log, Log::restore(index, term, Vec::new()));
         assert_eq!((log.last_index(), log.last_term()), (index, term));
@@ -246,32 +248,32 @@ fn compaction_of_another_history_leaves_nothing() {
 
 /// A long random sequence: appends, truncations, compactions.
 #[test]
-fn a_log_stays_true_through_many_changes() {
+fn a_log_matches_the_model_through_many_changes() {
     for seed in 0..50 {
         println!("seed {seed}");
         let mut rng = SmallRng::seed_from_u64(seed);
-        let (mut plain, mut log) = random_log(&mut rng);
+        let (mut model, mut log) = random_log(&mut rng);
         for _ in 0..100 {
-            let first = plain.dropped as Index + 1;
+            let first = model.dropped as Index + 1;
             match rng.random_range(0..10) {
-                0 if plain.dropped < plain.all.len() => {
-                    plain.dropped = rng.random_range(plain.dropped + 1..=plain.all.len());
-                    let index = plain.dropped as Index;
-                    log.compact(index, plain.known_term(index).unwrap());
+                0 if model.dropped < model.all.len() => {
+                    model.dropped = rng.random_range(model.dropped + 1..=model.all.len());
+                    let index = model.dropped as Index;
+                    log.compact(index, model.known_term(index).unwrap());
                 }
                 1 => {
-                    let index = rng.random_range(first..=plain.last_index() + 1);
+                    let index = rng.random_range(first..=model.last_index() + 1);
                     log.truncate_from(index);
-                    plain.all.truncate(index as usize - 1);
+                    model.all.truncate(index as usize - 1);
                 }
                 _ => {
                     let term = log.last_term() + rng.random_range(0..2);
                     let entry = entry(&mut rng, term);
-                    plain.all.push(entry.clone());
-                    assert_eq!(log.append(entry), plain.last_index());
+                    model.all.push(entry.clone());
+                    assert_eq!(log.append(entry), model.last_index());
                 }
             }
-            plain.agrees_with(&log);
+            model.agrees_with(&log);
         }
     }
 }
@@ -279,10 +281,10 @@ fn a_log_stays_true_through_many_changes() {
 /// A restored log is the same as the one that was built by appending.
 #[test]
 fn restoring_is_the_same_as_appending() {
-    for_random_logs(|_, plain, log| {
-        let last_included_term = plain.known_term(plain.dropped as Index).unwrap();
-        let mut built = Log::restore(plain.dropped as Index, last_included_term, Vec::new());
-        for entry in &plain.all[plain.dropped..] {
+    for_random_logs(|_, model, log| {
+        let last_included_term = model.known_term(model.dropped as Index).unwrap();
+        let mut built = Log::restore(model.dropped as Index, last_included_term, Vec::new());
+        for entry in &model.all[model.dropped..] {
             built.append(entry.clone());
         }
         assert_eq!(built, log);
@@ -296,14 +298,14 @@ fn an_entry_of_an_older_term_cannot_follow_a_newer_one() {
     of_terms(&[3]).append(Entry { term: 2, command: Bytes::new() });
 }
 
-/// … nor in storage.
+/// Decreasing terms are also refused when a log is restored.
 #[test]
 #[should_panic(expected = "terms decrease")]
 fn a_saved_log_with_decreasing_terms_is_not_accepted() {
     of_terms(&[3, 2]);
 }
 
-/// Terms never decrease, not even from the snapshot to the first entry behind it.
+/// The first entry must not have a lower term than the snapshot.
 #[test]
 #[should_panic(expected = "terms decrease")]
 #[cfg(debug_assertions)]

@@ -1,5 +1,5 @@
-//! Goal: a server without peers is its own majority (§5.2, §5.3), and its log is never shorter than its snapshot allows (§7). Method: the real one, over a network of one;
-//! it must lead, apply what it is given, and save a snapshot together with the log that begins behind it.
+//! Checks that a single server is its own majority (§5.2, §5.3). It must become the leader, apply
+//! its commands, and save a snapshot together with the rest of the log (§7).
 
 use std::{
     sync::{Arc, Mutex},
@@ -10,8 +10,8 @@ use labrpc::{Latency, Network};
 use raft::{ApplyMsg, Persister, Raft, apply_channel};
 use tokio::{runtime::Builder, time::timeout};
 
-/// An election takes 0.7 s at most.
-const SOON: Duration = Duration::from_secs(10);
+/// A generous timeout. An election takes at most 0.7 s.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
 #[test]
 fn a_lone_server_leads_and_commits() {
@@ -26,10 +26,10 @@ fn a_lone_server_leads_and_commits() {
         });
         let server = Raft::make(vec![end], 0, persister, sender);
         let mut state = server.watch_state();
-        let leads = timeout(SOON, state.wait_for(|(_, is_leader)| *is_leader)).await;
+        let leads = timeout(TIMEOUT, state.wait_for(|(_, is_leader)| *is_leader)).await;
         leads.expect("it is elected").expect("it runs");
         assert_eq!(server.start("a").0, 1);
-        let applied = timeout(SOON, receiver.recv()).await.expect("it commits");
+        let applied = timeout(TIMEOUT, receiver.recv()).await.expect("it commits");
         assert_eq!(applied, Some(ApplyMsg::Command { index: 1, command: "a".into() }));
         server.snapshot(1, "a");
         server.kill();

@@ -1,5 +1,5 @@
-//! Goal: the shell around the core keeps its order and its promises. Method: servers on the public interface and on virtual time, most of them alone: whatever they do
-//! is their own doing.
+//! Tests `node.rs`, the driver around the core, through the public interface and in virtual time.
+//! Most tests use a single server.
 
 use std::{
     panic::{AssertUnwindSafe, catch_unwind},
@@ -16,42 +16,48 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// An election takes 0.7 s at most. Virtual time costs nothing.
-const SOON: Duration = Duration::from_secs(10);
+/// A generous timeout, which is free in virtual time. An election takes at most 0.7 s.
+const TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Server 0 of so many; the others cannot be reached.
+/// Starts server 0 of `servers`. Its peers are unreachable.
 fn server(net: &Network, servers: usize, persister: &Persister) -> (Raft, ApplyReceiver) {
     let ends = (0..servers).map(|to| net.make_end(format!("0 to {to}")).client()).collect();
     let (sender, receiver) = apply_channel();
     (Raft::make(ends, 0, persister.clone(), sender), receiver)
 }
 
-/// One that is alone, and leads.
+/// Starts a single server, and waits until it is the leader.
 async fn leader(persister: &Persister) -> (Raft, ApplyReceiver) {
     let (raft, applied) = server(&Network::new(1, Latency::None), 1, persister);
     let mut state = raft.watch_state();
-    let leads = timeout(SOON, state.wait_for(|(_, is_leader)| *is_leader)).await;
+    let leads = timeout(TIMEOUT, state.wait_for(|(_, is_leader)| *is_leader)).await;
     leads.expect("it is elected").expect("it runs");
     (raft, applied)
 }
 
-/// Nobody may rely on it any more: neither a service that watches, nor a client with a command. And it lets go of its storage, which the next incarnation needs.
+/// A killed server must not report that it is the leader or accept commands. It must also release
+/// its storage, which the next instance needs.
 #[tokio::test(start_paused = true)]
-async fn a_killed_leader_leads_no_more() {
+async fn a_killed_leader_is_no_longer_the_leader() {
     let (raft, applied) = leader(&Persister::new()).await;
     let (state, (term, _)) = (raft.watch_state(), raft.get_state());
     raft.kill();
     assert_eq!(*state.borrow(), (term, false));
     assert_eq!(raft.start("late"), (0, term, false));
-    assert_eq!(timeout(SOON, applied.recv()).await, Ok(None), "the service waits for ever");
-    sleep(SOON).await;
-    assert_eq!(Handle::current().metrics().num_alive_tasks(), 0, "a task of its goes on");
+    assert_eq!(timeout(TIMEOUT, applied.recv()).await, Ok(None), "the command is applied in time");
+    sleep(TIMEOUT).await;
+    assert_eq!(
+        Handle::current().metrics().num_alive_tasks(),
+        0,
+        "one of its tasks is still running"
+    );
 }
 
-/// A command that does not fit leaves no trace: the next one has its index. One that may free some room is taken all the same.
+/// A rejected command uses up no index. If the service reports its size, a command is accepted even
+/// in a full store, because it may free space.
 #[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
-async fn a_leader_takes_no_command_for_which_there_is_no_room() {
+async fn a_leader_rejects_a_command_that_does_not_fit() {
     let persister = Persister::new().limited(1000);
     let (raft, _applied) = leader(&persister).await;
     let (term, _) = raft.get_state();
@@ -62,10 +68,10 @@ async fn a_leader_takes_no_command_for_which_there_is_no_room() {
     raft.kill();
 }
 
-/// Goal: what an older leader has left in the log is committed even if the store is full. Method: the same server once more, with no room.
+/// A new leader needs one entry of its own to commit older entries, even if the store is full.
 #[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
-async fn a_full_store_takes_the_entry_that_others_wait_for() {
+async fn a_full_store_accepts_a_new_leaders_first_entry() {
     let persister = Persister::new();
     let (before, applied) = leader(&persister).await;
     before.start("a");
@@ -75,21 +81,21 @@ async fn a_full_store_takes_the_entry_that_others_wait_for() {
     assert!(raft.needs_entry_of_own());
     assert_eq!(raft.start("no-op").0, 2);
     let first = ApplyMsg::Command { index: 1, command: "a".into() };
-    assert_eq!(timeout(SOON, applied.recv()).await, Ok(Some(first)));
+    assert_eq!(timeout(TIMEOUT, applied.recv()).await, Ok(Some(first)));
     assert_eq!(raft.start("b").0, 0, "the next one has to wait for room");
     raft.kill();
 }
 
-/// A process that comes up has saved nothing itself; what it finds is its own memory all the same.
+/// In a new process the save count is 0, but the server must still restore its saved state.
 #[tokio::test(start_paused = true)]
-async fn a_server_goes_on_with_what_another_process_has_saved() {
+async fn a_server_restores_state_saved_by_another_process() {
     let persister = Persister::new();
     let (raft, applied) = leader(&persister).await;
     raft.start("command");
     applied.recv().await;
     raft.kill();
     let RaftState { head, first, records } = persister.raft_state();
-    // It may have done nothing but vote.
+    // The saved state may consist only of a term and a vote.
     for (records, last_index) in [(records.into(), 1), (Vec::new(), 0)] {
         let found = Persister::holding(head.clone(), first, records, persister.read_snapshot());
         assert_eq!(found.saves(), 0);
@@ -101,9 +107,9 @@ async fn a_server_goes_on_with_what_another_process_has_saved() {
     }
 }
 
-/// Without its vote a server could vote again, and without an entry a command would be lost that was promised.
+/// A server must refuse undecodable state, or it could vote twice or lose a committed entry.
 #[tokio::test(start_paused = true)]
-async fn a_server_does_not_go_on_with_half_its_memory() {
+async fn a_server_refuses_partly_undecodable_state() {
     let persister = Persister::new();
     let (raft, applied) = leader(&persister).await;
     raft.start("command");
@@ -117,7 +123,7 @@ async fn a_server_does_not_go_on_with_half_its_memory() {
     }
 }
 
-/// More than the service is offered at once: nothing else happens here that would remind anybody of the rest.
+/// Commits more than one batch at once. No later event would trigger the delivery of the rest.
 #[tokio::test(start_paused = true)]
 async fn commands_that_are_committed_together_are_all_applied() {
     const COUNT: u64 = 5000;
@@ -126,41 +132,41 @@ async fn commands_that_are_committed_together_are_all_applied() {
         assert_eq!(raft.start("x").0, index);
     }
     for index in 1..=COUNT {
-        let message = timeout(SOON, applied.recv()).await.expect("the rest was forgotten");
+        let message = timeout(TIMEOUT, applied.recv()).await.expect("the rest was forgotten");
         assert_eq!(message, Some(ApplyMsg::Command { index, command: "x".into() }));
     }
     raft.kill();
 }
 
-/// Goal: a term and a vote are saved before anybody can hear of them. Method: look at the moment of the save: no task has been started that could send
-/// something, and who watches still sees the term before.
+/// At the moment of the save, no sending task may exist yet, and watchers must still see the old
+/// term.
 #[tokio::test(start_paused = true)]
-async fn nothing_leaves_before_it_is_saved() {
+async fn nothing_is_sent_before_it_is_saved() {
     let (persister, seen) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
     let (raft, _applied) = server(&Network::new(1, Latency::None), 3, &persister);
     let tasks = || Handle::current().metrics().num_alive_tasks();
     let (mut state, before) = (raft.watch_state(), tasks());
     let (watching, see) = (state.clone(), seen.clone());
     persister.watch(move |_| see.lock().expect("no panic").push((*watching.borrow(), tasks())));
-    timeout(SOON, state.wait_for(|(term, _)| *term == 1))
+    timeout(TIMEOUT, state.wait_for(|(term, _)| *term == 1))
         .await
         .expect("it is a candidate")
         .expect("it runs");
     assert_eq!(*seen.lock().expect("no panic"), [((0, false), before)]);
-    assert!(tasks() > before, "it asks nobody for a vote, or this test shows nothing");
+    assert!(tasks() > before, "the test needs the server to request votes");
     raft.kill();
 }
 
-/// Goal: a report of a server that hangs does not hang, too. Method: ask while it saves something: until that is done, it is busy.
+/// `status` must not block, or the report of a hung server would hang too.
 #[tokio::test(start_paused = true)]
-async fn a_busy_server_is_not_waited_for() {
+async fn status_does_not_wait_for_a_busy_server() {
     let (persister, seen) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
     let (raft, applied) = leader(&persister).await;
     let (busy, see) = (raft.clone(), seen.clone());
     persister.watch(move |_| {
         let (busy, (sender, receiver)) = (busy.clone(), mpsc::channel());
         thread::spawn(move || sender.send(busy.status()));
-        see.lock().expect("no panic").push(receiver.recv_timeout(SOON));
+        see.lock().expect("no panic").push(receiver.recv_timeout(TIMEOUT));
     });
     raft.start("command");
     applied.recv().await;
@@ -168,20 +174,20 @@ async fn a_busy_server_is_not_waited_for() {
     raft.kill();
 }
 
-/// Servers retry (§5.1): a lost request for a vote is not made good by the next election only.
+/// A lost vote request is retried within the same election (§5.1).
 #[tokio::test(start_paused = true)]
 async fn a_lost_request_for_a_vote_is_repeated() {
     let net = Network::new(1, Latency::None);
     let (raft, _applied) = server(&net, 2, &Persister::new());
     raft.watch_state().wait_for(|(term, _)| *term == 1).await.expect("it runs");
-    // After 100 ms it is known that a server cannot be reached.
+    // A call to an unreachable server fails within 100 ms.
     sleep(Duration::from_millis(350)).await;
     assert_eq!(raft.get_state().0, 1, "that is the next election");
     assert!(net.total_count() >= 3, "{} requests in 350 ms", net.total_count());
     raft.kill();
 }
 
-/// Heartbeats begin with the leadership, and not when an election would have been due. So nobody else stands for one.
+/// A new leader sends heartbeats immediately, so that no follower starts another election.
 #[tokio::test(start_paused = true)]
 async fn followers_hear_of_their_leader_in_time() {
     let net = Network::new(1, Latency::None);

@@ -1,10 +1,10 @@
-//! One of each: the shapes that messages and persisted states of the labs are made of.
+//! Example types that cover the shapes of the labs' messages and saved states.
 
 use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
 
-/// All integers, and the single items that are no integers.
+/// All integer types, and the other primitive types.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) struct Scalars {
     pub(crate) yes: bool,
@@ -18,7 +18,7 @@ pub(crate) struct Scalars {
     pub(crate) float: Bits,
 }
 
-/// A float that equals itself bit by bit, also when it is not a number.
+/// A float that is compared by its bits, so that NaN equals itself.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct Bits(pub(crate) f64);
 

@@ -1,7 +1,9 @@
-//! Raft as a conversation: an election, a write, a conflict. Begin here; `figure2` has a test for each sentence of the paper.
+//! Transcripts of an election, a write and a log conflict. Read these first, and then the tests in
+//! `figure2`, which cover each sentence of the paper's rules.
 //!
-//! In the scripts, a line with `>` is what happens. Below it stands all that three servers say to each other until they are quiet,
-//! and what changes. The test plays each script and compares every word.
+//! In each script, a line that starts with `>` is an event. The lines below it show the resulting
+//! messages and state changes of three servers. The test replays the script, and compares the
+//! output exactly.
 
 use std::{collections::VecDeque, fmt::Write, time::Duration};
 
@@ -14,13 +16,13 @@ use raft::{
 };
 
 const SERVERS: usize = 3;
-/// Longer than any election timeout, and than a heartbeat interval.
+/// Longer than any election timeout or heartbeat interval.
 const STEP: Duration = Duration::from_secs(1);
 
 struct Group {
     servers: Vec<Core>,
     now: Time,
-    /// Nothing reaches these servers, or leaves them.
+    /// The servers that are disconnected.
     cut_off: Vec<ServerId>,
     text: String,
 }
@@ -56,7 +58,7 @@ impl Group {
         }
     }
 
-    /// Lets one server do something, and all talk until nobody has anything to say.
+    /// Applies an event to one server, and delivers messages until none are left.
     fn change(&mut self, first: ServerId, event: impl FnOnce(&mut Core)) {
         let mut messages = VecDeque::new();
         self.step(first, &mut messages, event);
@@ -65,19 +67,19 @@ impl Group {
             writeln!(
                 self.text,
                 "{from} → {to}: {}{}",
-                said(&request),
+                describe_request(&request),
                 if is_lost { " (lost)" } else { "" }
             )
             .unwrap();
             if is_lost {
-                // The sender waits for a reply, and goes on with its next heartbeat.
+                // The request is lost, so the sender retries with its next heartbeat.
                 continue;
             }
             let now = self.now;
             match request {
                 Request::RequestVote(args) => {
                     let reply = self.step(to, &mut messages, |core| core.request_vote(args, now));
-                    writeln!(self.text, "{from} ← {to}: {}", voted(reply)).unwrap();
+                    writeln!(self.text, "{from} ← {to}: {}", describe_vote(reply)).unwrap();
                     self.step(from, &mut messages, |core| {
                         core.request_vote_reply(to, args.term, reply, now);
                     });
@@ -85,7 +87,7 @@ impl Group {
                 Request::AppendEntries(args) => {
                     let sent = args.sent(seq);
                     let reply = self.step(to, &mut messages, |core| core.append_entries(args, now));
-                    writeln!(self.text, "{from} ← {to}: {}", answered(reply)).unwrap();
+                    writeln!(self.text, "{from} ← {to}: {}", describe_append_reply(reply)).unwrap();
                     self.step(from, &mut messages, |core| {
                         core.append_entries_reply(to, sent, reply, now);
                     });
@@ -95,7 +97,7 @@ impl Group {
         }
     }
 
-    /// One event on one server, and what follows from it there.
+    /// Passes one input to a server, and records the resulting changes.
     fn step<T>(
         &mut self,
         server: ServerId,
@@ -125,7 +127,7 @@ fn text(command: &[u8]) -> String {
     String::from_utf8_lossy(command).into_owned()
 }
 
-fn said(request: &Request) -> String {
+fn describe_request(request: &Request) -> String {
     match request {
         Request::RequestVote(RequestVoteArgs { term, last_log_index, last_log_term, .. }) => {
             format!(
@@ -151,11 +153,11 @@ fn said(request: &Request) -> String {
     }
 }
 
-fn voted(RequestVoteReply { term, vote_granted }: RequestVoteReply) -> String {
+fn describe_vote(RequestVoteReply { term, vote_granted }: RequestVoteReply) -> String {
     format!("{} in term {term}", if vote_granted { "you have my vote" } else { "no vote" })
 }
 
-fn answered(reply: AppendEntriesReply) -> String {
+fn describe_append_reply(reply: AppendEntriesReply) -> String {
     match reply.conflict {
         Some(at) => {
             format!("no, we agree up to {} of term {} at most", at.conflict_index, at.conflict_term)
@@ -165,8 +167,8 @@ fn answered(reply: AppendEntriesReply) -> String {
     }
 }
 
-/// Plays a script, and compares what is said with what stands there.
-fn holds(script: &str) {
+/// Replays a script, and compares the output with its text.
+fn check_script(script: &str) {
     let mut group = Group::new();
     for line in script.lines() {
         if let Some(event) = line.strip_prefix("> ") {
@@ -180,15 +182,15 @@ fn holds(script: &str) {
 
 #[test]
 fn an_election() {
-    holds(include_str!("election.txt"));
+    check_script(include_str!("election.txt"));
 }
 
 #[test]
 fn a_write() {
-    holds(include_str!("write.txt"));
+    check_script(include_str!("write.txt"));
 }
 
 #[test]
 fn a_conflict() {
-    holds(include_str!("conflict.txt"));
+    check_script(include_str!("conflict.txt"));
 }

@@ -1,4 +1,4 @@
-//! What has ever happened, and the properties of Figure 3 that must hold for it.
+//! Records the history of a run, and checks the properties of Figure 3 against it.
 
 use std::collections::BTreeMap;
 
@@ -6,21 +6,21 @@ use raft::{Index, ServerId, Term, log::Entry, log::Log, state::Core};
 
 use crate::server::{COMMAND_BYTES, Server};
 
-/// What no server may contradict.
+/// The leaders and commits so far, which no server may contradict.
 #[derive(Debug, Default)]
 pub(crate) struct History {
     /// The leader of each term, and its incarnation.
     leaders: BTreeMap<Term, (ServerId, u32)>,
-    /// Every entry that was ever committed, from index 1 on, with the term in which it was.
+    /// Every committed entry from index 1 on, with the term in which it was committed.
     committed: Vec<(Entry, Term)>,
-    /// The commands of these entries, one after the other.
+    /// The concatenated commands of those entries.
     commands: Vec<u8>,
     /// Highest commit index of each server in its present incarnation.
     seen: Vec<(u32, Index)>,
     pub(crate) count: Count,
 }
 
-/// How much has happened: a simulation in which nothing does proves nothing.
+/// Counts events, so that a test can verify that its simulation did something.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Count {
     pub(crate) elections: usize,
@@ -51,7 +51,7 @@ impl History {
         if status.role == "leader" {
             news |= self.election_safety(status.term, (me, server.incarnation));
         }
-        news |= self.note_committed(core, me, server.incarnation);
+        news |= self.record_committed(core, me, server.incarnation);
         self.state_machine_safety(&server.state);
         for other in servers.iter().filter_map(|other| other.core.as_ref()) {
             log_matching(core.log(), other.log());
@@ -63,7 +63,7 @@ impl History {
         }
     }
 
-    /// §5.2: at most one leader can be elected in a given term. True if this is its first event as one.
+    /// §5.2: at most one leader can be elected in a given term. Returns true if this leader is new.
     fn election_safety(&mut self, term: Term, leader: (ServerId, u32)) -> bool {
         let is_new = !self.leaders.contains_key(&term);
         let first = *self.leaders.entry(term).or_insert(leader);
@@ -72,8 +72,9 @@ impl History {
         is_new
     }
 
-    /// Takes down what `me` knows to be committed beyond what all knew; no two may differ in it. True if it is news.
-    fn note_committed(&mut self, core: &Core, me: ServerId, incarnation: u32) -> bool {
+    /// Checks that the commits of `me` agree with earlier ones, and records them. Returns true if
+    /// any were new.
+    fn record_committed(&mut self, core: &Core, me: ServerId, incarnation: u32) -> bool {
         let status = core.status();
         let (seen_in, seen) = self.seen[me];
         assert!(
@@ -109,7 +110,8 @@ impl History {
         );
     }
 
-    /// §5.4: an entry that was committed in a term is in the logs of the leaders of all higher terms.
+    /// §5.4: an entry that was committed in a term is in the logs of the leaders of all higher
+    /// terms.
     fn leader_completeness(&self, log: &Log, term: Term) {
         for (index, (entry, _)) in
             (1..).zip(&self.committed).filter(|(_, (_, committed_in))| *committed_in < term)
@@ -120,7 +122,8 @@ impl History {
     }
 }
 
-/// §5.3: if two logs contain an entry with the same index and term, they are identical up to that index.
+/// §5.3: if two logs contain an entry with the same index and term, they are identical up to that
+/// index.
 fn log_matching(one: &Log, other: &Log) {
     let first = one.last_included_index().max(other.last_included_index()) + 1;
     let last = one.last_index().min(other.last_index());

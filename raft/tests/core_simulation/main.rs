@@ -1,7 +1,6 @@
-//! Goal: Figure 3 of the paper holds at every moment, whatever the network and the machines do; and once they behave,
-//! the servers agree.
-//! Method: three or five servers without I/O in a simulation, made from a seed: delays, losses, duplicates,
-//! partitions, crashes at the worst moments, snapshots. The properties are checked after every event.
+//! Checks the properties of Figure 3 after every event of a seeded simulation of three or five
+//! cores. It has delays, losses, duplicates, partitions, crashes and snapshots. Once the faults
+//! stop, the servers must agree.
 
 mod history;
 mod rejections;
@@ -15,8 +14,9 @@ use simulation::{Faults, Simulation};
 
 const SEEDS: std::ops::Range<u64> = 0..200;
 
-/// One run for each seed: a time with faults in which only safety counts, then one without in which all must agree.
-fn live(servers: usize, faults: &Faults) -> Count {
+/// Runs each seed: first with faults, checking only safety, and then without, until all servers
+/// agree.
+fn simulate(servers: usize, faults: &Faults) -> Count {
     let mut total = Count::default();
     for seed in SEEDS {
         println!("{servers} servers, seed {seed}");
@@ -44,27 +44,27 @@ fn assert_some_lag_behind(total: Count) {
     );
 }
 
-/// Three servers, everything that can go wrong.
+/// Three servers with all kinds of faults.
 #[test]
-fn three_servers_in_a_storm() {
-    let total = live(3, &Faults::MANY);
+fn three_servers_with_all_faults() {
+    let total = simulate(3, &Faults::MANY);
     assert_eventful(total);
     assert_some_lag_behind(total);
 }
 
-/// Five servers, everything that can go wrong.
+/// Five servers with all kinds of faults.
 #[test]
-fn five_servers_in_a_storm() {
-    let total = live(5, &Faults::MANY);
+fn five_servers_with_all_faults() {
+    let total = simulate(5, &Faults::MANY);
     assert_eventful(total);
     assert_some_lag_behind(total);
 }
 
-/// Five servers whose leaders crash before their entries are everywhere, so that entries of older terms are taken up
-/// again by later leaders: Figure 8 (§5.4.2).
+/// Leaders crash before their entries are fully replicated, so later leaders inherit entries from
+/// older terms, as in Figure 8 (§5.4.2).
 #[test]
 fn five_servers_whose_leaders_crash() {
-    assert_eventful(live(5, &Faults::FIGURE_8));
+    assert_eventful(simulate(5, &Faults::FIGURE_8));
 }
 
 /// A network without faults, and servers that do not crash: one leader is elected and stays.

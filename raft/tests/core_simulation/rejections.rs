@@ -1,5 +1,5 @@
-//! The faster back-up (end of §5.3): a leader finds the place where a follower's log agrees with its own after at most
-//! one rejected AppendEntries per conflicting term, not per entry.
+//! The faster back-up (end of §5.3): a leader finds the place where a follower's log agrees with
+//! its own after at most one rejected AppendEntries per conflicting term, not per entry.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -19,7 +19,8 @@ const LEADER: usize = 0;
 const FOLLOWER: usize = 1;
 const VOTER: usize = 2;
 
-/// Server `me` of three in `term`, with a log of these terms, of which the first `dropped` are in a snapshot.
+/// Server `me` of three in `term`, with a log of these terms, of which the first `dropped` are in a
+/// snapshot.
 fn server(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
     let last_included_term = if dropped == 0 { 0 } else { log[dropped - 1] };
     let head = Head {
@@ -34,7 +35,7 @@ fn server(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
     Core::new(me, 3, Saved { head, entries, snapshot: Bytes::new() }, 1, Time::ZERO)
 }
 
-/// The leader of `term`, by the vote of the third server, which then falls silent.
+/// Returns the leader of `term`, elected by the third server, which takes no further part.
 fn leader(term: Term, log: &[Term], dropped: usize) -> Core {
     let mut leader = server(LEADER, term - 1, log, dropped);
     leader.tick(NOW);
@@ -44,7 +45,7 @@ fn leader(term: Term, log: &[Term], dropped: usize) -> Core {
     leader
 }
 
-/// Carries one request to the follower and its answer back. True if it was rejected.
+/// Delivers one request and its reply. Returns true if the follower rejected it.
 fn deliver(leader: &mut Core, follower: &mut Core, message: Message) -> bool {
     let seq = message.seq;
     match message.request {
@@ -65,7 +66,7 @@ fn deliver(leader: &mut Core, follower: &mut Core, message: Message) -> bool {
     }
 }
 
-/// Lets the leader replicate one command of its own, with all before it. How many requests were rejected on the way.
+/// Replicates the leader's log and one new command, and returns the number of rejected requests.
 fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
     leader.start(Bytes::from("the leader's own"));
     let mut rejected = 0;
@@ -90,13 +91,13 @@ fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
     rejected
 }
 
-/// The terms in `log` from the first place where it differs from the other.
+/// Returns the number of distinct terms in `log` after its first `common` entries.
 fn conflicting_terms(log: &[Term], common: usize) -> usize {
     log[common..].iter().collect::<BTreeSet<_>>().len()
 }
 
-/// Two logs that real servers could have: they share a beginning, and after that no term is in both, since a term's
-/// only leader wrote its entries into one place.
+/// Returns two logs that real servers could have. They share a prefix, and have no term in common
+/// after it.
 fn divergent_logs(rng: &mut SmallRng) -> (Vec<Term>, [Vec<Term>; 2]) {
     let mut common = Vec::new();
     let mut term = 1;
@@ -106,7 +107,7 @@ fn divergent_logs(rng: &mut SmallRng) -> (Vec<Term>, [Vec<Term>; 2]) {
     }
     let mut logs = [common.clone(), common.clone()];
     for term in term..term + rng.random_range(0..20) {
-        // One term in eight belongs to a leader that neither has heard of.
+        // One term in eight has no entries in either log.
         if !rng.random_ratio(1, 8) {
             let length = if rng.random_ratio(1, 10) { 200 } else { rng.random_range(1..20) };
             logs[usize::from(rng.random::<bool>())].extend(vec![term; length]);
@@ -132,18 +133,19 @@ fn the_followers_of_figure_7() {
     }
 }
 
-/// The worst case: terms take turns between the two logs, and each rejection rules out one on either side.
+/// The worst case: the terms alternate between the two logs, so each rejection rules out only one
+/// term on each side.
 #[test]
-fn terms_that_take_turns() {
+fn alternating_terms() {
     let [odd, even] = [1, 2]
         .map(|first| (first..=40).step_by(2).flat_map(|term| [term; 50]).collect::<Vec<Term>>());
     let rejected = rejections(&mut leader(41, &even, 0), &mut server(FOLLOWER, 40, &odd, 0));
     assert_eq!(rejected, 20);
 }
 
-/// Random divergent logs: at most one rejection per conflicting term. The leader counts its own terms that the
-/// follower lacks; the follower counts its terms that must go, and the first attempt, made before the leader knows
-/// anything.
+/// With random divergent logs, there is at most one rejection per conflicting term. The bound
+/// counts either the leader's terms that the follower lacks, or the follower's terms that must be
+/// deleted plus the leader's first, uninformed attempt.
 #[test]
 fn at_most_one_rejection_per_conflicting_term() {
     let mut total = 0;

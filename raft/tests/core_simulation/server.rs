@@ -1,4 +1,5 @@
-//! One server of the simulation: a core, its disk, and a service whose state is the list of all commands.
+//! One server of the simulation: a core, its disk, and a service whose state is the list of all
+//! commands.
 
 use bytes::Bytes;
 use raft::{
@@ -8,7 +9,7 @@ use raft::{
     state::{Core, Saved},
 };
 
-/// Every command has this many bytes, so that the commands up to an index are the first so many bytes of the state.
+/// The size of every command. The state up to an index is therefore a prefix of known length.
 pub(crate) const COMMAND_BYTES: usize = 8;
 
 /// A server, up or down.
@@ -16,19 +17,19 @@ pub(crate) const COMMAND_BYTES: usize = 8;
 pub(crate) struct Server {
     /// `None` while it is down.
     pub(crate) core: Option<Core>,
-    /// How often it has come up. An answer to an earlier incarnation is lost.
+    /// The number of times that it has started. A reply to an earlier incarnation is lost.
     pub(crate) incarnation: u32,
-    /// All commands that were applied, one after the other.
+    /// The concatenation of all applied commands.
     pub(crate) state: Vec<u8>,
     disk: Saved,
 }
 
-/// Where a server crashes within one event.
+/// The point within an event at which a server crashes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum CrashPoint {
-    /// Nothing of the event is left.
+    /// The event's changes are lost.
     BeforeSaving,
-    /// What the event changed is saved, but no message has left.
+    /// The event's changes are saved, but no message has been sent.
     BeforeSending,
 }
 
@@ -37,8 +38,8 @@ impl Server {
         Server { core: None, incarnation: 0, state: Vec::new(), disk: Saved::default() }
     }
 
-    /// Comes up with what the disk holds.
-    pub(crate) fn come_up(&mut self, me: usize, servers: usize, seed: u64, now: Time) {
+    /// Starts the server from the contents of its disk.
+    pub(crate) fn start_server(&mut self, me: usize, servers: usize, seed: u64, now: Time) {
         self.incarnation += 1;
         self.state = self.disk.snapshot.to_vec();
         self.core = Some(Core::new(me, servers, self.disk.clone(), seed, now));
@@ -48,7 +49,7 @@ impl Server {
         self.core = None;
     }
 
-    /// The core and what it shows, while it is up.
+    /// Returns the core and its status, if the server is running.
     pub(crate) fn up(&self) -> Option<(&Core, Status)> {
         self.core.as_ref().map(|core| (core, core.status()))
     }
@@ -58,7 +59,8 @@ impl Server {
         (self.state.len() / COMMAND_BYTES) as Index
     }
 
-    /// Saves, then hands out what is to be sent. Nothing may be different on disk and in memory after that.
+    /// Saves the core's changes, checks that the disk now matches the core, and returns the
+    /// messages to send.
     pub(crate) fn drain(&mut self, now: Time, crash: Option<CrashPoint>) -> Vec<Message> {
         let Some(core) = &mut self.core else { return Vec::new() };
         let ready = core.take_ready(now);
@@ -97,7 +99,7 @@ impl Server {
         }
     }
 
-    /// Hands at most `count_max` messages to the service; true if there was a snapshot among them.
+    /// Applies at most `count_max` messages. Returns true if one of them was a snapshot.
     pub(crate) fn apply(&mut self, count_max: usize) -> bool {
         let Some(core) = &mut self.core else { return false };
         let mut was_reset = false;
@@ -136,7 +138,7 @@ impl Server {
     }
 }
 
-/// The plainest storage: exactly what a change says.
+/// Applies a change to the simulated disk.
 fn save(disk: &mut Saved, persist: Persist) {
     let Persist { head, from, entries, snapshot } = persist;
     let kept = head.last_included_index + 1..from;

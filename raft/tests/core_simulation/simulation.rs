@@ -1,4 +1,5 @@
-//! The simulation around the servers: a clock that jumps from event to event, and a network with faults.
+//! The simulation around the servers: a clock that jumps from event to event, and a network with
+//! faults.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -18,7 +19,7 @@ use crate::{
     server::{CrashPoint, Server},
 };
 
-/// How bad it gets. Chances are per thousand.
+/// The faults of a simulation. Probabilities are per thousand.
 #[derive(Debug)]
 pub(crate) struct Faults {
     /// A message is lost.
@@ -31,7 +32,7 @@ pub(crate) struct Faults {
     crash: u32,
     /// A leader crashes soon after it has taken a command.
     usurped: u32,
-    /// Mean time between changes of who is up, and who can talk to whom.
+    /// The mean time between crashes, restarts and changes to the partitions.
     change_interval: Duration,
     /// Mean time between two commands.
     idle_for: Duration,
@@ -48,7 +49,7 @@ impl Faults {
         change_interval: Duration::from_secs(1_000_000),
         idle_for: Duration::from_millis(100),
     };
-    /// A little of everything.
+    /// All kinds of faults.
     pub(crate) const MANY: Faults = Faults {
         lost: 80,
         doubled: 80,
@@ -58,7 +59,8 @@ impl Faults {
         change_interval: Duration::from_millis(400),
         ..Faults::NONE
     };
-    /// Leaders seldom see their entries through, and the next one has time to find them before it has its own.
+    /// Leaders usually crash before they commit, and the next leader inherits their entries before
+    /// it gets a command.
     pub(crate) const FIGURE_8: Faults = Faults {
         lost: 300,
         doubled: 20,
@@ -70,18 +72,18 @@ impl Faults {
     };
 }
 
-/// What can happen.
+/// An event of the simulation.
 #[derive(Clone, Debug)]
 enum Event {
     /// A request arrives.
     Request { from: ServerId, incarnation: u32, message: Message },
     /// The answer to a request arrives at the server that sent it.
     Reply { to: ServerId, incarnation: u32, message: Message, reply: Reply },
-    /// A client has a command for everybody who believes to lead.
+    /// A client submits a command to every server that believes it is the leader.
     Client,
     /// A server crashes.
     Crash(ServerId),
-    /// A server crashes or starts, or the network is cut or whole again.
+    /// A server crashes or starts, or the network is partitioned or healed.
     Change,
 }
 
@@ -90,7 +92,7 @@ enum Reply {
     Vote(RequestVoteReply),
     Append(AppendEntriesReply),
     Install(InstallSnapshotReply),
-    /// The request or its answer was lost, and the sender learns it.
+    /// The request or its reply was lost, and the call fails.
     None,
 }
 
@@ -98,9 +100,9 @@ pub(crate) struct Simulation {
     now: Time,
     rng: SmallRng,
     servers: Vec<Server>,
-    /// Who can talk to whom: those with the same number.
+    /// The partition of each server. Servers can communicate only within their partition.
     side: Vec<u32>,
-    /// Events to come, by time; the number keeps events of the same time apart.
+    /// Future events, ordered by time and then by a sequence number.
     events: BTreeMap<(Time, u64), Event>,
     event_count: u64,
     command_count: u64,
@@ -119,7 +121,7 @@ impl Simulation {
             command_count: 0,
             history: History::new(servers),
         };
-        (0..servers).for_each(|me| simulation.come_up(me));
+        (0..servers).for_each(|me| simulation.start_server(me));
         simulation.schedule(Time::ZERO, Event::Client);
         simulation.schedule(Time::ZERO, Event::Change);
         simulation
@@ -129,7 +131,7 @@ impl Simulation {
         self.history.count
     }
 
-    /// Lets this much time pass in this weather.
+    /// Runs the simulation for this long with these faults.
     pub(crate) fn run(&mut self, faults: &Faults, time: Duration) {
         let end = self.now + time;
         let mut events_left = 1_000_000;
@@ -140,13 +142,13 @@ impl Simulation {
         }
     }
 
-    /// Ends all faults; then every server must soon have applied everything, old and new.
+    /// Stops all faults, and checks that every server soon applies all old and new commands.
     pub(crate) fn run_without_faults_until_all_agree(&mut self) {
         self.side.fill(0);
         self.events.retain(|_, event| !matches!(event, Event::Crash(_)));
         for me in 0..self.servers.len() {
             if self.servers[me].core.is_none() {
-                self.come_up(me);
+                self.start_server(me);
             }
         }
         self.run(&Faults::NONE, Duration::from_secs(5));
@@ -173,12 +175,12 @@ impl Simulation {
         self.rng.random_ratio(per_thousand, 1000)
     }
 
-    fn come_up(&mut self, me: ServerId) {
+    fn start_server(&mut self, me: ServerId) {
         let (servers, seed) = (self.servers.len(), self.rng.random());
-        self.servers[me].come_up(me, servers, seed, self.now);
+        self.servers[me].start_server(me, servers, seed, self.now);
     }
 
-    /// The next thing to happen: the next event, or a timer that runs out before it.
+    /// Runs the next event, or the next timer if that is earlier.
     fn next_event(&mut self, faults: &Faults) {
         let deadline =
             |(me, server): (ServerId, &Server)| Some((server.core.as_ref()?.next_deadline(), me));
@@ -192,12 +194,12 @@ impl Simulation {
             _ => {
                 let ((at, _), event) = self.events.pop_first().expect("something always happens");
                 self.now = at;
-                self.happen(event, faults);
+                self.handle_event(event, faults);
             }
         }
     }
 
-    fn happen(&mut self, event: Event, faults: &Faults) {
+    fn handle_event(&mut self, event: Event, faults: &Faults) {
         match event {
             Event::Request { from, incarnation, message } => {
                 self.request(from, incarnation, message, faults);
@@ -232,7 +234,7 @@ impl Simulation {
         }
     }
 
-    /// One event on one server, then its work in the order of the contract: save, send, apply.
+    /// Passes one input to a server, and then saves, sends and applies, in that order.
     fn step<T>(
         &mut self,
         me: ServerId,
@@ -250,7 +252,7 @@ impl Simulation {
             }
             self.drain(me, faults);
         }
-        // A reply does not leave a server that has crashed on the way.
+        // A server that crashes while it handles a request sends no reply.
         self.servers[me].core.is_some().then_some(outcome)
     }
 
@@ -263,14 +265,15 @@ impl Simulation {
         self.history.check(&self.servers, me);
         let incarnation = self.servers[me].incarnation;
         for message in messages {
-            self.travel(faults, Event::Request { from: me, incarnation, message });
+            self.send_message(faults, Event::Request { from: me, incarnation, message });
         }
     }
 
     // --- The network ---
 
-    /// A message sets out. It may arrive, late or twice; or be lost, and then its sender may learn of it.
-    fn travel(&mut self, faults: &Faults, event: Event) {
+    /// Sends a message, which may be delayed, duplicated or lost. A loss may be reported to the
+    /// sender.
+    fn send_message(&mut self, faults: &Faults, event: Event) {
         if self.happens(faults.lost) {
             if let (true, Event::Request { from, incarnation, message }) =
                 (self.rng.random(), event)
@@ -302,7 +305,7 @@ impl Simulation {
             Request::InstallSnapshot(args) => Reply::Install(core.install_snapshot(args, now)),
         });
         if let Some(reply) = reply {
-            self.travel(faults, Event::Reply { to: from, incarnation, message, reply });
+            self.send_message(faults, Event::Reply { to: from, incarnation, message, reply });
         }
     }
 
@@ -341,14 +344,14 @@ impl Simulation {
         self.servers[me].crash();
     }
 
-    /// One thing becomes different: a server is up or down, the network is in two parts or whole.
+    /// Crashes or starts one server, or partitions or heals the network.
     fn change(&mut self) {
         let me = self.rng.random_range(0..self.servers.len());
         match self.rng.random_range(0..5) {
             0 => self.crash(me),
             1 | 2 => (0..self.servers.len()).for_each(|me| {
                 if self.servers[me].core.is_none() && self.rng.random() {
-                    self.come_up(me);
+                    self.start_server(me);
                 }
             }),
             3 => self.side = (0..self.servers.len()).map(|_| self.rng.random_range(0..2)).collect(),

@@ -6,7 +6,7 @@ use raft::{
     state::Core,
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 fn receive(server: &mut Core, args: AppendEntriesArgs) -> AppendEntriesReply {
     server.append_entries(args, Time::ZERO)
@@ -25,16 +25,16 @@ fn conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
 /// entries, the entries, and the leader's commit index.
 #[test]
 fn a_request_says_who_leads_and_where_the_entries_belong() {
-    let mut leader = leader_in_peace(3, &[1, 2]);
+    let mut leader = established_leader(3, &[1, 2]);
     leader.start(command(3, 3));
     leader.start(command(4, 3));
     let expected = AppendEntriesArgs { leader_id: ME, ..append(3, (2, 2), &[3, 3], 0) };
-    assert_eq!(append_of(&send_to(&mut leader, 4, NOON)), &expected);
+    assert_eq!(append_of(&send_to(&mut leader, 4, ELECTION_TIME)), &expected);
 }
 
 /// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
 #[test]
-fn the_answer_bears_the_current_term() {
+fn the_reply_carries_the_current_term() {
     let mut server = follower(5, &[]);
     for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
         assert_eq!(receive(&mut server, heartbeat(asked, (0, 0), 0)).term, answered);
@@ -98,7 +98,7 @@ fn step_2_the_end_of_the_snapshot_is_part_of_the_log() {
 /// §7, step 2: earlier entries in the snapshot match, because they are committed and so every
 /// leader has them (§5.4.3).
 #[test]
-fn step_2_what_is_in_the_snapshot_agrees() {
+fn step_2_entries_in_the_snapshot_match() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
     assert!(receive(&mut server, append(5, (1, 1), &[1, 1, 3, 5], 0)).success);
     assert_eq!(server.log().entry(5).unwrap().command, command(5, 5));
@@ -155,7 +155,7 @@ fn step_4_known_entries_are_not_appended_again() {
 
 /// §5.3, step 5: the follower's commit index follows the leader's.
 #[test]
-fn step_5_the_leaders_commit_index_is_taken_over() {
+fn step_5_the_leaders_commit_index_is_adopted() {
     let mut server = follower(5, &[1, 1]);
     receive(&mut server, append(5, (2, 1), &[5, 5], 3));
     assert_eq!(server.status().commit_index, 3);
@@ -172,7 +172,7 @@ fn step_5_nothing_after_the_last_new_entry_is_committed() {
 
 /// §5.3, step 5: for a heartbeat, the last "new" entry is the one at `prev_log_index`.
 #[test]
-fn step_5_a_heartbeat_commits_what_it_vouches_for() {
+fn step_5_a_heartbeat_commits_only_up_to_prev_log_index() {
     let mut server = follower(5, &[1, 1, 1, 1]);
     receive(&mut server, heartbeat(5, (3, 1), 4));
     assert_eq!(server.status().commit_index, 3);

@@ -9,14 +9,14 @@ use raft::{
     timing::{APPEND_BYTES_MAX, HEARTBEAT_INTERVAL},
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 /// Returns the previous index and term of the leader's next request, after follower 1 has refused
 /// its heartbeat with `conflict`.
-fn goes_on_after(leader: &mut Core, conflict: (Index, Term)) -> (Index, Term) {
-    let heartbeat = send_to(leader, 1, NOON);
-    refuse(leader, &heartbeat, conflict, NOON);
-    prev(&send_to(leader, 1, NOON))
+fn retries_after(leader: &mut Core, conflict: (Index, Term)) -> (Index, Term) {
+    let heartbeat = send_to(leader, 1, ELECTION_TIME);
+    refuse(leader, &heartbeat, conflict, ELECTION_TIME);
+    prev(&send_to(leader, 1, ELECTION_TIME))
 }
 
 fn prev(message: &Message) -> (Index, Term) {
@@ -28,87 +28,87 @@ fn prev(message: &Message) -> (Index, Term) {
 #[test]
 fn after_a_refusal_the_leader_goes_back_and_tries_again() {
     let mut leader = leader(6, &[1, 1, 4]);
-    let heartbeat = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &heartbeat, (2, 1), NOON);
-    let again = send_to(&mut leader, 1, NOON);
+    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &heartbeat, (2, 1), ELECTION_TIME);
+    let again = send_to(&mut leader, 1, ELECTION_TIME);
     assert_eq!((prev(&again), append_of(&again).entries.clone()), ((2, 1), entries(3, &[4])));
 }
 
 /// End of §5.3: a follower with a short log is sent the entries after its last one.
 #[test]
 fn a_short_follower_is_continued_from_its_end() {
-    assert_eq!(goes_on_after(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
+    assert_eq!(retries_after(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
 }
 
 /// End of §5.3: the leader's terms above the follower's cannot match, so it skips them all.
 #[test]
 fn the_leader_skips_its_terms_above_the_followers() {
-    assert_eq!(goes_on_after(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
+    assert_eq!(retries_after(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
 }
 
 /// End of §5.3: if the leader also has the follower's conflicting term, the logs may agree up to
 /// the end of that term.
 #[test]
-fn the_leader_meets_the_follower_in_a_term_of_both() {
-    assert_eq!(goes_on_after(&mut leader(7, &[1, 2, 2, 5, 5, 6]), (4, 2)), (3, 2));
+fn the_leader_backs_up_to_the_end_of_a_shared_term() {
+    assert_eq!(retries_after(&mut leader(7, &[1, 2, 2, 5, 5, 6]), (4, 2)), (3, 2));
 }
 
 /// §5.3: a follower without any entry is sent everything.
 #[test]
 fn an_empty_follower_is_sent_everything() {
-    assert_eq!(goes_on_after(&mut leader(7, &[2, 2, 5]), (0, 0)), (0, 0));
+    assert_eq!(retries_after(&mut leader(7, &[2, 2, 5]), (0, 0)), (0, 0));
 }
 
 /// §5.3: a follower keeps the entries that it has accepted, so no refusal makes the leader back up
 /// past them.
 #[test]
-fn the_leader_never_goes_back_behind_a_match() {
-    let mut leader = leader_in_peace(7, &[1, 2, 3]);
+fn the_leader_never_backs_up_past_match_index() {
+    let mut leader = established_leader(7, &[1, 2, 3]);
     leader.start(command(4, 7));
-    let append = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &append, (1, 1), NOON);
-    assert_eq!(prev(&send_to(&mut leader, 1, NOON)), (3, 3));
+    let append = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &append, (1, 1), ELECTION_TIME);
+    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
 }
 
 /// §5.3: a late refusal of an earlier attempt does not make the leader back up again.
 #[test]
 fn a_late_refusal_is_ignored() {
     let mut leader = leader(7, &[1, 2, 3, 4]);
-    let first = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &first, (3, 3), NOON);
-    let second = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &first, (1, 1), NOON);
-    accept(&mut leader, &second, NOON);
+    let first = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &first, (3, 3), ELECTION_TIME);
+    let second = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &first, (1, 1), ELECTION_TIME);
+    accept(&mut leader, &second, ELECTION_TIME);
     leader.start(command(5, 7));
-    assert_eq!(prev(&send_to(&mut leader, 1, NOON)), (4, 4));
+    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME)), (4, 4));
 }
 
 /// §5.3: a late refusal does not change the attempt that is in flight either.
 #[test]
 fn a_late_refusal_does_not_disturb_the_next_attempt() {
     let mut leader = leader(7, &[1, 2, 3, 4]);
-    let first = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &first, (3, 3), NOON);
-    assert_eq!(prev(&send_to(&mut leader, 1, NOON)), (3, 3));
-    refuse(&mut leader, &first, (1, 1), NOON);
-    assert_eq!(prev(&send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL)), (3, 3));
+    let first = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &first, (3, 3), ELECTION_TIME);
+    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
+    refuse(&mut leader, &first, (1, 1), ELECTION_TIME);
+    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)), (3, 3));
 }
 
 /// §5.1: a success from an older term says nothing about the log in this term.
 #[test]
 fn a_reply_to_an_older_term_is_ignored() {
-    let mut server = leader_in_peace(2, &[]);
+    let mut server = established_leader(2, &[]);
     server.start(command(1, 2));
     server.start(command(2, 2));
-    let old = send(&mut server, NOON);
+    let old = send(&mut server, ELECTION_TIME);
     // The leader of term 3 deletes both entries. Then server 0 leads again, with different entries
     // at those indexes.
-    server.append_entries(append(3, (0, 0), &[3], 0), NOON);
-    server.tick(EVENING);
-    drop(send(&mut server, EVENING));
-    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 4, vote(4), EVENING));
+    server.append_entries(append(3, (0, 0), &[3], 0), ELECTION_TIME);
+    server.tick(LATER);
+    drop(send(&mut server, LATER));
+    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 4, vote(4), LATER));
     server.start(command(2, 4));
-    old.iter().for_each(|message| accept(&mut server, message, EVENING));
+    old.iter().for_each(|message| accept(&mut server, message, LATER));
     assert_eq!(server.status().commit_index, 0);
 }
 
@@ -116,57 +116,60 @@ fn a_reply_to_an_older_term_is_ignored() {
 /// together.
 #[test]
 fn commands_that_arrive_together_travel_together() {
-    let mut leader = leader_in_peace(2, &[]);
+    let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let first = send_to(&mut leader, 1, NOON);
+    let first = send_to(&mut leader, 1, ELECTION_TIME);
     leader.start(command(2, 2));
     leader.start(command(3, 2));
-    assert_eq!(receivers(&send(&mut leader, NOON)), []);
-    accept(&mut leader, &first, NOON);
-    assert_eq!(append_of(&send_to(&mut leader, 1, NOON)).entries, entries(2, &[2, 2]));
+    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME)), []);
+    accept(&mut leader, &first, ELECTION_TIME);
+    assert_eq!(append_of(&send_to(&mut leader, 1, ELECTION_TIME)).entries, entries(2, &[2, 2]));
 }
 
 /// §5.3: the leader "retries indefinitely", so a lost request is sent again.
 #[test]
 fn a_lost_request_is_sent_again() {
-    let mut leader = leader_in_peace(2, &[]);
+    let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let lost = send_to(&mut leader, 1, NOON);
+    let lost = send_to(&mut leader, 1, ELECTION_TIME);
     leader.no_answer(1, lost.seq, 2);
-    assert_eq!(append_of(&send_to(&mut leader, 1, NOON)), append_of(&lost));
+    assert_eq!(append_of(&send_to(&mut leader, 1, ELECTION_TIME)), append_of(&lost));
 }
 
 /// §5.3: a lost request is sent again even if the loss is never reported.
 #[test]
 fn an_unanswered_request_is_sent_again_with_the_next_heartbeat() {
-    let mut leader = leader_in_peace(2, &[]);
+    let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let lost = send_to(&mut leader, 1, NOON);
-    assert_eq!(append_of(&send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL)), append_of(&lost));
+    let lost = send_to(&mut leader, 1, ELECTION_TIME);
+    assert_eq!(
+        append_of(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)),
+        append_of(&lost)
+    );
 }
 
 /// §5.3: only the outcome of the latest request allows the next one to be sent.
 #[test]
-fn the_loss_of_an_older_request_frees_nothing() {
-    let mut leader = leader_in_peace(2, &[]);
+fn the_loss_of_an_older_request_triggers_no_resend() {
+    let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let old = send_to(&mut leader, 1, NOON);
-    drop(send(&mut leader, NOON + HEARTBEAT_INTERVAL));
+    let old = send_to(&mut leader, 1, ELECTION_TIME);
+    drop(send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL));
     leader.no_answer(1, old.seq, 2);
-    assert_eq!(receivers(&send(&mut leader, NOON + HEARTBEAT_INTERVAL)), []);
+    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)), []);
 }
 
 /// §5.3, arguments: a request carries as many entries as fit within the size limit, but at least
 /// one.
 #[test]
 fn a_request_has_a_size_limit() {
-    let mut leader = leader_in_peace(2, &[]);
+    let mut leader = established_leader(2, &[]);
     for size in [2, 2, 2, 6, 2].map(|fifths| fifths * APPEND_BYTES_MAX / 5) {
         leader.start(Bytes::from(vec![0; size]));
     }
     for count in [2, 1, 1, 1] {
-        let message = send_to(&mut leader, 1, NOON);
+        let message = send_to(&mut leader, 1, ELECTION_TIME);
         assert_eq!(append_of(&message).entries.len(), count);
-        accept(&mut leader, &message, NOON);
+        accept(&mut leader, &message, ELECTION_TIME);
     }
 }

@@ -8,7 +8,7 @@ use raft::{
     state::Core,
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 fn receive(server: &mut Core, args: InstallSnapshotArgs) -> InstallSnapshotReply {
     server.install_snapshot(args, Time::ZERO)
@@ -23,7 +23,7 @@ fn reset(index: Index, term: Term) -> ApplyMsg {
 
 /// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
 #[test]
-fn the_answer_bears_the_current_term() {
+fn the_reply_carries_the_current_term() {
     let mut server = follower(5, &[]);
     for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
         assert_eq!(receive(&mut server, install(asked, (asked, 4))).term, answered);
@@ -137,10 +137,10 @@ fn step_7_a_log_that_is_too_short_is_discarded() {
 fn step_8_the_service_is_reset() {
     let mut server = follower(5, &[]);
     receive(&mut server, install(5, (7, 4)));
-    assert!(server.take_ready(NOON).committed);
+    assert!(server.take_ready(ELECTION_TIME).committed);
     assert_eq!(apply(&mut server), [reset(7, 4)]);
     assert_eq!((server.status().commit_index, server.status().last_applied), (7, 7));
-    assert!(!server.take_ready(NOON).committed);
+    assert!(!server.take_ready(ELECTION_TIME).committed);
     assert_eq!(apply(&mut server), []);
 }
 
@@ -205,7 +205,7 @@ fn the_snapshot_is_saved_with_what_is_left_of_the_log() {
 
 /// §7: a snapshot can cover the whole log, which then continues after it.
 #[test]
-fn a_snapshot_of_the_whole_log_leaves_its_end() {
+fn a_snapshot_of_the_whole_log_keeps_the_last_index() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
     apply(&mut server);
     server.snapshot(3, state_at(3));
@@ -231,7 +231,7 @@ fn an_old_snapshot_is_ignored() {
 
 /// §7: a snapshot can cover only entries that have been applied.
 #[test]
-fn a_snapshot_of_the_future_is_ignored() {
+fn a_snapshot_of_unapplied_entries_is_ignored() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
     server.take_committed(1);
     server.snapshot(2, Bytes::from("future"));
@@ -240,7 +240,7 @@ fn a_snapshot_of_the_future_is_ignored() {
 
 /// §7: the service's snapshot is ignored if a newer one from the leader is waiting to be delivered.
 #[test]
-fn a_snapshot_under_way_to_the_service_is_not_undone() {
+fn a_pending_snapshot_from_the_leader_is_not_replaced() {
     let mut server = with_all_committed(follower(5, &[1, 2, 3]));
     apply(&mut server);
     receive(&mut server, install(5, (9, 4)));

@@ -7,15 +7,15 @@ use raft::{
     timing::HEARTBEAT_INTERVAL,
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 /// Returns a leader of term 5 and its request to follower 1, whose log ends with `last`. The leader
 /// has a snapshot up to (4, 2), followed by entries 5 and 6.
 fn leader_and_request(last: (u64, u64)) -> (Core, Message) {
     let mut leader = leader_with_snapshot(5, (4, 2), &[2, 3]);
-    let heartbeat = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &heartbeat, last, NOON);
-    let request = send_to(&mut leader, 1, NOON);
+    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &heartbeat, last, ELECTION_TIME);
+    let request = send_to(&mut leader, 1, ELECTION_TIME);
     (leader, request)
 }
 
@@ -52,8 +52,8 @@ fn a_request_holds_the_whole_snapshot() {
 #[test]
 fn after_the_snapshot_the_entries_follow() {
     let (mut leader, request) = leader_and_request((0, 0));
-    accept(&mut leader, &request, NOON);
-    let entries_after = send_to(&mut leader, 1, NOON);
+    accept(&mut leader, &request, ELECTION_TIME);
+    let entries_after = send_to(&mut leader, 1, ELECTION_TIME);
     assert_eq!(append_of(&entries_after).prev_log_index, 4);
     assert_eq!(append_of(&entries_after).entries, entries(5, &[2, 3]));
 }
@@ -63,9 +63,12 @@ fn after_the_snapshot_the_entries_follow() {
 fn the_snapshot_is_sent_again_as_a_heartbeat() {
     let (mut leader, request) = leader_and_request((0, 0));
     let later: Vec<_> =
-        send(&mut leader, NOON).into_iter().filter(|message| message.to == 1).collect();
+        send(&mut leader, ELECTION_TIME).into_iter().filter(|message| message.to == 1).collect();
     assert!(later.is_empty(), "{later:?}");
-    assert_eq!(send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL).request, request.request);
+    assert_eq!(
+        send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL).request,
+        request.request
+    );
 }
 
 /// §5.1: a snapshot that was lost is sent again.
@@ -73,7 +76,7 @@ fn the_snapshot_is_sent_again_as_a_heartbeat() {
 fn a_lost_snapshot_is_sent_again() {
     let (mut leader, request) = leader_and_request((0, 0));
     leader.no_answer(1, request.seq, 5);
-    assert_eq!(send_to(&mut leader, 1, NOON).request, request.request);
+    assert_eq!(send_to(&mut leader, 1, ELECTION_TIME).request, request.request);
 }
 
 /// §7: a reply acknowledges the snapshot that was sent, even if the leader has a newer one by then.
@@ -81,44 +84,49 @@ fn a_lost_snapshot_is_sent_again() {
 fn the_reply_is_about_the_snapshot_that_was_sent() {
     let (mut leader, request) = leader_and_request((0, 0));
     leader.start(command(7, 5));
-    for message in
-        send(&mut leader, NOON + HEARTBEAT_INTERVAL).iter().filter(|message| message.to != 1)
+    for message in send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)
+        .iter()
+        .filter(|message| message.to != 1)
     {
-        accept(&mut leader, message, NOON);
+        accept(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(apply(&mut leader).len(), 3);
     leader.snapshot(6, state_at(6));
-    accept(&mut leader, &request, NOON);
+    accept(&mut leader, &request, ELECTION_TIME);
     assert_eq!(
-        install_of(&send_to(&mut leader, 1, NOON + 2 * HEARTBEAT_INTERVAL)).last_included_index,
+        install_of(&send_to(&mut leader, 1, ELECTION_TIME + 2 * HEARTBEAT_INTERVAL))
+            .last_included_index,
         6
     );
 }
 
 /// §7: a late reply does not undo the progress of a follower that has moved on.
 #[test]
-fn a_late_reply_takes_nothing_back() {
+fn a_late_reply_does_not_undo_progress() {
     let (mut leader, request) = leader_and_request((0, 0));
-    accept(&mut leader, &request, NOON);
-    let append = send_to(&mut leader, 1, NOON);
-    accept(&mut leader, &append, NOON);
-    accept(&mut leader, &request, NOON);
-    assert_eq!(append_of(&send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL)).prev_log_index, 6);
+    accept(&mut leader, &request, ELECTION_TIME);
+    let append = send_to(&mut leader, 1, ELECTION_TIME);
+    accept(&mut leader, &append, ELECTION_TIME);
+    accept(&mut leader, &request, ELECTION_TIME);
+    assert_eq!(
+        append_of(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)).prev_log_index,
+        6
+    );
 }
 
 /// §5.1: a reply to a request of an older term is ignored.
 #[test]
 fn a_reply_to_an_older_term_is_ignored() {
     let (mut server, request) = leader_and_request((0, 0));
-    server.append_entries(heartbeat(6, (6, 3), 0), NOON);
-    server.tick(EVENING);
-    drop(send(&mut server, EVENING));
-    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 7, vote(7), EVENING));
-    let heartbeat = send_to(&mut server, 1, EVENING);
-    refuse(&mut server, &heartbeat, (0, 0), EVENING);
-    assert_eq!(install_of(&send_to(&mut server, 1, EVENING)).term, 7);
-    accept(&mut server, &request, EVENING);
-    let again = send_to(&mut server, 1, EVENING + HEARTBEAT_INTERVAL);
+    server.append_entries(heartbeat(6, (6, 3), 0), ELECTION_TIME);
+    server.tick(LATER);
+    drop(send(&mut server, LATER));
+    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 7, vote(7), LATER));
+    let heartbeat = send_to(&mut server, 1, LATER);
+    refuse(&mut server, &heartbeat, (0, 0), LATER);
+    assert_eq!(install_of(&send_to(&mut server, 1, LATER)).term, 7);
+    accept(&mut server, &request, LATER);
+    let again = send_to(&mut server, 1, LATER + HEARTBEAT_INTERVAL);
     assert_eq!(
         install_of(&again).last_included_index,
         4,
@@ -130,15 +138,15 @@ fn a_reply_to_an_older_term_is_ignored() {
 /// progress.
 #[test]
 fn taking_a_snapshot_does_not_disturb_replication() {
-    let mut leader = leader_in_peace(5, &[]);
+    let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    for message in send(&mut leader, NOON).iter().take(2) {
-        accept(&mut leader, message, NOON);
+    for message in send(&mut leader, ELECTION_TIME).iter().take(2) {
+        accept(&mut leader, message, ELECTION_TIME);
     }
     apply(&mut leader);
     leader.snapshot(1, state_at(1));
     leader.start(command(2, 5));
-    let messages = send(&mut leader, NOON + HEARTBEAT_INTERVAL);
+    let messages = send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     for message in &messages {
         match message.to {

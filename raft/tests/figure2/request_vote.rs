@@ -2,7 +2,7 @@
 
 use raft::{Time, ready::Request, state::Core};
 
-use super::cast::*;
+use super::helpers::*;
 
 /// Whether the server gives its vote to candidate 3 of `term`, whose log ends with `last`.
 fn votes(mut server: Core, term: u64, last: (u64, u64)) -> bool {
@@ -16,8 +16,8 @@ fn votes(mut server: Core, term: u64, last: (u64, u64)) -> bool {
 #[test]
 fn a_request_says_who_asks_and_where_its_log_ends() {
     let mut server = follower(4, &[1, 1, 3]);
-    server.tick(NOON);
-    for message in send(&mut server, NOON) {
+    server.tick(ELECTION_TIME);
+    for message in send(&mut server, ELECTION_TIME) {
         assert_eq!(message.request, Request::RequestVote(vote_request(ME, 5, (3, 3))));
     }
 }
@@ -25,17 +25,17 @@ fn a_request_says_who_asks_and_where_its_log_ends() {
 /// §5.4, §7, arguments: if no entries follow the snapshot, the last log entry is the snapshot's
 /// last entry.
 #[test]
-fn a_request_from_behind_a_snapshot_says_where_that_ends() {
+fn a_request_reports_the_snapshots_end_if_the_log_is_empty() {
     let mut server = follower_with_snapshot(4, (9, 3), &[]);
-    server.tick(NOON);
-    for message in send(&mut server, NOON) {
+    server.tick(ELECTION_TIME);
+    for message in send(&mut server, ELECTION_TIME) {
         assert_eq!(message.request, Request::RequestVote(vote_request(ME, 5, (9, 3))));
     }
 }
 
 /// §5.1, results: the reply carries the receiver's term, so that the candidate can update itself.
 #[test]
-fn the_answer_bears_the_current_term() {
+fn the_reply_carries_the_current_term() {
     let mut server = follower(5, &[]);
     for (asked, answered) in [(4, 5), (5, 5), (6, 6)] {
         assert_eq!(server.request_vote(vote_request(3, asked, (0, 0)), Time::ZERO).term, answered);

@@ -8,14 +8,14 @@ use raft::{
     state::Core,
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 /// Server 0 in each of the three roles, in `term`.
-fn everybody(term: Term) -> [Core; 3] {
+fn all_roles(term: Term) -> [Core; 3] {
     [follower(term, &[1]), candidate(term, &[1]), leader(term, &[1])]
 }
 
-fn follows_in(server: &Core, term: Term) {
+fn assert_follower_in(server: &Core, term: Term) {
     let status = server.status();
     assert_eq!((status.role, status.term, status.voted_for), ("follower", term, None));
 }
@@ -55,11 +55,11 @@ fn entries_can_be_applied_in_batches() {
 #[test]
 fn work_for_the_state_machine_is_announced() {
     let mut server = follower(3, &[1]);
-    assert!(!server.take_ready(NOON).committed);
+    assert!(!server.take_ready(ELECTION_TIME).committed);
     let mut server = with_all_committed(server);
-    assert!(server.take_ready(NOON).committed);
+    assert!(server.take_ready(ELECTION_TIME).committed);
     apply(&mut server);
-    assert!(!server.take_ready(NOON).committed);
+    assert!(!server.take_ready(ELECTION_TIME).committed);
 }
 
 // --- Terms: requests ---
@@ -67,31 +67,31 @@ fn work_for_the_state_machine_is_announced() {
 /// §5.1: a RequestVote of a newer term turns any server into a follower, whether or not it grants
 /// the vote.
 #[test]
-fn a_newer_term_in_a_vote_request_is_taken_over() {
-    for mut server in everybody(5) {
-        server.request_vote(vote_request(3, 6, (0, 0)), NOON);
-        follows_in(&server, 6);
+fn a_newer_term_in_a_vote_request_is_adopted() {
+    for mut server in all_roles(5) {
+        server.request_vote(vote_request(3, 6, (0, 0)), ELECTION_TIME);
+        assert_follower_in(&server, 6);
     }
 }
 
 /// §5.1: an AppendEntries of a newer term turns any server into a follower, whether or not it is
 /// accepted.
 #[test]
-fn a_newer_term_in_an_append_is_taken_over() {
+fn a_newer_term_in_an_append_is_adopted() {
     for prev in [(1, 1), (2, 2)] {
-        for mut server in everybody(5) {
-            server.append_entries(heartbeat(6, prev, 0), NOON);
-            follows_in(&server, 6);
+        for mut server in all_roles(5) {
+            server.append_entries(heartbeat(6, prev, 0), ELECTION_TIME);
+            assert_follower_in(&server, 6);
         }
     }
 }
 
 /// §5.1: an InstallSnapshot of a newer term turns any server into a follower.
 #[test]
-fn a_newer_term_with_a_snapshot_is_taken_over() {
-    for mut server in everybody(5) {
-        server.install_snapshot(install(6, (4, 4)), NOON);
-        follows_in(&server, 6);
+fn a_newer_term_with_a_snapshot_is_adopted() {
+    for mut server in all_roles(5) {
+        server.install_snapshot(install(6, (4, 4)), ELECTION_TIME);
+        assert_follower_in(&server, 6);
     }
 }
 
@@ -99,40 +99,45 @@ fn a_newer_term_with_a_snapshot_is_taken_over() {
 
 /// §5.1: a newer term in a reply to RequestVote turns any server into a follower.
 #[test]
-fn a_newer_term_in_a_vote_is_taken_over() {
-    for mut server in everybody(5) {
-        server.request_vote_reply(1, 5, no_vote(6), NOON);
-        follows_in(&server, 6);
+fn a_newer_term_in_a_vote_reply_is_adopted() {
+    for mut server in all_roles(5) {
+        server.request_vote_reply(1, 5, no_vote(6), ELECTION_TIME);
+        assert_follower_in(&server, 6);
     }
 }
 
 /// §5.1: a newer term in a reply to AppendEntries turns any server into a follower.
 #[test]
-fn a_newer_term_in_the_answer_to_an_append_is_taken_over() {
-    for mut server in everybody(5) {
+fn a_newer_term_in_an_append_reply_is_adopted() {
+    for mut server in all_roles(5) {
         let reply = AppendEntriesReply { term: 6, success: false, conflict: None };
         let args = heartbeat(5, (1, 1), 0);
-        server.append_entries_reply(1, args.sent(0), reply, NOON);
-        follows_in(&server, 6);
+        server.append_entries_reply(1, args.sent(0), reply, ELECTION_TIME);
+        assert_follower_in(&server, 6);
     }
 }
 
 /// §5.1: a newer term in a reply to InstallSnapshot turns any server into a follower.
 #[test]
-fn a_newer_term_in_the_answer_to_a_snapshot_is_taken_over() {
-    for mut server in everybody(5) {
+fn a_newer_term_in_a_snapshot_reply_is_adopted() {
+    for mut server in all_roles(5) {
         let args = install(5, (1, 1));
-        server.install_snapshot_reply(1, sent(&args, 0), InstallSnapshotReply { term: 6 }, NOON);
-        follows_in(&server, 6);
+        server.install_snapshot_reply(
+            1,
+            sent(&args, 0),
+            InstallSnapshotReply { term: 6 },
+            ELECTION_TIME,
+        );
+        assert_follower_in(&server, 6);
     }
 }
 
 /// §5.1: a newer term is adopted even from the reply to an obsolete request.
 #[test]
-fn a_newer_term_in_a_late_answer_is_taken_over() {
-    for mut server in everybody(5) {
-        server.request_vote_reply(1, 2, no_vote(6), NOON);
-        follows_in(&server, 6);
+fn a_newer_term_in_a_late_reply_is_adopted() {
+    for mut server in all_roles(5) {
+        server.request_vote_reply(1, 2, no_vote(6), ELECTION_TIME);
+        assert_follower_in(&server, 6);
     }
 }
 
@@ -142,40 +147,40 @@ fn a_newer_term_in_a_late_answer_is_taken_over() {
 /// leader or candidate that must step down.
 #[test]
 fn a_term_that_is_not_newer_changes_no_role() {
-    for mut server in everybody(5) {
+    for mut server in all_roles(5) {
         let before = server.status();
         for term in [4, 5] {
-            server.request_vote(vote_request(3, term, (0, 0)), NOON);
-            server.request_vote_reply(1, term, no_vote(term), NOON);
+            server.request_vote(vote_request(3, term, (0, 0)), ELECTION_TIME);
+            server.request_vote_reply(1, term, no_vote(term), ELECTION_TIME);
         }
-        server.append_entries(heartbeat(4, (1, 1), 0), NOON);
-        server.install_snapshot(install(4, (1, 1)), NOON);
+        server.append_entries(heartbeat(4, (1, 1), 0), ELECTION_TIME);
+        server.install_snapshot(install(4, (1, 1)), ELECTION_TIME);
         assert_eq!(server.status(), before);
     }
 }
 
 /// §5.1: a deposed leader accepts no commands, sends nothing, and counts no replicas.
 #[test]
-fn a_deposed_leader_leads_no_more() {
-    let mut server = leader_in_peace(5, &[1]);
+fn a_deposed_leader_stops_acting_as_leader() {
+    let mut server = established_leader(5, &[1]);
     server.start(command(2, 5));
-    let messages = send(&mut server, NOON);
-    server.request_vote(vote_request(3, 6, (0, 0)), NOON);
-    messages.iter().for_each(|message| accept(&mut server, message, NOON));
+    let messages = send(&mut server, ELECTION_TIME);
+    server.request_vote(vote_request(3, 6, (0, 0)), ELECTION_TIME);
+    messages.iter().for_each(|message| accept(&mut server, message, ELECTION_TIME));
     assert_eq!((server.state(), server.status().commit_index), ((6, false), 0));
     assert_eq!(server.start(command(3, 6)), None);
-    assert_eq!(receivers(&send(&mut server, EVENING)), [] as [ServerId; 0]);
+    assert_eq!(receivers(&send(&mut server, LATER)), [] as [ServerId; 0]);
 }
 
 /// §5.1: a refusal with a newer term makes the leader step down instead of backing up.
 #[test]
 fn a_deposed_leader_does_not_back_up() {
     let mut server = leader(5, &[1, 1]);
-    let heartbeat = send_to(&mut server, 1, NOON);
+    let heartbeat = send_to(&mut server, 1, ELECTION_TIME);
     let conflict = Some(Conflict { conflict_index: 0, conflict_term: 0 });
     let reply = AppendEntriesReply { term: 6, success: false, conflict };
     let Request::AppendEntries(args) = &heartbeat.request else { panic!("{heartbeat:?}") };
-    server.append_entries_reply(1, args.sent(heartbeat.seq), reply, NOON);
-    follows_in(&server, 6);
-    assert_eq!(receivers(&send(&mut server, EVENING)), [] as [ServerId; 0]);
+    server.append_entries_reply(1, args.sent(heartbeat.seq), reply, ELECTION_TIME);
+    assert_follower_in(&server, 6);
+    assert_eq!(receivers(&send(&mut server, LATER)), [] as [ServerId; 0]);
 }

@@ -7,12 +7,12 @@ use raft::{
     timing::ELECTION_TIMEOUT,
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 /// A follower of term 4 that becomes a candidate right now.
-fn converts() -> Core {
+fn new_candidate() -> Core {
     let mut server = follower(4, &[1, 4]);
-    server.tick(NOON);
+    server.tick(ELECTION_TIME);
     server
 }
 
@@ -21,7 +21,7 @@ fn converts() -> Core {
 fn wins_with(answers: &[(usize, u64)]) -> bool {
     let mut server = candidate(5, &[]);
     for &(voter, request_term) in answers {
-        server.request_vote_reply(voter, request_term, vote(request_term), NOON);
+        server.request_vote_reply(voter, request_term, vote(request_term), ELECTION_TIME);
     }
     server.state().1
 }
@@ -31,30 +31,30 @@ fn wins_with(answers: &[(usize, u64)]) -> bool {
 /// §5.2: a candidacy begins with a new term.
 #[test]
 fn a_candidate_begins_a_term() {
-    let server = converts();
+    let server = new_candidate();
     assert_eq!((server.status().role, server.status().term), ("candidate", 5));
 }
 
 /// §5.2: a candidate votes for itself.
 #[test]
 fn a_candidate_votes_for_itself() {
-    assert_eq!(converts().status().voted_for, Some(ME));
+    assert_eq!(new_candidate().status().voted_for, Some(ME));
 }
 
 /// §5.2: a candidate resets its election timer, so the election gets one full timeout.
 #[test]
 fn a_candidate_resets_its_timer() {
-    let mut server = converts();
-    server.tick(NOON + ELECTION_TIMEOUT.start - Time::from_micros(1));
+    let mut server = new_candidate();
+    server.tick(ELECTION_TIME + ELECTION_TIMEOUT.start - Time::from_micros(1));
     assert_eq!(server.status().term, 5);
-    server.tick(NOON + ELECTION_TIMEOUT.end);
+    server.tick(ELECTION_TIME + ELECTION_TIMEOUT.end);
     assert_eq!(server.status().term, 6);
 }
 
 /// §5.2: a candidate asks all other servers for their votes.
 #[test]
 fn a_candidate_asks_all_others() {
-    let messages = send(&mut converts(), NOON);
+    let messages = send(&mut new_candidate(), ELECTION_TIME);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     assert!(
         messages
@@ -82,9 +82,9 @@ fn a_repeated_vote_counts_once() {
 #[test]
 fn refusals_do_not_make_a_majority() {
     let mut server = candidate(5, &[]);
-    server.request_vote_reply(1, 5, vote(5), NOON);
+    server.request_vote_reply(1, 5, vote(5), ELECTION_TIME);
     for voter in [2, 3, 4] {
-        server.request_vote_reply(voter, 5, no_vote(5), NOON);
+        server.request_vote_reply(voter, 5, no_vote(5), ELECTION_TIME);
     }
     assert_eq!(server.status().role, "candidate");
 }
@@ -99,9 +99,9 @@ fn a_vote_of_an_older_term_does_not_count() {
 #[test]
 fn votes_for_a_follower_do_not_count() {
     let mut server = candidate(5, &[]);
-    server.append_entries(heartbeat(5, (0, 0), 0), NOON);
+    server.append_entries(heartbeat(5, (0, 0), 0), ELECTION_TIME);
     for voter in 1..SERVERS {
-        server.request_vote_reply(voter, 5, vote(5), NOON);
+        server.request_vote_reply(voter, 5, vote(5), ELECTION_TIME);
     }
     assert_eq!(server.status().role, "follower");
 }
@@ -109,12 +109,12 @@ fn votes_for_a_follower_do_not_count() {
 /// §5.2: a late vote does not elect the leader again, so it keeps its followers' progress.
 #[test]
 fn a_late_vote_changes_nothing() {
-    let mut server = leader_in_peace(5, &[]);
+    let mut server = established_leader(5, &[]);
     server.start(command(1, 5));
-    let to_1 = send_to(&mut server, 1, NOON);
-    accept(&mut server, &to_1, NOON);
-    server.request_vote_reply(3, 5, vote(5), NOON);
-    let beats = send(&mut server, EVENING);
+    let to_1 = send_to(&mut server, 1, ELECTION_TIME);
+    accept(&mut server, &to_1, ELECTION_TIME);
+    server.request_vote_reply(3, 5, vote(5), ELECTION_TIME);
+    let beats = send(&mut server, LATER);
     assert_eq!(append_of(beats.iter().find(|message| message.to == 1).unwrap()).prev_log_index, 1);
 }
 
@@ -122,18 +122,18 @@ fn a_late_vote_changes_nothing() {
 #[test]
 fn a_lone_server_elects_itself() {
     let mut server = Core::new(0, 1, Saved::default(), 1, Time::ZERO);
-    server.tick(NOON);
+    server.tick(ELECTION_TIME);
     assert_eq!(server.state(), (1, true));
 }
 
 /// §5.2: half of an even number of servers is not a majority.
 #[test]
-fn half_of_four_is_no_majority() {
+fn half_of_four_is_not_a_majority() {
     let mut server = Core::new(0, 4, Saved::default(), 1, Time::ZERO);
-    server.tick(NOON);
-    server.request_vote_reply(1, 1, vote(1), NOON);
+    server.tick(ELECTION_TIME);
+    server.request_vote_reply(1, 1, vote(1), ELECTION_TIME);
     assert_eq!(server.state(), (1, false));
-    server.request_vote_reply(2, 1, vote(1), NOON);
+    server.request_vote_reply(2, 1, vote(1), ELECTION_TIME);
     assert_eq!(server.state(), (1, true));
 }
 
@@ -144,7 +144,7 @@ fn half_of_four_is_no_majority() {
 #[test]
 fn a_candidate_recognises_the_leader_of_its_term() {
     let mut server = candidate(5, &[]);
-    assert!(server.append_entries(append(5, (0, 0), &[5], 0), NOON).success);
+    assert!(server.append_entries(append(5, (0, 0), &[5], 0), ELECTION_TIME).success);
     assert_eq!((server.status().role, server.status().voted_for), ("follower", Some(ME)));
     assert_eq!(log(&server), [5]);
 }
@@ -153,7 +153,7 @@ fn a_candidate_recognises_the_leader_of_its_term() {
 #[test]
 fn a_candidate_recognises_a_leader_it_must_refuse() {
     let mut server = candidate(5, &[]);
-    assert!(!server.append_entries(heartbeat(5, (3, 4), 0), NOON).success);
+    assert!(!server.append_entries(heartbeat(5, (3, 4), 0), ELECTION_TIME).success);
     assert_eq!(server.status().role, "follower");
 }
 
@@ -161,7 +161,7 @@ fn a_candidate_recognises_a_leader_it_must_refuse() {
 #[test]
 fn a_candidate_recognises_the_leader_by_its_snapshot() {
     let mut server = candidate(5, &[]);
-    server.install_snapshot(install(5, (3, 4)), NOON);
+    server.install_snapshot(install(5, (3, 4)), ELECTION_TIME);
     assert_eq!(server.status().role, "follower");
 }
 
@@ -169,7 +169,7 @@ fn a_candidate_recognises_the_leader_by_its_snapshot() {
 #[test]
 fn a_candidate_refuses_an_older_leader() {
     let mut server = candidate(5, &[]);
-    assert!(!server.append_entries(heartbeat(4, (0, 0), 0), NOON).success);
+    assert!(!server.append_entries(heartbeat(4, (0, 0), 0), ELECTION_TIME).success);
     assert_eq!(server.status().role, "candidate");
 }
 
@@ -178,35 +178,35 @@ fn a_candidate_refuses_an_older_leader() {
 #[test]
 fn an_election_without_a_winner_is_followed_by_another() {
     let mut server = candidate(5, &[]);
-    server.request_vote_reply(1, 5, vote(5), NOON);
-    server.tick(EVENING);
+    server.request_vote_reply(1, 5, vote(5), ELECTION_TIME);
+    server.tick(LATER);
     assert_eq!((server.status().role, server.status().term), ("candidate", 6));
-    assert_eq!(receivers(&send(&mut server, EVENING)), [1, 2, 3, 4]);
-    server.request_vote_reply(2, 6, vote(6), EVENING);
+    assert_eq!(receivers(&send(&mut server, LATER)), [1, 2, 3, 4]);
+    server.request_vote_reply(2, 6, vote(6), LATER);
     assert_eq!(server.status().role, "candidate", "the vote of 1 was for term 5");
 }
 
 /// §5.1: a lost request is sent again as long as its reply matters.
 #[test]
 fn a_lost_vote_request_is_sent_again() {
-    let mut server = converts();
-    let lost = send_to(&mut server, 1, NOON);
+    let mut server = new_candidate();
+    let lost = send_to(&mut server, 1, ELECTION_TIME);
     server.no_answer(1, lost.seq, 5);
-    assert_eq!(send_to(&mut server, 1, NOON).request, lost.request);
+    assert_eq!(send_to(&mut server, 1, ELECTION_TIME).request, lost.request);
 }
 
 /// §5.1: a lost request is not sent again if that server's vote has already arrived, in a later
 /// term, or after the election.
 #[test]
 fn a_lost_vote_request_that_no_longer_matters_is_not_sent_again() {
-    let mut server = converts();
-    let lost = send_to(&mut server, 1, NOON);
+    let mut server = new_candidate();
+    let lost = send_to(&mut server, 1, ELECTION_TIME);
     server.no_answer(2, lost.seq, 4);
-    assert_eq!(send(&mut server, NOON).len(), 0);
-    server.request_vote_reply(1, 5, vote(5), NOON);
+    assert_eq!(send(&mut server, ELECTION_TIME).len(), 0);
+    server.request_vote_reply(1, 5, vote(5), ELECTION_TIME);
     server.no_answer(1, lost.seq, 5);
-    assert_eq!(send(&mut server, NOON).len(), 0);
-    server.append_entries(heartbeat(5, (2, 4), 0), NOON);
+    assert_eq!(send(&mut server, ELECTION_TIME).len(), 0);
+    server.append_entries(heartbeat(5, (2, 4), 0), ELECTION_TIME);
     server.no_answer(2, lost.seq, 5);
-    assert_eq!(send(&mut server, NOON).len(), 0);
+    assert_eq!(send(&mut server, ELECTION_TIME).len(), 0);
 }

@@ -8,19 +8,19 @@ use raft::{
     timing::ELECTION_TIMEOUT,
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 const TICK: Time = Time::from_micros(1);
 
 /// A time before any election timeout that started at time zero can expire.
-const MORNING: Time = ELECTION_TIMEOUT.start.checked_sub(TICK).unwrap();
+const BEFORE_TIMEOUT: Time = ELECTION_TIMEOUT.start.checked_sub(TICK).unwrap();
 
 /// Returns whether `event` resets the follower's election timer.
-fn puts_off(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
+fn resets_timer(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
     let before = server.next_deadline();
     event(&mut server);
     let after = server.next_deadline();
-    assert!(after == before || ELECTION_TIMEOUT.contains(&(after - MORNING)), "{after:?}");
+    assert!(after == before || ELECTION_TIMEOUT.contains(&(after - BEFORE_TIMEOUT)), "{after:?}");
     after > before
 }
 
@@ -28,10 +28,10 @@ fn puts_off(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
 #[test]
 fn a_follower_answers_and_does_not_ask() {
     let mut server = follower(1, &[]);
-    server.tick(MORNING);
-    assert!(server.append_entries(append(1, (0, 0), &[1], 1), MORNING).success);
-    assert!(server.request_vote(vote_request(3, 2, (1, 1)), MORNING).vote_granted);
-    assert_eq!(send(&mut server, MORNING).len(), 0);
+    server.tick(BEFORE_TIMEOUT);
+    assert!(server.append_entries(append(1, (0, 0), &[1], 1), BEFORE_TIMEOUT).success);
+    assert!(server.request_vote(vote_request(3, 2, (1, 1)), BEFORE_TIMEOUT).vote_granted);
+    assert_eq!(send(&mut server, BEFORE_TIMEOUT).len(), 0);
     assert_eq!(server.start(command(2, 2)), None);
     assert_eq!(log(&server), [1]);
 }
@@ -51,8 +51,9 @@ fn a_follower_that_hears_nothing_becomes_a_candidate() {
 /// §5.2: election timeouts are chosen at random within the range, so that split votes are rare.
 #[test]
 fn election_timeouts_are_random() {
-    let server = |seed| Core::new(ME, SERVERS, Saved::default(), seed, NOON);
-    let timeouts: BTreeSet<_> = (0..100).map(|seed| server(seed).next_deadline() - NOON).collect();
+    let server = |seed| Core::new(ME, SERVERS, Saved::default(), seed, ELECTION_TIME);
+    let timeouts: BTreeSet<_> =
+        (0..100).map(|seed| server(seed).next_deadline() - ELECTION_TIME).collect();
     assert!(timeouts.len() > 90, "too many equal ones among {timeouts:?}");
     assert!(timeouts.iter().all(|timeout| ELECTION_TIMEOUT.contains(timeout)));
     let spread = *timeouts.last().unwrap() - *timeouts.first().unwrap();
@@ -61,11 +62,11 @@ fn election_timeouts_are_random() {
 
 /// §5.2: each reset draws a new timeout.
 #[test]
-fn each_election_timeout_is_another() {
+fn each_reset_draws_a_new_timeout() {
     let mut server = follower(1, &[]);
     let timeouts: BTreeSet<_> = (0..100)
         .map(|_| {
-            server.append_entries(heartbeat(1, (0, 0), 0), NOON);
+            server.append_entries(heartbeat(1, (0, 0), 0), ELECTION_TIME);
             server.next_deadline()
         })
         .collect();
@@ -74,52 +75,52 @@ fn each_election_timeout_is_another() {
 
 /// §5.2: an AppendEntries from the current leader resets the election timer.
 #[test]
-fn the_leader_puts_a_candidacy_off() {
-    assert!(puts_off(follower(1, &[]), |server| {
-        assert!(server.append_entries(heartbeat(1, (0, 0), 0), MORNING).success);
+fn an_append_resets_the_election_timer() {
+    assert!(resets_timer(follower(1, &[]), |server| {
+        assert!(server.append_entries(heartbeat(1, (0, 0), 0), BEFORE_TIMEOUT).success);
     }));
 }
 
 /// §5.2: an AppendEntries from the current leader resets the timer even if the logs do not agree
 /// yet.
 #[test]
-fn the_leader_puts_a_candidacy_off_even_when_refused() {
-    assert!(puts_off(follower(1, &[]), |server| {
-        assert!(!server.append_entries(heartbeat(1, (1, 1), 0), MORNING).success);
+fn a_refused_append_resets_the_election_timer() {
+    assert!(resets_timer(follower(1, &[]), |server| {
+        assert!(!server.append_entries(heartbeat(1, (1, 1), 0), BEFORE_TIMEOUT).success);
     }));
 }
 
 /// §5.2, §7: a snapshot from the current leader resets the timer, even if it is not needed.
 #[test]
-fn a_snapshot_from_the_leader_puts_a_candidacy_off() {
+fn a_snapshot_resets_the_election_timer() {
     for last in [(9, 1), (2, 1)] {
-        assert!(puts_off(follower_with_snapshot(1, (2, 1), &[]), |server| {
-            server.install_snapshot(install(1, last), MORNING);
+        assert!(resets_timer(follower_with_snapshot(1, (2, 1), &[]), |server| {
+            server.install_snapshot(install(1, last), BEFORE_TIMEOUT);
         }));
     }
 }
 
 /// §5.2: only the *current* leader resets the timer. An older leader does not.
 #[test]
-fn an_older_leader_puts_nothing_off() {
-    assert!(!puts_off(follower(2, &[]), |server| {
-        server.append_entries(heartbeat(1, (0, 0), 0), MORNING);
+fn an_older_leader_does_not_reset_the_timer() {
+    assert!(!resets_timer(follower(2, &[]), |server| {
+        server.append_entries(heartbeat(1, (0, 0), 0), BEFORE_TIMEOUT);
     }));
-    assert!(!puts_off(follower(2, &[]), |server| {
-        server.install_snapshot(install(1, (9, 1)), MORNING);
+    assert!(!resets_timer(follower(2, &[]), |server| {
+        server.install_snapshot(install(1, (9, 1)), BEFORE_TIMEOUT);
     }));
 }
 
 /// §5.2: granting a vote resets the timer, even when the same vote is granted again.
 #[test]
-fn a_vote_puts_a_candidacy_off() {
+fn granting_a_vote_resets_the_election_timer() {
     for last_vote in [false, true] {
         let mut server = follower(1, &[]);
         if last_vote {
             server.request_vote(vote_request(3, 1, (0, 0)), Time::ZERO);
         }
-        assert!(puts_off(server, |server| {
-            assert!(server.request_vote(vote_request(3, 1, (0, 0)), MORNING).vote_granted);
+        assert!(resets_timer(server, |server| {
+            assert!(server.request_vote(vote_request(3, 1, (0, 0)), BEFORE_TIMEOUT).vote_granted);
         }));
     }
 }
@@ -127,20 +128,22 @@ fn a_vote_puts_a_candidacy_off() {
 /// §5.2: refusing a vote does not reset the timer, because a candidate that cannot win must not
 /// keep others from trying.
 #[test]
-fn a_refused_vote_puts_nothing_off() {
+fn refusing_a_vote_does_not_reset_the_timer() {
     for term in [1, 2, 3] {
-        assert!(!puts_off(follower(2, &[2]), |server| {
-            assert!(!server.request_vote(vote_request(3, term, (1, 1)), MORNING).vote_granted);
+        assert!(!resets_timer(follower(2, &[2]), |server| {
+            assert!(
+                !server.request_vote(vote_request(3, term, (1, 1)), BEFORE_TIMEOUT).vote_granted
+            );
         }));
     }
 }
 
 /// §5.2: a reply does not reset the timer, whatever its term.
 #[test]
-fn an_answer_puts_nothing_off() {
+fn a_reply_does_not_reset_the_timer() {
     for term in [1, 2, 3] {
-        assert!(!puts_off(follower(2, &[]), |server| {
-            server.request_vote_reply(3, 2, no_vote(term), MORNING);
+        assert!(!resets_timer(follower(2, &[]), |server| {
+            server.request_vote_reply(3, 2, no_vote(term), BEFORE_TIMEOUT);
         }));
     }
 }

@@ -2,7 +2,7 @@
 
 use raft::{Time, timing::HEARTBEAT_INTERVAL};
 
-use super::cast::*;
+use super::helpers::*;
 
 const TICK: Time = Time::from_micros(1);
 const NOBODY: [usize; 0] = [];
@@ -11,10 +11,10 @@ const NOBODY: [usize; 0] = [];
 
 /// §5.2: a new leader sends an empty AppendEntries to every follower at once.
 #[test]
-fn a_new_leader_says_so_at_once() {
+fn a_new_leader_sends_heartbeats_at_once() {
     let mut leader = leader(5, &[1, 2]);
-    assert_eq!(leader.next_deadline(), NOON);
-    let messages = send(&mut leader, NOON);
+    assert_eq!(leader.next_deadline(), ELECTION_TIME);
+    let messages = send(&mut leader, ELECTION_TIME);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     assert!(messages.iter().all(|message| append_of(message).entries.is_empty()));
     assert!(messages.iter().all(|message| append_of(message).term == 5));
@@ -23,9 +23,9 @@ fn a_new_leader_says_so_at_once() {
 /// §5.2: an idle leader sends one heartbeat per heartbeat interval, and no more.
 #[test]
 fn heartbeats_are_repeated() {
-    let mut leader = leader_in_peace(5, &[1, 2]);
+    let mut leader = established_leader(5, &[1, 2]);
     for beat in 1..10 {
-        let due = NOON + beat * HEARTBEAT_INTERVAL;
+        let due = ELECTION_TIME + beat * HEARTBEAT_INTERVAL;
         assert_eq!(leader.next_deadline(), due);
         assert_eq!(receivers(&send(&mut leader, due - TICK)), NOBODY);
         let messages = send(&mut leader, due);
@@ -39,18 +39,21 @@ fn heartbeats_are_repeated() {
 fn heartbeats_do_not_wait_for_answers() {
     let mut leader = leader(5, &[]);
     for beat in 0..10 {
-        assert_eq!(receivers(&send(&mut leader, NOON + beat * HEARTBEAT_INTERVAL)), [1, 2, 3, 4]);
+        assert_eq!(
+            receivers(&send(&mut leader, ELECTION_TIME + beat * HEARTBEAT_INTERVAL)),
+            [1, 2, 3, 4]
+        );
     }
 }
 
 /// §5.2: a request with entries counts as a heartbeat.
 #[test]
 fn entries_are_heartbeats_too() {
-    let mut leader = leader_in_peace(5, &[]);
+    let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let later = NOON + HEARTBEAT_INTERVAL / 2;
+    let later = ELECTION_TIME + HEARTBEAT_INTERVAL / 2;
     assert_eq!(receivers(&send(&mut leader, later)), [1, 2, 3, 4]);
-    assert_eq!(receivers(&send(&mut leader, NOON + HEARTBEAT_INTERVAL)), NOBODY);
+    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)), NOBODY);
     assert_eq!(leader.next_deadline(), later + HEARTBEAT_INTERVAL);
 }
 
@@ -58,7 +61,7 @@ fn entries_are_heartbeats_too() {
 #[test]
 fn a_leader_stays_leader() {
     let mut leader = leader(5, &[]);
-    leader.tick(100 * EVENING);
+    leader.tick(100 * LATER);
     assert_eq!(leader.state(), (5, true));
 }
 
@@ -66,9 +69,9 @@ fn a_leader_stays_leader() {
 #[test]
 fn a_deposed_leader_may_run_again() {
     let mut server = leader(5, &[2]);
-    server.request_vote(vote_request(3, 6, (1, 1)), 10 * EVENING);
-    assert!(server.next_deadline() > 10 * EVENING);
-    server.tick(11 * EVENING);
+    server.request_vote(vote_request(3, 6, (1, 1)), 10 * LATER);
+    assert!(server.next_deadline() > 10 * LATER);
+    server.tick(11 * LATER);
     assert_eq!((server.status().role, server.status().term), ("candidate", 7));
 }
 
@@ -96,12 +99,12 @@ fn only_the_leader_takes_commands() {
 /// committed.
 #[test]
 fn a_command_is_applied_when_it_is_committed() {
-    let mut leader = leader_in_peace(5, &[]);
+    let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let messages = send(&mut leader, NOON);
-    accept(&mut leader, &messages[0], NOON);
+    let messages = send(&mut leader, ELECTION_TIME);
+    accept(&mut leader, &messages[0], ELECTION_TIME);
     assert_eq!(apply(&mut leader), []);
-    accept(&mut leader, &messages[1], NOON);
+    accept(&mut leader, &messages[1], ELECTION_TIME);
     assert_eq!(apply(&mut leader), [applied(1, 5)]);
 }
 
@@ -109,7 +112,7 @@ fn a_command_is_applied_when_it_is_committed() {
 /// no-op).
 #[test]
 fn a_new_leader_appends_nothing_of_its_own() {
-    assert_eq!(log(&leader_in_peace(5, &[1, 2])), [1, 2]);
+    assert_eq!(log(&established_leader(5, &[1, 2])), [1, 2]);
 }
 
 // --- Replication ---
@@ -118,9 +121,9 @@ fn a_new_leader_appends_nothing_of_its_own() {
 /// there on, at once.
 #[test]
 fn a_follower_is_sent_what_it_lacks() {
-    let mut leader = leader_in_peace(5, &[1]);
+    let mut leader = established_leader(5, &[1]);
     leader.start(command(2, 5));
-    let messages = send(&mut leader, NOON + TICK);
+    let messages = send(&mut leader, ELECTION_TIME + TICK);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     assert!(messages.iter().all(|message| append_of(message).entries == entries(2, &[5])));
 }
@@ -128,24 +131,24 @@ fn a_follower_is_sent_what_it_lacks() {
 /// §5.3: a follower that has everything is sent nothing until the next heartbeat.
 #[test]
 fn a_follower_that_has_everything_is_left_alone() {
-    let mut leader = leader_in_peace(5, &[1]);
+    let mut leader = established_leader(5, &[1]);
     leader.start(command(2, 5));
-    for message in send(&mut leader, NOON) {
-        accept(&mut leader, &message, NOON);
+    for message in send(&mut leader, ELECTION_TIME) {
+        accept(&mut leader, &message, ELECTION_TIME);
     }
-    assert_eq!(receivers(&send(&mut leader, NOON)), NOBODY);
+    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME)), NOBODY);
 }
 
 /// §5.3: a success advances `next_index` and `match_index` for that follower only.
 #[test]
-fn success_moves_a_follower_on() {
-    let mut leader = leader_in_peace(5, &[]);
+fn success_advances_a_followers_progress() {
+    let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    for message in send(&mut leader, NOON).iter().filter(|message| message.to == 2) {
-        accept(&mut leader, message, NOON);
+    for message in send(&mut leader, ELECTION_TIME).iter().filter(|message| message.to == 2) {
+        accept(&mut leader, message, ELECTION_TIME);
     }
     leader.start(command(2, 5));
-    for message in send(&mut leader, EVENING) {
+    for message in send(&mut leader, LATER) {
         let args = append_of(&message);
         let prev = if message.to == 2 { 1 } else { 0 };
         assert_eq!(
@@ -161,13 +164,13 @@ fn success_moves_a_follower_on() {
 /// log.
 #[test]
 fn success_covers_only_what_was_sent() {
-    let mut leader = leader_in_peace(5, &[]);
+    let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let messages = send(&mut leader, NOON);
+    let messages = send(&mut leader, ELECTION_TIME);
     leader.start(command(2, 5));
-    messages.iter().for_each(|message| accept(&mut leader, message, NOON));
+    messages.iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 1);
-    assert_eq!(append_of(&send_to(&mut leader, 1, NOON)).entries, entries(2, &[5]));
+    assert_eq!(append_of(&send_to(&mut leader, 1, ELECTION_TIME)).entries, entries(2, &[5]));
 }
 
 /// §5.3: if a request fails because the logs are inconsistent, the leader decreases `next_index`
@@ -175,20 +178,20 @@ fn success_covers_only_what_was_sent() {
 #[test]
 fn failure_moves_a_follower_back() {
     let mut leader = leader(5, &[1, 2, 3]);
-    let heartbeat = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &heartbeat, (1, 1), NOON);
-    let again = send_to(&mut leader, 1, NOON);
+    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &heartbeat, (1, 1), ELECTION_TIME);
+    let again = send_to(&mut leader, 1, ELECTION_TIME);
     assert_eq!((append_of(&again).prev_log_index, append_of(&again).entries.len()), (1, 2));
 }
 
 /// §5.3: `next_index` decreases one term at a time, down to 1 if necessary.
 #[test]
-fn failure_after_failure_leads_to_the_beginning() {
+fn repeated_failures_back_up_to_index_1() {
     let mut leader = leader(5, &[1, 2, 3]);
     for (conflict, next) in [((3, 2), 2), ((2, 1), 1), ((0, 0), 0)] {
-        let message = send_to(&mut leader, 1, NOON);
-        refuse(&mut leader, &message, conflict, NOON);
-        let again = send_to(&mut leader, 1, NOON + HEARTBEAT_INTERVAL);
+        let message = send_to(&mut leader, 1, ELECTION_TIME);
+        refuse(&mut leader, &message, conflict, ELECTION_TIME);
+        let again = send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL);
         assert_eq!(append_of(&again).prev_log_index, next);
         leader.no_answer(1, again.seq, 5);
     }

@@ -6,16 +6,17 @@ use raft::{
     timing::{COMMIT_NOTICE_DELAY, HEARTBEAT_INTERVAL},
 };
 
-use super::cast::*;
+use super::helpers::*;
 
 /// A leader in `term` with this log and one command of its own, which these followers (and no
 /// others) accept.
 fn accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
-    let mut leader = leader_in_peace(term, log);
+    let mut leader = established_leader(term, log);
     leader.start(command(log.len() as u64 + 1, term));
-    for message in send(&mut leader, NOON).iter().filter(|message| followers.contains(&message.to))
+    for message in
+        send(&mut leader, ELECTION_TIME).iter().filter(|message| followers.contains(&message.to))
     {
-        accept(&mut leader, message, NOON);
+        accept(&mut leader, message, ELECTION_TIME);
     }
     leader
 }
@@ -35,10 +36,10 @@ fn an_entry_on_a_minority_is_not_committed() {
 /// §5.3: one follower counts once, however often it answers.
 #[test]
 fn a_repeated_answer_counts_once() {
-    let mut leader = leader_in_peace(5, &[]);
+    let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let to_1 = send_to(&mut leader, 1, NOON);
-    (0..5).for_each(|_| accept(&mut leader, &to_1, NOON));
+    let to_1 = send_to(&mut leader, 1, ELECTION_TIME);
+    (0..5).for_each(|_| accept(&mut leader, &to_1, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 0);
 }
 
@@ -46,10 +47,10 @@ fn a_repeated_answer_counts_once() {
 /// different indexes.
 #[test]
 fn the_commit_index_is_the_median_of_the_matches() {
-    let mut leader = leader_in_peace(5, &[]);
+    let mut leader = established_leader(5, &[]);
     for index in 1..=4 {
         leader.start(command(index, 5));
-        let due = NOON + Time::from_secs(index);
+        let due = ELECTION_TIME + Time::from_secs(index);
         let messages = send(&mut leader, due);
         accept(&mut leader, &messages[index as usize - 1], due);
     }
@@ -69,7 +70,7 @@ fn older_entries_are_committed_indirectly() {
 /// on all servers.
 #[test]
 fn an_older_entry_is_not_committed_by_counting() {
-    let mut leader = leader_in_peace(4, &[1, 2]);
+    let mut leader = established_leader(4, &[1, 2]);
     assert_eq!(leader.status().commit_index, 0);
     // (c) in Figure 8: entry 2 is on a majority, but entry 3 of the current term is not.
     leader.start(command(3, 4));
@@ -81,8 +82,8 @@ fn an_older_entry_is_not_committed_by_counting() {
 #[test]
 fn a_leader_needs_one_entry_of_its_own() {
     assert!(!follower(4, &[1, 2]).needs_entry_of_own());
-    assert!(!leader_in_peace(4, &[]).needs_entry_of_own());
-    let mut leader = leader_in_peace(4, &[1, 2]);
+    assert!(!established_leader(4, &[]).needs_entry_of_own());
+    let mut leader = established_leader(4, &[1, 2]);
     assert!(leader.needs_entry_of_own());
     leader.start(command(3, 4));
     assert!(!leader.needs_entry_of_own());
@@ -93,11 +94,11 @@ fn a_leader_needs_one_entry_of_its_own() {
 #[test]
 fn catching_up_with_older_entries_commits_nothing() {
     let mut leader = leader(4, &[1, 2]);
-    let refused: Vec<_> = send(&mut leader, NOON);
-    refused.iter().for_each(|message| refuse(&mut leader, message, (1, 1), NOON));
-    let older = send(&mut leader, NOON);
+    let refused: Vec<_> = send(&mut leader, ELECTION_TIME);
+    refused.iter().for_each(|message| refuse(&mut leader, message, (1, 1), ELECTION_TIME));
+    let older = send(&mut leader, ELECTION_TIME);
     leader.start(command(3, 4));
-    older.iter().for_each(|message| accept(&mut leader, message, NOON));
+    older.iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 0);
 }
 
@@ -105,7 +106,7 @@ fn catching_up_with_older_entries_commits_nothing() {
 #[test]
 fn followers_learn_what_is_committed() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
-    for message in send(&mut leader, NOON + HEARTBEAT_INTERVAL) {
+    for message in send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL) {
         assert_eq!(append_of(&message).leader_commit, 1);
     }
 }
@@ -115,8 +116,8 @@ fn followers_learn_what_is_committed() {
 #[test]
 fn followers_learn_soon_what_is_committed() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
-    assert!(send(&mut leader, NOON).is_empty());
-    let soon = NOON + COMMIT_NOTICE_DELAY;
+    assert!(send(&mut leader, ELECTION_TIME).is_empty());
+    let soon = ELECTION_TIME + COMMIT_NOTICE_DELAY;
     assert_eq!(leader.next_deadline(), soon);
     assert!(send(&mut leader, soon - Time::from_micros(1)).is_empty());
     let messages = send(&mut leader, soon);
@@ -131,16 +132,16 @@ fn followers_learn_soon_what_is_committed() {
 
 /// §5.3: a busy leader announces a commit with the next entries, and sends no extra request.
 #[test]
-fn new_entries_bear_the_news_of_older_ones() {
+fn new_entries_carry_the_commit_index() {
     let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
     leader.start(command(2, 5));
-    for message in send(&mut leader, NOON) {
+    for message in send(&mut leader, ELECTION_TIME) {
         assert_eq!((append_of(&message).leader_commit, append_of(&message).entries.len()), (1, 1));
         if message.to == 1 {
-            accept(&mut leader, &message, NOON);
+            accept(&mut leader, &message, ELECTION_TIME);
         }
     }
-    assert_eq!(leader.next_deadline(), NOON + HEARTBEAT_INTERVAL);
+    assert_eq!(leader.next_deadline(), ELECTION_TIME + HEARTBEAT_INTERVAL);
 }
 
 /// §5.3, §7: a follower that has caught up by a snapshot counts for what the snapshot covers and no
@@ -148,14 +149,14 @@ fn new_entries_bear_the_news_of_older_ones() {
 #[test]
 fn a_snapshot_does_not_commit_the_entries_after_it() {
     let mut leader = leader_with_snapshot(5, (2, 2), &[]);
-    let refused = send(&mut leader, NOON);
-    refused.iter().for_each(|message| refuse(&mut leader, message, (0, 0), NOON));
+    let refused = send(&mut leader, ELECTION_TIME);
+    refused.iter().for_each(|message| refuse(&mut leader, message, (0, 0), ELECTION_TIME));
     leader.start(command(3, 5));
-    let snapshots = send(&mut leader, NOON);
-    snapshots.iter().for_each(|message| accept(&mut leader, message, NOON));
+    let snapshots = send(&mut leader, ELECTION_TIME);
+    snapshots.iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 2);
-    let appends = send(&mut leader, NOON);
-    appends[..2].iter().for_each(|message| accept(&mut leader, message, NOON));
+    let appends = send(&mut leader, ELECTION_TIME);
+    appends[..2].iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 3);
 }
 
@@ -164,10 +165,10 @@ fn a_snapshot_does_not_commit_the_entries_after_it() {
 #[test]
 fn a_lone_leader_commits_what_it_saves() {
     let mut server = Core::new(0, 1, Saved::default(), 1, Time::ZERO);
-    server.tick(NOON);
+    server.tick(ELECTION_TIME);
     server.start(command(1, 1));
     assert_eq!(apply(&mut server), []);
-    let ready = server.take_ready(NOON);
+    let ready = server.take_ready(ELECTION_TIME);
     assert!(ready.persist.is_some_and(|persist| persist.entries.len() == 1) && ready.committed);
     assert_eq!(server.take_committed(usize::MAX), [applied(1, 1)]);
     assert_eq!(server.take_committed(usize::MAX), []);
@@ -177,10 +178,12 @@ fn a_lone_leader_commits_what_it_saves() {
 /// own save has finished.
 #[test]
 fn a_leader_counts_itself_when_it_has_saved() {
-    let mut leader = leader_in_peace(5, &[]).saved_later();
+    let mut leader = established_leader(5, &[]).saved_later();
     leader.start(command(1, 5));
-    for message in send(&mut leader, NOON).iter().filter(|message| [2, 4].contains(&message.to)) {
-        accept(&mut leader, message, NOON);
+    for message in
+        send(&mut leader, ELECTION_TIME).iter().filter(|message| [2, 4].contains(&message.to))
+    {
+        accept(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(leader.status().commit_index, 0, "two of five have it");
     leader.saved(4, 1);
@@ -190,8 +193,10 @@ fn a_leader_counts_itself_when_it_has_saved() {
     leader.start(command(2, 5));
     leader.saved(5, 2);
     leader.saved(5, 1);
-    for message in send(&mut leader, NOON).iter().filter(|message| [2, 4].contains(&message.to)) {
-        accept(&mut leader, message, NOON);
+    for message in
+        send(&mut leader, ELECTION_TIME).iter().filter(|message| [2, 4].contains(&message.to))
+    {
+        accept(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(leader.status().commit_index, 2, "late news of an older save takes nothing back");
 }
@@ -199,10 +204,10 @@ fn a_leader_counts_itself_when_it_has_saved() {
 /// A majority of followers commits an entry even before the leader's own save has finished.
 #[test]
 fn a_leader_need_not_be_part_of_the_majority() {
-    let mut leader = leader_in_peace(5, &[]).saved_later();
+    let mut leader = established_leader(5, &[]).saved_later();
     leader.start(command(1, 5));
-    for message in send(&mut leader, NOON).iter().filter(|message| message.to != 1) {
-        accept(&mut leader, message, NOON);
+    for message in send(&mut leader, ELECTION_TIME).iter().filter(|message| message.to != 1) {
+        accept(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(leader.status().commit_index, 1);
 }

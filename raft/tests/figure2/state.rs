@@ -2,10 +2,10 @@
 
 use raft::{Time, ready::Head, state::Core, timing::PROBE_ENTRIES_MAX};
 
-use super::cast::*;
+use super::helpers::*;
 
 /// A server on its very first start.
-fn newborn() -> Core {
+fn new_server() -> Core {
     Core::new(ME, SERVERS, raft::state::Saved::default(), 1, Time::ZERO)
 }
 
@@ -14,13 +14,13 @@ fn newborn() -> Core {
 /// §5.1, `current_term`: 0 on first boot.
 #[test]
 fn the_first_term_is_0() {
-    assert_eq!(newborn().state(), (0, false));
+    assert_eq!(new_server().state(), (0, false));
 }
 
 /// §5.1, `current_term`: the latest term seen; it only grows.
 #[test]
 fn the_current_term_is_the_latest_one_seen() {
-    let mut server = newborn();
+    let mut server = new_server();
     for (seen, latest) in [(3, 3), (2, 3), (3, 3), (7, 7), (1, 7)] {
         server.request_vote(vote_request(1, seen, (0, 0)), Time::ZERO);
         assert_eq!(server.status().term, latest, "after a message of term {seen}");
@@ -30,7 +30,7 @@ fn the_current_term_is_the_latest_one_seen() {
 /// §5.2, `voted_for`: nobody at first, then the candidate that has our vote.
 #[test]
 fn the_vote_is_remembered() {
-    let mut server = newborn();
+    let mut server = new_server();
     assert_eq!(server.status().voted_for, None);
     server.request_vote(vote_request(3, 1, (0, 0)), Time::ZERO);
     assert_eq!(server.status().voted_for, Some(3));
@@ -48,7 +48,7 @@ fn a_new_term_begins_without_a_vote() {
 /// §5.3, `log[]`: the first index is 1.
 #[test]
 fn the_first_index_is_1() {
-    assert_eq!(newborn().log().last_index(), 0);
+    assert_eq!(new_server().log().last_index(), 0);
     assert_eq!(leader(1, &[]).start(command(1, 1)), Some(1));
 }
 
@@ -91,8 +91,8 @@ fn a_newer_term_is_saved_before_the_answer() {
 #[test]
 fn a_candidacy_is_saved_before_the_requests() {
     let mut server = follower(1, &[]);
-    server.tick(NOON);
-    let ready = server.take_ready(NOON);
+    server.tick(ELECTION_TIME);
+    let ready = server.take_ready(ELECTION_TIME);
     let head = Head { current_term: 2, voted_for: Some(ME), ..Head::default() };
     assert_eq!(ready.persist.unwrap().head, head);
     assert!(!ready.messages.is_empty());
@@ -111,9 +111,9 @@ fn entries_are_saved_before_the_answer() {
 /// §5.3, persistent state: the leader saves an entry before it sends it.
 #[test]
 fn the_leader_saves_its_entries_before_it_sends_them() {
-    let mut leader = leader_in_peace(2, &[1]);
+    let mut leader = established_leader(2, &[1]);
     leader.start(command(2, 2));
-    let ready = leader.take_ready(NOON);
+    let ready = leader.take_ready(ELECTION_TIME);
     let saved = ready.persist.unwrap();
     assert_eq!((saved.from, saved.entries), (2, entries(2, &[2])));
     assert_eq!(receivers(&ready.messages), [1, 2, 3, 4]);
@@ -152,7 +152,7 @@ fn nothing_is_saved_twice() {
 /// log.
 #[test]
 fn term_vote_and_log_survive_a_crash() {
-    let mut server = newborn();
+    let mut server = new_server();
     server.append_entries(append(1, (0, 0), &[1, 1], 2), Time::ZERO);
     server.request_vote(vote_request(3, 2, (2, 1)), Time::ZERO);
     let mut server = restart(save(&mut server).unwrap());
@@ -166,7 +166,7 @@ fn term_vote_and_log_survive_a_crash() {
 /// §5.3, `commit_index` and `last_applied`: 0 at first, and after a crash.
 #[test]
 fn nothing_is_known_to_be_committed_at_first() {
-    for server in [newborn(), follower(3, &[1, 2])] {
+    for server in [new_server(), follower(3, &[1, 2])] {
         assert_eq!((server.status().commit_index, server.status().last_applied), (0, 0));
     }
 }
@@ -204,9 +204,9 @@ fn last_applied_follows_the_commit_index() {
 
 /// §5.3, `next_index[]`: at election, the leader's last log index + 1.
 #[test]
-fn a_new_leader_goes_on_after_its_last_entry() {
+fn next_index_starts_after_the_leaders_last_entry() {
     let mut leader = leader(3, &[1, 1, 2]);
-    for message in send(&mut leader, NOON) {
+    for message in send(&mut leader, ELECTION_TIME) {
         let args = append_of(&message);
         assert_eq!((args.prev_log_index, args.prev_log_term, args.entries.len()), (3, 2, 0));
     }
@@ -223,38 +223,38 @@ fn a_new_leader_knows_of_no_replica() {
 /// §5.3, `match_index[]`: it is reinitialised after an election, because a follower may have lost
 /// entries that it held in an older term.
 #[test]
-fn what_an_earlier_leadership_knew_is_forgotten() {
-    let mut server = leader_in_peace(2, &[]);
+fn match_index_is_reset_after_an_election() {
+    let mut server = established_leader(2, &[]);
     for index in 1..=3 {
         server.start(command(index, 2));
     }
-    let to_1 = send_to(&mut server, 1, NOON);
-    accept(&mut server, &to_1, NOON);
+    let to_1 = send_to(&mut server, 1, ELECTION_TIME);
+    accept(&mut server, &to_1, ELECTION_TIME);
     // The leader of term 3 never saw these entries.
-    server.append_entries(append(3, (0, 0), &[3], 0), NOON);
-    server.tick(EVENING);
-    drop(send(&mut server, EVENING));
-    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 4, vote(4), EVENING));
+    server.append_entries(append(3, (0, 0), &[3], 0), ELECTION_TIME);
+    server.tick(LATER);
+    drop(send(&mut server, LATER));
+    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 4, vote(4), LATER));
     server.start(command(2, 4));
-    let to_2 = send_to(&mut server, 2, EVENING);
-    accept(&mut server, &to_2, EVENING);
+    let to_2 = send_to(&mut server, 2, LATER);
+    accept(&mut server, &to_2, LATER);
     assert_eq!(server.status().commit_index, 0, "server 1 has not said what it holds in term 4");
 }
 
 /// §5.3, `match_index[]`: it only grows, even if replies arrive out of order.
 #[test]
-fn a_late_reply_takes_nothing_back() {
-    let mut leader = leader_in_peace(1, &[]);
+fn a_late_reply_does_not_undo_progress() {
+    let mut leader = established_leader(1, &[]);
     leader.start(command(1, 1));
-    let first = send_to(&mut leader, 1, NOON);
+    let first = send_to(&mut leader, 1, ELECTION_TIME);
     leader.start(command(2, 1));
-    let second = send_to(&mut leader, 1, EVENING);
-    accept(&mut leader, &second, EVENING);
-    accept(&mut leader, &first, EVENING);
+    let second = send_to(&mut leader, 1, LATER);
+    accept(&mut leader, &second, LATER);
+    accept(&mut leader, &first, LATER);
     leader.start(command(3, 1));
-    assert_eq!(append_of(&send_to(&mut leader, 1, EVENING)).prev_log_index, 2);
-    let third = send_to(&mut leader, 2, EVENING + EVENING);
-    accept(&mut leader, &third, EVENING);
+    assert_eq!(append_of(&send_to(&mut leader, 1, LATER)).prev_log_index, 2);
+    let third = send_to(&mut leader, 2, LATER + LATER);
+    accept(&mut leader, &third, LATER);
     assert_eq!(leader.status().commit_index, 2, "0, 1 and 2 hold entry 2");
 }
 
@@ -263,12 +263,15 @@ fn a_late_reply_takes_nothing_back() {
 #[test]
 fn a_follower_of_unknown_log_is_probed_with_few_entries() {
     let mut leader = leader(2, &[1; 200]);
-    let heartbeat = send_to(&mut leader, 1, NOON);
-    refuse(&mut leader, &heartbeat, (10, 1), NOON);
-    let probe = send_to(&mut leader, 1, NOON);
+    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
+    refuse(&mut leader, &heartbeat, (10, 1), ELECTION_TIME);
+    let probe = send_to(&mut leader, 1, ELECTION_TIME);
     assert_eq!(append_of(&probe).entries.len(), PROBE_ENTRIES_MAX);
-    accept(&mut leader, &probe, NOON);
-    assert_eq!(append_of(&send_to(&mut leader, 1, NOON)).entries.len(), 190 - PROBE_ENTRIES_MAX);
+    accept(&mut leader, &probe, ELECTION_TIME);
+    assert_eq!(
+        append_of(&send_to(&mut leader, 1, ELECTION_TIME)).entries.len(),
+        190 - PROBE_ENTRIES_MAX
+    );
 }
 
 // --- Status ---

@@ -19,21 +19,21 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    real::spawn(started(one_type(future)))
+    real::spawn(started(erase_type(future)))
 }
 
 /// Boxes the future, so that all futures with the same output have one type. The compiler generates
 /// about a hundred of tokio's functions for each spawned type, which takes longer than compiling
 /// the future itself. A release build avoids the allocation instead.
 #[cfg(debug_assertions)]
-fn one_type<T>(
+fn erase_type<T>(
     future: impl Future<Output = T> + Send + 'static,
 ) -> std::pin::Pin<Box<dyn Future<Output = T> + Send>> {
     Box::pin(future)
 }
 
 #[cfg(not(debug_assertions))]
-fn one_type<F>(future: F) -> F {
+fn erase_type<F>(future: F) -> F {
     future
 }
 
@@ -65,7 +65,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + Send + 'static,
         T: Send,
     {
-        self.0.spawn(started(one_type(task)))
+        self.0.spawn(started(erase_type(task)))
     }
 
     /// Spawns a task in this set on the given runtime.
@@ -75,7 +75,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + Send + 'static,
         T: Send,
     {
-        self.0.spawn_on(started(one_type(task)), handle)
+        self.0.spawn_on(started(erase_type(task)), handle)
     }
 
     /// Spawns a task in this set that stays on this thread.

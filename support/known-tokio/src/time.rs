@@ -75,8 +75,8 @@ impl Future for Sleep {
     }
 }
 
-/// This crate's [`Sleep`] or tokio's own. A public function that takes a timer accepts both, because
-/// programs outside this workspace use tokio itself.
+/// This crate's [`Sleep`] or tokio's own. A public function that takes a timer accepts both,
+/// because programs outside this workspace use tokio itself.
 pub trait AnySleep: Future<Output = ()> {
     /// Returns the instant at which the future will complete.
     fn deadline(&self) -> Instant;

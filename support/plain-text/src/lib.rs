@@ -34,7 +34,7 @@ impl Encoding {
 
 /// Recognizes common binary formats by their first bytes. Returns a description of the file, with
 /// advice where there is any.
-pub fn other_kind(first: &[u8]) -> Option<&'static str> {
+pub fn describe_binary_format(first: &[u8]) -> Option<&'static str> {
     Some(match first {
         [0x1F, 0x8B, 8, ..] => "compressed; unpack it first, with gunzip",
         [b'B', b'Z', b'h', _, b'1', b'A', b'Y', b'&', ..] => {
@@ -80,7 +80,7 @@ impl Error for NotText {}
 /// Reports the first position that is invalid in the encoding that the mark indicates, or in UTF-8
 /// if there is no mark.
 pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
-    if let Some(kind) = other_kind(bytes) {
+    if let Some(kind) = describe_binary_format(bytes) {
         return Err(NotText { line: 1, why: format!("the file is {kind}") });
     }
     let (encoding, mark) = Encoding::of(bytes);
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn the_mark_says_how_to_read() {
+    fn the_byte_order_mark_selects_the_encoding() {
         let marked = ["\u{FEFF}".as_bytes(), TEXT.as_bytes()].concat();
         for bytes in [
             TEXT.as_bytes().to_vec(),
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_part_is_read_as_its_file_is() {
+    fn a_part_is_decoded_like_the_whole_file() {
         let bytes = &wide(TEXT, u16::to_le_bytes)[2..];
         assert_eq!(decode_part(Encoding::Utf16Le, &bytes[12..]).unwrap(), TEXT[6..]);
         // In the middle of a file, these bytes are not a byte order mark.
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused_with_its_line() {
+    fn invalid_text_is_refused_with_its_line_number() {
         let unmarked = &wide("hello", u16::to_le_bytes)[2..];
         let mut cut = wide("a\nb", u16::to_be_bytes);
         cut.pop();
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_that_end_with_cr_alone_are_lines() {
+    fn a_lone_carriage_return_ends_a_line() {
         let old = "# a\rb\r";
         for bytes in [old.as_bytes().to_vec(), wide(old, u16::to_le_bytes)] {
             assert_eq!(read_from(&bytes[..], 100).unwrap(), "# a\nb\n");
@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_large_is_refused_unread() {
+    fn an_oversized_file_is_refused_without_reading_it() {
         let error = read_from(io::repeat(b'x'), 1_000).unwrap_err();
         assert_eq!(error.to_string(), "larger than the limit of 1000 bytes");
         assert_eq!(read_from(&b"12345"[..], 5).unwrap(), "12345");

@@ -1,5 +1,5 @@
-//! Goal: storage holds exactly what was saved last, counts it right, and changes in one step or not at all.
-//! Method: single changes by hand; then random sequences of changes against a model that keeps plain lists.
+//! Checks that the persister holds exactly what was saved, reports the right sizes, and saves
+//! atomically. The last test compares random sequences of saves with a simple model.
 
 use std::{
     collections::BTreeMap,
@@ -46,7 +46,7 @@ fn new_storage_is_empty() {
     assert_eq!((persister.raft_state_size(), persister.snapshot_size()), (0, 0));
 }
 
-/// The course's way: the whole state at once; the snapshot stays.
+/// Saving the whole state, as the course does, leaves the snapshot unchanged.
 #[test]
 fn a_whole_state_is_saved_next_to_the_snapshot() {
     let persister = Persister::new();
@@ -59,7 +59,7 @@ fn a_whole_state_is_saved_next_to_the_snapshot() {
     assert_eq!((persister.raft_state_size(), persister.snapshot_size()), (7, 8));
 }
 
-/// … and both at once replaces both.
+/// `save_state_and_snapshot` replaces both.
 #[test]
 fn state_and_snapshot_are_saved_together() {
     let persister = filled();
@@ -71,7 +71,7 @@ fn state_and_snapshot_are_saved_together() {
     assert_eq!((persister.raft_state_size(), persister.snapshot_size()), (5, 1));
 }
 
-/// A whole state replaces all records: the two ways do not mix.
+/// Saving the whole state deletes all records.
 #[test]
 fn a_whole_state_replaces_the_records() {
     let persister = filled();
@@ -84,7 +84,7 @@ fn a_whole_state_replaces_the_records() {
 
 // --- Records ---
 
-/// Read as one byte string, head and records stand one after the other; the size is that string's.
+/// `read_raft_state` concatenates the head and the records, and the size is their total length.
 #[test]
 fn records_are_part_of_the_raft_state() {
     let persister = filled();
@@ -92,7 +92,7 @@ fn records_are_part_of_the_raft_state() {
     assert_eq!((persister.raft_state_size(), persister.snapshot_size()), (14, 4));
 }
 
-/// Records are numbered from where the first change says, and appended after the last one kept.
+/// The first change sets the number of the first record. New records follow the last one kept.
 #[test]
 fn records_are_appended_after_the_ones_that_are_kept() {
     let persister = filled();
@@ -112,9 +112,10 @@ fn records_are_dropped_at_the_front() {
     assert_eq!(persister.raft_state_size(), 1 + 8);
 }
 
-/// A change that keeps no record may go on anywhere: a snapshot can lead far beyond the log.
+/// If no record is kept, numbering can continue anywhere, because a snapshot may end far beyond the
+/// log.
 #[test]
-fn numbering_can_go_on_behind_a_gap_if_nothing_is_kept() {
+fn numbering_can_jump_if_nothing_is_kept() {
     for from in [0, 2, 5, 90] {
         let persister = filled();
         persister.save(change("h", from..from, &["x", "y"]));
@@ -144,7 +145,7 @@ fn the_snapshot_stays_until_it_is_replaced() {
     assert_eq!(persister.snapshot_size(), 0);
 }
 
-/// What is not there cannot be kept, neither in front of the first record …
+/// Keeping records before the first stored one is a bug.
 #[test]
 #[should_panic(expected = "missing in storage")]
 fn a_gap_before_the_first_record_panics() {
@@ -153,7 +154,7 @@ fn a_gap_before_the_first_record_panics() {
     persister.save(Change { keep: 1..6, ..Change::default() });
 }
 
-/// … nor if new ones are to follow it.
+/// Appending records that would end before the first stored one is a bug too.
 #[test]
 #[should_panic(expected = "missing in storage")]
 fn records_cannot_be_put_before_a_gap() {
@@ -162,14 +163,14 @@ fn records_cannot_be_put_before_a_gap() {
     persister.save(Change { keep: 1..3, append: vec!["three".into()], ..Change::default() });
 }
 
-/// Records after a gap would bear the wrong numbers when they are read again: that is a mistake, found at once.
+/// Records after a gap would be read back with the wrong numbers.
 #[test]
 #[should_panic(expected = "missing in storage")]
-fn a_gap_behind_the_last_record_panics() {
+fn a_gap_after_the_last_record_panics() {
     filled().save(change("h", 1..6, &["f"]));
 }
 
-/// All or nothing: a change that is refused has changed neither head nor records nor snapshot.
+/// A change that panics must leave the head, the records and the snapshot unchanged.
 #[test]
 fn a_refused_change_changes_nothing() {
     let persister = filled();
@@ -183,7 +184,7 @@ fn a_refused_change_changes_nothing() {
 
 // --- Copies and clones ---
 
-/// A copy is storage of its own: the old instance of a crashed server must not write into the new one's.
+/// The old instance of a crashed server must not be able to write to the new instance's storage.
 #[test]
 fn a_copy_is_independent() {
     let original = filled();
@@ -201,18 +202,18 @@ fn a_copy_is_independent() {
     assert_eq!((original.read_raft_state(), original.raft_state_size()), (b"original".to_vec(), 8));
 }
 
-/// A server goes on with a copy: it has the same room, and its saves are counted on. What Raft has saved there before makes it a server that has run.
+/// A copy keeps the size limit and the number of saves, which tells Raft that this is a restart.
 #[test]
-fn a_copy_has_the_same_room_and_history() {
+fn a_copy_keeps_the_limit_and_the_save_count() {
     let original = Persister::new().limited(10);
     original.save_raft_state(b"");
     let copy = original.copy();
     assert_eq!((copy.bytes_max(), copy.saves(), copy.durable_saves()), (Some(10), 1, 1));
 }
 
-/// What is read of one storage can be put into another: so it comes to a process of its own.
+/// This is how storage is passed to a server in another process.
 #[test]
-fn storage_can_hold_what_was_read() {
+fn storage_can_be_rebuilt_from_its_contents() {
     let original = filled();
     let state = original.raft_state();
     let found =
@@ -225,9 +226,9 @@ fn storage_can_hold_what_was_read() {
     );
 }
 
-/// Goal: a power failure after a save finds it done, and leaves the next incarnation alone. Method: a watcher that reads what there is; saves to a copy in between.
+/// A watcher sees each save once it is complete, and is not called for saves to a copy.
 #[test]
-fn a_watcher_finds_each_save_done_and_none_of_a_copy() {
+fn a_watcher_sees_completed_saves_but_not_those_of_a_copy() {
     let (persister, found) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
     let (listener, heard) = (found.clone(), found.clone());
     persister.listen(move |change| {
@@ -253,7 +254,7 @@ fn a_clone_is_shared() {
     assert_eq!((clone.read_raft_state(), clone.snapshot_size()), (b"state".to_vec(), 8));
 }
 
-/// State and snapshot are never seen one without the other: a reader takes copies while a writer saves pairs.
+/// A concurrent reader must never see a state and a snapshot from different saves.
 #[test]
 fn no_reader_sees_half_a_change() {
     let persister = Persister::new();
@@ -276,7 +277,7 @@ fn no_reader_sees_half_a_change() {
 
 // --- Against a model ---
 
-/// The model: records by number, all of it written each time.
+/// A simple model of the persister, with its records in a map.
 #[derive(Debug, Default)]
 struct Model {
     head: Vec<u8>,
@@ -286,7 +287,7 @@ struct Model {
 }
 
 impl Model {
-    /// A random change that makes sense: it keeps a part of what there is, or nothing.
+    /// Returns a valid random change, which keeps some of the stored records or none.
     fn random_change(&self, rng: &mut SmallRng) -> Change {
         let first = self.records.keys().next().copied().unwrap_or(self.next);
         let start = rng.random_range(first..=self.next);

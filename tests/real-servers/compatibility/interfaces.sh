@@ -1,26 +1,46 @@
 #!/bin/sh
-# Compares the public interfaces of the libraries with those of an earlier commit: `interfaces.sh FOLDER COMMIT`, from the root of the workspace.
-# FOLDER is for what it builds. The tool is given descriptions that are made here: by itself it would not know which of the crates called `raft`
-# is meant, and would compile all third-party crates for each library again.
+# Compares the libraries' public interfaces with those of an earlier commit.
+# Usage, from the root of the workspace: interfaces.sh BUILD_DIRECTORY COMMIT
+#
+# This script generates the rustdoc JSON that cargo-semver-checks compares. Left to itself, the tool
+# could not tell which of the crates named `raft` is meant, and would compile all third-party crates
+# again for each library.
 set -eu
 folder=$1
 commit=$2
 libraries='labgob labrpc raft kvraft shardctrler shardkv mapreduce linearizability'
 git rev-parse --quiet --verify "$commit^{commit}" >/dev/null || { echo "BASE=$commit: this repository has no such commit" >&2; exit 2; }
 
-# It reads what rustdoc writes, so a newer Rust may need a newer version. Optimising it would take far longer than running it.
+# The tool reads rustdoc's output, so a newer Rust may need a newer version of it. It is built
+# without optimisation, which would take far longer than running it.
 PATH=$PATH:$folder/tool/bin
 command -v cargo-semver-checks >/dev/null || {
-    echo "Installing cargo-semver-checks in $folder/tool: some minutes, once." >&2
+    echo "Installing cargo-semver-checks in $folder/tool. This takes a few minutes, but only once." >&2
     cargo install --quiet --locked --debug --config 'profile.dev.package."*".opt-level=0' --config profile.dev.debug=false \
         --root "$folder/tool" cargo-semver-checks@0.51.0
 } || exit 3
 
-# Writes a description of each library of the workspace in $1, with what it has for real servers, to the folder $2.
+# The tool cannot follow a re-export into another crate, and would report all that `raft` re-exports
+# from `raft-storage` as removed. So in the scratch workspace $1, this turns those re-exports into
+# modules of `raft` with the same source. Every item is then compared under its path in `raft`.
+inline_storage() (
+    cd "$1"
+    [ -d support/raft-storage ] || exit 0
+    reexport='pub use raft_storage::{apply, persister, status};'
+    grep -qxF "$reexport" raft/src/lib.rs || { echo "raft/src/lib.rs lacks the line: $reexport" >&2; exit 1; }
+    for source in apply.rs persister.rs status.rs disk; do
+        cp -R "support/raft-storage/src/$source" raft/src/
+    done
+    sed -i "s/^$reexport\$/pub mod apply; pub mod persister; pub mod status; #[cfg(feature = \"disk\")] mod disk;/" raft/src/lib.rs
+    sed -i 's/^\[dependencies\]$/&\ncrc32fast.workspace = true\nmemmap2.workspace = true/' raft/Cargo.toml
+)
+
+# Writes the rustdoc JSON of each library in the workspace $1 to the directory $2, with the features
+# for real servers enabled.
 # shellcheck disable=SC2046,SC2086
 describe() (
     cd "$1"
-    # Cargo would take what the other workspace has left for this one's.
+    # Otherwise cargo would reuse the other workspace's artifacts.
     cargo clean --quiet --workspace --target-dir "$folder/target"
     RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS='-Zunstable-options --output-format=json --document-private-items --document-hidden-items --cap-lints=allow' \
         cargo doc --quiet --no-deps --lib --target-dir "$folder/target" $(printf -- '-p %s ' $libraries) \
@@ -29,10 +49,15 @@ describe() (
 )
 
 rm -rf "$folder/now" "$folder/earlier"
-mkdir -p "$folder/now" "$folder/earlier/workspace"
+mkdir -p "$folder/now/workspace" "$folder/earlier/workspace"
 git archive "$commit" | tar -xm -C "$folder/earlier/workspace"
-describe "$folder/earlier/workspace" "$folder/earlier"
-describe . "$folder/now"
+# Copy the working tree, including uncommitted changes.
+git ls-files -z --cached --others --exclude-standard |
+    tar -c --null --files-from=- --ignore-failed-read | tar -xm -C "$folder/now/workspace"
+for version in earlier now; do
+    inline_storage "$folder/$version/workspace"
+    describe "$folder/$version/workspace" "$folder/$version"
+done
 # An old name that the documentation hides still compiles, but the tool would count it as removed.
 sed -i 's/"#\[doc(hidden)\]"/"#[doc(inline)]"/g' "$folder"/now/*.json
 

@@ -4,7 +4,7 @@
 //! standard library's safe wakers cannot observe their clones, which is why this file builds its
 //! own vtable.
 
-#![allow(unsafe_code, reason = "only a waker with a table of its own sees that it is cloned")]
+#![allow(unsafe_code, reason = "only a waker with a custom vtable can observe its clones")]
 
 use std::{
     backtrace::Backtrace,
@@ -16,7 +16,7 @@ use std::{
 /// The maximum number of backtraces that are recorded for one task.
 pub(super) const STACKS_MAX: usize = 8;
 
-static TABLE: RawWakerVTable = RawWakerVTable::new(clone, wake, wake_by_ref, drop_one);
+static VTABLE: RawWakerVTable = RawWakerVTable::new(clone, wake, wake_by_ref, drop_waker);
 
 /// The state that such a waker and its clones share.
 pub(super) struct Leaf {
@@ -34,7 +34,7 @@ impl Leaf {
     pub(super) fn waker(self: &Arc<Self>) -> Waker {
         // SAFETY: the pointer comes from an `Arc<Leaf>` whose reference count the new waker owns,
         // as all functions of the vtable expect. `Leaf` is `Send` and `Sync`.
-        unsafe { Waker::from_raw(RawWaker::new(Arc::into_raw(self.clone()).cast(), &TABLE)) }
+        unsafe { Waker::from_raw(RawWaker::new(Arc::into_raw(self.clone()).cast(), &VTABLE)) }
     }
 
     /// Takes the backtraces of the calls that cloned the waker.
@@ -42,8 +42,8 @@ impl Leaf {
         mem::take(&mut *self.stacks.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    fn note(&self) {
-        if super::ASKING.load(std::sync::atomic::Ordering::Relaxed) {
+    fn record_backtraces(&self) {
+        if super::IS_QUERYING.load(std::sync::atomic::Ordering::Relaxed) {
             let mut stacks = self.stacks.lock().unwrap_or_else(PoisonError::into_inner);
             if stacks.len() < STACKS_MAX {
                 stacks.push(Backtrace::force_capture());
@@ -60,8 +60,8 @@ unsafe fn clone(leaf: *const ()) -> RawWaker {
         Arc::increment_strong_count(leaf.cast::<Leaf>());
         &*leaf.cast::<Leaf>()
     };
-    this.note();
-    RawWaker::new(leaf, &TABLE)
+    this.record_backtraces();
+    RawWaker::new(leaf, &VTABLE)
 }
 
 /// # Safety
@@ -80,7 +80,7 @@ unsafe fn wake_by_ref(leaf: *const ()) {
 
 /// # Safety
 /// As for [`clone`]. The call consumes the waker.
-unsafe fn drop_one(leaf: *const ()) {
+unsafe fn drop_waker(leaf: *const ()) {
     // SAFETY: this takes over the reference count of the consumed waker.
     drop(unsafe { Arc::from_raw(leaf.cast::<Leaf>()) });
 }

@@ -29,14 +29,14 @@ use leaf::Leaf;
 use pin_project_lite::pin_project;
 
 /// The maximum number of tasks that are queried. More would only repeat the same locations.
-const ASKED_MAX: usize = 500;
+const QUERIED_TASKS_MAX: usize = 500;
 /// How often `waits` yields at most while it waits for the woken tasks to be polled.
 const ROUNDS_MAX: usize = 10_000;
 
 static REGISTER: Mutex<Register> = Mutex::new(Register { next: 0, entries: BTreeMap::new() });
-static KNOWING: AtomicBool = AtomicBool::new(false);
-static ASKING: AtomicBool = AtomicBool::new(false);
-static REMEMBERING: AtomicBool = AtomicBool::new(false);
+static IS_TRACKING: AtomicBool = AtomicBool::new(false);
+static IS_QUERYING: AtomicBool = AtomicBool::new(false);
+static RECORDS_SENDERS: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
     /// The server or client on whose behalf this thread is working.
@@ -44,7 +44,7 @@ thread_local! {
     /// Whether a tracked task is being polled.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
     /// Whether the task that is being polled may learn its owner from a call that it makes.
-    static LEARNING: Cell<bool> = const { Cell::new(false) };
+    static MAY_LEARN_OWNER: Cell<bool> = const { Cell::new(false) };
     /// The backtrace of the sender of the request that is being delivered.
     static SENT_AT: RefCell<Option<Arc<Backtrace>>> = const { RefCell::new(None) };
 }
@@ -69,7 +69,7 @@ fn register() -> MutexGuard<'static, Register> {
 
 /// Turns tracking on. Call this before starting the first task that [`waits`] should find.
 pub fn know_all() {
-    KNOWING.store(true, Ordering::Relaxed);
+    IS_TRACKING.store(true, Ordering::Relaxed);
 }
 
 /// Where one task waits.
@@ -87,7 +87,7 @@ pub struct Waiting {
 /// Runs `act` on behalf of a server, so that tasks that it starts are attributed to that server.
 pub fn on_behalf_of<T>(server: impl Into<Arc<str>>, act: impl FnOnce() -> T) -> T {
     let mut owner = Some(server.into());
-    let _inside = Inside::enter(&mut owner);
+    let _inside = OwnerGuard::enter(&mut owner);
     act()
 }
 
@@ -99,11 +99,11 @@ pub fn current() -> Option<Arc<str>> {
 
 /// Runs `act` outside the current task and without an owner, although it runs on the same thread.
 pub fn apart<T>(act: impl FnOnce() -> T) -> T {
-    if !KNOWING.load(Ordering::Relaxed) {
+    if !IS_TRACKING.load(Ordering::Relaxed) {
         return act();
     }
     let mut nobody = None;
-    let _inside = Inside::enter(&mut nobody);
+    let _inside = OwnerGuard::enter(&mut nobody);
     INSIDE.set(false);
     act()
 }
@@ -119,13 +119,13 @@ pub(crate) fn started<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: true, key: None }
 }
 
-/// Tracks the wait for a call's reply. If the owner is unknown, `speaker` provides it: the server
+/// Tracks the wait for a call's reply. If the owner is unknown, `end_owner` provides it: the server
 /// or client that uses the call's client end.
 pub fn watched_call<F: Future>(
     future: F,
-    speaker: impl FnOnce() -> Option<Arc<str>>,
+    end_owner: impl FnOnce() -> Option<Arc<str>>,
 ) -> Watched<F> {
-    let owner = if KNOWING.load(Ordering::Relaxed) { owner_or(speaker) } else { None };
+    let owner = if IS_TRACKING.load(Ordering::Relaxed) { owner_or(end_owner) } else { None };
     Watched { future, owner, learns: false, key: None }
 }
 
@@ -138,13 +138,13 @@ fn owner() -> Owner {
     OWNER.with_borrow(Clone::clone)
 }
 
-fn owner_or(speaker: impl FnOnce() -> Owner) -> Owner {
+fn owner_or(end_owner: impl FnOnce() -> Owner) -> Owner {
     owner().or_else(|| {
-        let speaker = speaker();
-        if LEARNING.get() {
-            OWNER.set(speaker.clone());
+        let end_owner = end_owner();
+        if MAY_LEARN_OWNER.get() {
+            OWNER.set(end_owner.clone());
         }
-        speaker
+        end_owner
     })
 }
 
@@ -175,16 +175,18 @@ impl<F: Future> Future for Watched<F> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<F::Output> {
         let this = self.project();
-        if !KNOWING.load(Ordering::Relaxed) {
+        if !IS_TRACKING.load(Ordering::Relaxed) {
             return this.future.poll(cx);
         }
         let nested = INSIDE.get();
-        let asked = this.key.filter(|key| ASKING.load(Ordering::Relaxed) && has_more_to_say(*key));
+        let asked = this
+            .key
+            .filter(|key| IS_QUERYING.load(Ordering::Relaxed) && needs_more_backtraces(*key));
         // If this future is nested in another one, the outer future records this location too.
         let leaf = asked.map(|_| Leaf::new(cx.waker().clone()));
         let polled = {
-            let _inside = Inside::enter(this.owner);
-            LEARNING.set(*this.learns);
+            let _inside = OwnerGuard::enter(this.owner);
+            MAY_LEARN_OWNER.set(*this.learns);
             match &leaf {
                 Some(leaf) => this.future.poll(&mut Context::from_waker(&leaf.waker())),
                 None => this.future.poll(cx),
@@ -192,10 +194,10 @@ impl<F: Future> Future for Watched<F> {
         };
         if polled.is_pending() {
             match (asked, leaf) {
-                (Some(key), Some(leaf)) => note(key, this.owner, &leaf),
+                (Some(key), Some(leaf)) => record_backtraces(key, this.owner, &leaf),
                 // Register only futures that wait. Most handlers never do.
                 _ if this.key.is_none() => {
-                    *this.key = Some(enter_register(this.owner, cx.waker(), nested));
+                    *this.key = Some(register_task(this.owner, cx.waker(), nested));
                 }
                 _ => {}
             }
@@ -206,13 +208,13 @@ impl<F: Future> Future for Watched<F> {
 
 /// Returns whether the task has room for more backtraces. A task that is polled repeatedly while
 /// others are still being queried gives the same backtrace each time.
-fn has_more_to_say(key: u64) -> bool {
+fn needs_more_backtraces(key: u64) -> bool {
     let register = register();
     let stacks = register.entries.get(&key).and_then(|entry| entry.stacks.as_ref());
     stacks.is_none_or(|stacks| stacks.len() < leaf::STACKS_MAX)
 }
 
-fn note(key: u64, owner: &Owner, leaf: &Leaf) {
+fn record_backtraces(key: u64, owner: &Owner, leaf: &Leaf) {
     if let Some(entry) = register().entries.get_mut(&key) {
         // The task may have learned its owner since it was registered.
         entry.owner.clone_from(owner);
@@ -220,7 +222,7 @@ fn note(key: u64, owner: &Owner, leaf: &Leaf) {
     }
 }
 
-fn enter_register(owner: &Owner, waker: &Waker, nested: bool) -> u64 {
+fn register_task(owner: &Owner, waker: &Waker, nested: bool) -> u64 {
     let mut register = register();
     let key = register.next;
     register.next += 1;
@@ -230,48 +232,52 @@ fn enter_register(owner: &Owner, waker: &Waker, nested: bool) -> u64 {
 }
 
 /// A guard that makes its thread work on behalf of `owner` until it is dropped.
-struct Inside<'a> {
+struct OwnerGuard<'a> {
     owner: &'a mut Owner,
     was_inside: bool,
     was_learning: bool,
 }
 
-impl<'a> Inside<'a> {
+impl<'a> OwnerGuard<'a> {
     fn enter(owner: &'a mut Owner) -> Self {
         OWNER.with_borrow_mut(|current| mem::swap(current, owner));
-        Self { owner, was_inside: INSIDE.replace(true), was_learning: LEARNING.replace(false) }
+        Self {
+            owner,
+            was_inside: INSIDE.replace(true),
+            was_learning: MAY_LEARN_OWNER.replace(false),
+        }
     }
 }
 
-impl Drop for Inside<'_> {
+impl Drop for OwnerGuard<'_> {
     fn drop(&mut self) {
         OWNER.with_borrow_mut(|current| mem::swap(current, self.owner));
         INSIDE.set(self.was_inside);
-        LEARNING.set(self.was_learning);
+        MAY_LEARN_OWNER.set(self.was_learning);
     }
 }
 
 /// Makes every further request capture its sender's backtrace. This costs more than the request
 /// itself.
 pub fn remember_senders() {
-    REMEMBERING.store(true, Ordering::Relaxed);
+    RECORDS_SENDERS.store(true, Ordering::Relaxed);
 }
 
 /// Captures the backtrace for a request that is being sent, if that is enabled.
 pub fn sender() -> Option<Arc<Backtrace>> {
-    REMEMBERING.load(Ordering::Relaxed).then(|| Arc::new(Backtrace::force_capture()))
+    RECORDS_SENDERS.load(Ordering::Relaxed).then(|| Arc::new(Backtrace::force_capture()))
 }
 
 /// Runs `act`, which delivers a request to its handler, with the sender's backtrace available.
 pub fn hand_over<T>(sent_at: Option<Arc<Backtrace>>, act: impl FnOnce() -> T) -> T {
-    struct Over;
-    impl Drop for Over {
+    struct ClearOnDrop;
+    impl Drop for ClearOnDrop {
         fn drop(&mut self) {
             SENT_AT.set(None);
         }
     }
     SENT_AT.set(sent_at);
-    let _over = Over;
+    let _over = ClearOnDrop;
     act()
 }
 
@@ -283,18 +289,18 @@ pub fn sent_at() -> Option<Arc<Backtrace>> {
 
 /// Returns whether tasks are currently being asked where they wait.
 pub fn are_asked() -> bool {
-    ASKING.load(Ordering::Relaxed)
+    IS_QUERYING.load(Ordering::Relaxed)
 }
 
 /// Returns where all tracked tasks are waiting, in the order in which they began to wait. Await
 /// this at the end of a run. It wakes each task spuriously and does not affect what the task waits
 /// for.
 pub async fn waits() -> Vec<Waiting> {
-    ASKING.store(true, Ordering::Relaxed);
+    IS_QUERYING.store(true, Ordering::Relaxed);
     let asked: Vec<(u64, Waker)> = register()
         .entries
         .iter()
-        .take(ASKED_MAX)
+        .take(QUERIED_TASKS_MAX)
         .map(|(key, entry)| (*key, entry.waker.clone()))
         .collect();
     let keys: Vec<u64> = asked.iter().map(|(key, _)| *key).collect();
@@ -308,7 +314,7 @@ pub async fn waits() -> Vec<Waiting> {
             break;
         }
     }
-    ASKING.store(false, Ordering::Relaxed);
+    IS_QUERYING.store(false, Ordering::Relaxed);
     let mut register = register();
     let waiting = keys.iter().filter_map(|key| {
         let entry = register.entries.get_mut(key)?;
@@ -329,10 +335,10 @@ mod tests {
 
     // This is a single test, because the register is global. A real run has its own process.
     #[real::test(crate = "real")]
-    async fn who_waits_is_found_and_wakes_up_all_the_same() {
+    async fn waiting_tasks_are_found_and_still_wake_up() {
         know_all();
         a_task_that_waits_is_found_at_its_line().await;
-        who_waits_for_two_things_still_gets_the_first_that_comes().await;
+        a_task_in_a_select_still_gets_the_first_event().await;
     }
 
     async fn a_task_that_waits_is_found_at_its_line() {
@@ -357,7 +363,7 @@ mod tests {
         assert!(waits().await.iter().all(|waiting| waiting.owner.as_deref() != Some("7")));
     }
 
-    async fn who_waits_for_two_things_still_gets_the_first_that_comes() {
+    async fn a_task_in_a_select_still_gets_the_first_event() {
         let (sender, mut receiver) = real::sync::mpsc::unbounded_channel();
         let task = spawn(async move {
             real::select! {

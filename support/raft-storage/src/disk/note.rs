@@ -40,8 +40,9 @@ impl Persister {
         self
     }
 
-    /// Declares that the directory was restored from a copy. A [replaceable](Persister::replaceable)
-    /// server then waits for all other servers before it votes.
+    /// Declares that the directory was restored from a copy. A
+    /// [replaceable](Persister::replaceable) server then waits for all other servers before it
+    /// votes.
     #[must_use]
     pub fn restored(self) -> Self {
         self.lock().note.may_have_forgotten = true;

@@ -312,7 +312,8 @@ impl Writer {
         waiting.changes.is_empty() && waiting.note.is_none() && !waiting.closed && !has_snapshot
     }
 
-    /// Writes the next slice of a snapshot, if there is one. After the last one, returns what to report.
+    /// Writes the next slice of a snapshot, if there is one. Returns the snapshot once it is
+    /// complete.
     pub(super) fn write_slice(&mut self) -> io::Result<Option<WrittenSnapshot>> {
         if self.snapshot_done.is_none() {
             let Some((snapshot, done)) = self.queue.lock().snapshot.take() else { return Ok(None) };

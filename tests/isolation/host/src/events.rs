@@ -6,7 +6,7 @@ use std::{
 };
 
 use messages::{
-    Outside, Site,
+    Action, Site,
     events::{Fields, Value},
 };
 use simulator::Filter;
@@ -24,7 +24,7 @@ const TARGETS: [&str; 2] = ["raft", "shardkv"];
 
 /// Forwards events to the run: either all of them, or only those that the checks need.
 pub(crate) struct Listener {
-    pub(crate) is_taped: bool,
+    pub(crate) is_traced: bool,
     /// The call sites that have emitted an event, indexed by site number.
     pub(crate) sites: Mutex<Vec<Identifier>>,
     /// The last event's buffer, which the next event reuses.
@@ -39,7 +39,10 @@ impl Listener {
         known.unwrap_or_else(|| {
             sites.push(metadata.callsite());
             let fields = metadata.fields().iter().map(|field| field.name().to_owned()).collect();
-            outside::say(Outside::Site(Site { target: metadata.target().to_owned(), fields }));
+            outside::queue_action(Action::Site(Site {
+                target: metadata.target().to_owned(),
+                fields,
+            }));
             sites.len() - 1
         }) as u32
     }
@@ -54,7 +57,7 @@ impl Subscriber for Listener {
     fn event(&self, event: &Event<'_>) {
         let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
         let fields = Fields::reusing(buffer);
-        let mut row = Row { fields, filter: Filter::new(self.is_taped) };
+        let mut row = Row { fields, filter: Filter::new(self.is_traced) };
         event.record(&mut row);
         if row.filter.wants_event() {
             outside::emit(self.site(event.metadata()), &row.fields);

@@ -13,7 +13,7 @@
 //! of the turn.
 //!
 //! A run starts such a program only once. That first process never hosts a server, but forks a copy
-//! of itself for each one (crate `messages`, `copies`).
+//! of itself for each one (crate `messages`, `fork`).
 //!
 //! Before the student's code starts, the process gives up all rights except reading and writing its
 //! open files and allocating memory (`seal`).
@@ -27,4 +27,4 @@ mod outside;
 mod seal;
 mod serve;
 
-pub use serve::{Clerk, Ground, Server, Start, run};
+pub use serve::{Clerk, Server, Start, StartArgs, run};

@@ -52,7 +52,7 @@ pub unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::
 pub unsafe extern "C" fn epoll_wait(_: c_int, _: *mut c_void, _: c_int, timeout: c_int) -> c_int {
     // A busy runtime polls now and then with a timeout of zero, which does not end the turn.
     if timeout != 0 {
-        outside::stand_still(u32::try_from(timeout).ok());
+        outside::end_idle_turn(u32::try_from(timeout).ok());
     }
     0
 }

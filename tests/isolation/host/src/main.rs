@@ -3,16 +3,16 @@
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use host::{Clerk, Ground, Server, Start};
+use host::{Clerk, Server, Start, StartArgs};
 use raft::{Raft, apply_channel};
 
 fn main() -> ExitCode {
     host::run(Start { server, clerk: |_| NoClerk })
 }
 
-fn server(ground: Ground) -> Server {
+fn server(start_args: StartArgs) -> Server {
     let (sender, receiver) = apply_channel();
-    let raft = Raft::make(ground.peers, ground.me, ground.persister, sender);
+    let raft = Raft::make(start_args.peers, start_args.me, start_args.persister, sender);
     Server { services: labrpc::Server::new().with(raft.service()), applied: Some(receiver), raft }
 }
 

@@ -12,7 +12,7 @@ use std::{
 
 use labrpc::{Carrier, End};
 use messages::{
-    Line, Order, Outside, Turn, Wake,
+    Action, Connection, Order, Turn, Wake,
     events::{self, Fields},
 };
 use tokio::sync::oneshot;
@@ -21,7 +21,7 @@ use crate::{machine, serve};
 
 static STATE: Mutex<State> = Mutex::new(State {
     line: None,
-    said: Vec::new(),
+    actions: Vec::new(),
     events: Vec::new(),
     order: None,
     waker: None,
@@ -31,9 +31,9 @@ static STATE: Mutex<State> = Mutex::new(State {
 });
 
 struct State {
-    line: Option<Line<File, File>>,
+    line: Option<Connection<File, File>>,
     /// The actions requested in this turn.
-    said: Vec<Outside>,
+    actions: Vec<Action>,
     /// The encoded trace events among those actions.
     events: Vec<u8>,
     /// The order that arrived while all tasks were waiting.
@@ -52,7 +52,7 @@ fn state() -> MutexGuard<'static, State> {
 }
 
 /// Sets up the pipe. Standard output of the code under test is redirected to standard error.
-#[allow(unsafe_code, reason = "the standard streams can only be exchanged this way")]
+#[allow(unsafe_code, reason = "redirecting a standard stream has no safe interface")]
 pub(crate) fn open(from: File, to: File) -> io::Result<()> {
     let nothing = File::open("/dev/null")?;
     for (whose, stream) in
@@ -63,19 +63,19 @@ pub(crate) fn open(from: File, to: File) -> io::Result<()> {
             return Err(io::Error::last_os_error());
         }
     }
-    state().line = Some(Line::new(from, to));
+    state().line = Some(Connection::new(from, to));
     Ok(())
 }
 
 /// Queues an action for the run to perform.
-pub(crate) fn say(what: Outside) {
-    state().said.push(what);
+pub(crate) fn queue_action(what: Action) {
+    state().actions.push(what);
 }
 
 /// Queues a trace event, in order with the other actions.
 pub(crate) fn emit(site: u32, fields: &Fields) {
     let mut state = state();
-    state.said.push(Outside::Event);
+    state.actions.push(Action::Event);
     events::write(&mut state.events, site, fields);
 }
 
@@ -85,11 +85,11 @@ pub(crate) fn first_order() -> Order {
 }
 
 /// Ends the turn, and waits for the next one.
-pub(crate) fn take_turns(wake: Wake) -> Order {
-    serve::look_around();
+pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
+    serve::report_changes();
     let mut state = state();
     let turn = Turn {
-        outside: mem::take(&mut state.said),
+        outside: mem::take(&mut state.actions),
         events: mem::take(&mut state.events).into(),
         wake,
     };
@@ -101,7 +101,7 @@ pub(crate) fn take_turns(wake: Wake) -> Order {
 }
 
 fn receive(state: &mut State) -> Order {
-    let received = state.line.as_mut().map(Line::receive::<Order>);
+    let received = state.line.as_mut().map(Connection::receive::<Order>);
     match received {
         Some(Ok(order)) => {
             machine::set_clock(order.now);
@@ -115,8 +115,8 @@ fn receive(state: &mut State) -> Order {
 
 /// Ends the turn because all tasks are waiting. `timer` is the time until the next timer, in
 /// milliseconds.
-pub(crate) fn stand_still(timer: Option<u32>) {
-    let order = take_turns(timer.map_or(Wake::Never, Wake::After));
+pub(crate) fn end_idle_turn(timer: Option<u32>) {
+    let order = end_turn_and_wait(timer.map_or(Wake::Never, Wake::After));
     let waker = {
         let mut state = state();
         state.order = Some(order);
@@ -138,7 +138,7 @@ pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
 }
 
 /// Completes a call with its reply, or fails it if `reply` is `None`.
-pub(crate) fn answered(call: u64, reply: Option<Vec<u8>>) {
+pub(crate) fn complete_call(call: u64, reply: Option<Vec<u8>>) {
     let caller = state().calls.remove(&call);
     if let (Some(caller), Some(reply)) = (caller, reply) {
         // The send fails if the caller has stopped waiting.
@@ -157,7 +157,7 @@ pub(crate) fn first_ends(names: Vec<Option<String>>) -> Vec<End> {
 pub(crate) fn make_end(server: &str) -> End {
     let mut state = state();
     state.ends.push(Some(server.to_owned()));
-    state.said.push(Outside::MakeEnd(server.to_owned()));
+    state.actions.push(Action::MakeEnd(server.to_owned()));
     End::carried(Arc::new(Pipe), state.ends.len() as u64 - 1)
 }
 
@@ -171,7 +171,7 @@ impl Carrier for Pipe {
         let id = state.next_call;
         state.next_call += 1;
         state.calls.insert(id, caller);
-        state.said.push(Outside::Call {
+        state.actions.push(Action::Call {
             id,
             end,
             method: method.to_owned(),

@@ -11,8 +11,8 @@ use bytes::Bytes;
 use cluster::views;
 use labrpc::End;
 use messages::{
-    Applied, Event, Order, Outside, Place, Role, Status, Wake,
-    copies::{Beginning, copied},
+    Action, Applied, Assignment, Event, Order, Role, Status, Wake,
+    fork::{Setup, serve_forks},
 };
 use protocol::NO_THREADS;
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
@@ -22,7 +22,7 @@ use tokio::{sync::watch, task::JoinHandle};
 use crate::{events::Listener, outside, seal};
 
 /// The arguments for creating a server or a clerk.
-pub struct Ground {
+pub struct StartArgs {
     /// Encoded lab-specific arguments.
     pub lab: Bytes,
     /// Ends to the servers of the same group; none for a clerk.
@@ -35,7 +35,7 @@ pub struct Ground {
     pub ends: Vec<End>,
 }
 
-impl Ground {
+impl StartArgs {
     /// Makes an end to the server of this name.
     pub fn make_end(server: &str) -> End {
         outside::make_end(server)
@@ -61,9 +61,9 @@ pub trait Clerk: Send + 'static {
 /// How a lab's server and its clerk are made.
 pub struct Start<C> {
     /// Starts a server, as the labs' `Make` does.
-    pub server: fn(Ground) -> Server,
+    pub server: fn(StartArgs) -> Server,
     /// Makes a clerk.
-    pub clerk: fn(Ground) -> C,
+    pub clerk: fn(StartArgs) -> C,
 }
 
 /// The parts of the server that are checked for changes after every turn.
@@ -78,9 +78,9 @@ static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
 
 /// The `main` function of a host process.
 pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
-    let Ok(Beginning { seed, from, to }) = copied() else {
+    let Ok(Setup { seed, from, to }) = serve_forks() else {
         eprintln!(
-            "error: this is the process of one server; a run starts it (make test-2A ISOLATE=1)"
+            "error: this program is only for the tests to start, as in `make test-2A ISOLATE=1`"
         );
         return ExitCode::from(2);
     };
@@ -96,45 +96,49 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     match runtime {
         Ok((runtime, Order { mut events, .. })) => match events.pop() {
             Some(Event::Begin(place)) => {
-                let serve = AssertUnwindSafe(|| runtime.block_on(live(start, *place)));
+                let serve = AssertUnwindSafe(|| runtime.block_on(run_role(start, *place)));
                 catch_unwind(serve).unwrap_or_else(|_| {
                     // A call of the lab's interface has panicked. End the turn to report that to
                     // the run.
-                    outside::take_turns(Wake::Never);
+                    outside::end_turn_and_wait(Wake::Never);
                     ExitCode::FAILURE
                 })
             }
             _ => ExitCode::FAILURE,
         },
         Err(error) => {
-            eprintln!("error: the process of a server cannot begin: {error}");
+            eprintln!("error: cannot start the server's process: {error}");
             ExitCode::FAILURE
         }
     }
 }
 
-async fn live<C: Clerk>(start: Start<C>, place: Place) -> ExitCode {
+async fn run_role<C: Clerk>(start: Start<C>, place: Assignment) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
     let listener =
-        Listener { is_taped: place.is_taped, sites: Mutex::default(), spare: Mutex::default() };
+        Listener { is_traced: place.is_traced, sites: Mutex::default(), spare: Mutex::default() };
     if tracing::subscriber::set_global_default(listener).is_err() {
         return ExitCode::FAILURE;
     }
     let is_clerk = matches!(place.role, Role::Clerk);
-    let ground = ground(place);
-    if is_clerk { work(start, ground).await } else { serve((start.server)(ground)).await }
+    let start_args = start_args(place);
+    if is_clerk {
+        run_clerk(start, start_args).await
+    } else {
+        serve((start.server)(start_args)).await
+    }
 }
 
-fn ground(place: Place) -> Ground {
+fn start_args(place: Assignment) -> StartArgs {
     let mut ends = outside::first_ends(place.ends);
     let lab = place.lab;
     let Role::Server { me, peers, head, first, records, snapshot } = place.role else {
-        return Ground { lab, peers: Vec::new(), me: 0, persister: Persister::new(), ends };
+        return StartArgs { lab, peers: Vec::new(), me: 0, persister: Persister::new(), ends };
     };
     let others = ends.split_off(ends.len().min(peers as usize));
     let persister = Persister::holding(head, first, records, snapshot);
     persister.listen(|change| {
-        outside::say(Outside::Save {
+        outside::queue_action(Action::Save {
             head: change.head.clone(),
             from: change.keep.start,
             to: change.keep.end,
@@ -142,7 +146,7 @@ fn ground(place: Place) -> Ground {
             snapshot: change.snapshot.clone(),
         });
     });
-    Ground {
+    StartArgs {
         lab,
         peers: ends.iter().map(End::client).collect(),
         me: me as ServerId,
@@ -156,10 +160,10 @@ fn report_panic(info: &PanicHookInfo<'_>) {
     let mut message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
     // Recognise the messages of the standard library and tokio for a failed thread spawn.
     if message.contains("spawn") && message.contains("thread") {
-        message += &format!("\n{NO_THREADS} (ISOLATE=1): tokio::spawn starts a task on it");
+        message += &format!("\n{NO_THREADS} (ISOLATE=1); use tokio::spawn to start a task instead");
     }
     let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
-    outside::say(Outside::Panicked { message, file: file.to_owned(), line });
+    outside::queue_action(Action::Panicked { message, file: file.to_owned(), line });
 }
 
 /// Runs a server until its process is killed, which is how every crash is simulated.
@@ -168,21 +172,20 @@ async fn serve(server: Server) -> ! {
     let state = views::watch_state(&raft);
     if let Some(state) = &state {
         let (term, leads) = *state.borrow();
-        outside::say(Outside::Changed(term, leads));
+        outside::queue_action(Action::Changed(term, leads));
     }
     *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) =
         Some(Watched { applied, turns: 0, state });
     let services = Arc::new(services);
     // Ask for another turn at once, as after any call of the interface, because the server's tasks
     // have not run yet.
-    let mut order = outside::take_turns(Wake::After(0));
+    let mut order = outside::end_turn_and_wait(Wake::After(0));
     loop {
         let has_news = order.events.len() > 1;
-        let asked =
-            order.events.into_iter().fold(None, |_, event| carry_out(&raft, &services, event));
+        let asked = order.events.into_iter().fold(None, |_, event| handle(&raft, &services, event));
         order = match asked {
-            Some(_) if has_news => outside::take_turns(Wake::After(0)),
-            Some(wake) => outside::take_turns(wake),
+            Some(_) if has_news => outside::end_turn_and_wait(Wake::After(0)),
+            Some(wake) => outside::end_turn_and_wait(wake),
             None => poll_fn(outside::poll_order).await,
         };
     }
@@ -190,21 +193,21 @@ async fn serve(server: Server) -> ! {
 
 /// Handles one event of an order. Returns `Some` if it was a call of the interface, which must
 /// return before any task runs.
-fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
+fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
     match event {
         Event::Request { id, service, request } => {
             let handler = services.try_dispatch(&service, context::current(), request.into());
             let handler = handler.unwrap_or_else(|problem| panic!("labrpc: {problem}"));
             tokio::spawn(async move {
                 let reply = handler.await.into();
-                outside::say(Outside::Answer { id, reply });
+                outside::queue_action(Action::Answer { id, reply });
             });
         }
-        Event::Reply { call, reply } => outside::answered(call, reply.map(Into::into)),
+        Event::Reply { call, reply } => outside::complete_call(call, reply.map(Into::into)),
         Event::Taken { turn } => taken(turn),
         Event::Start(command) => {
             let (index, term, leads) = raft.start(command);
-            outside::say(Outside::Started(index, term, leads));
+            outside::queue_action(Action::Started(index, term, leads));
             // A server that is not the leader has no new work to do.
             return Some(if leads { Wake::After(0) } else { Wake::AsBefore });
         }
@@ -214,15 +217,17 @@ fn carry_out(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Optio
         }
         Event::GetState => {
             let (term, leads) = raft.get_state();
-            outside::say(Outside::State(term, leads));
+            outside::queue_action(Action::State(term, leads));
             return Some(Wake::AsBefore);
         }
         Event::MayInstall { term, index, snapshot } => {
-            outside::say(Outside::MayInstall(views::may_install(raft, term, index, &snapshot)));
+            outside::queue_action(Action::MayInstall(views::may_install(
+                raft, term, index, &snapshot,
+            )));
             return Some(Wake::AsBefore);
         }
         Event::Status => {
-            outside::say(Outside::Status(views::status(raft).map(to_message)));
+            outside::queue_action(Action::Status(views::status(raft).map(to_message)));
             return Some(Wake::AsBefore);
         }
         Event::Begin(_) | Event::Do { .. } => {}
@@ -256,14 +261,14 @@ fn taken(turn: u64) {
 }
 
 /// Reports this turn's changes to the server's state and to its apply channel.
-pub(crate) fn look_around() {
+pub(crate) fn report_changes() {
     let mut watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(Watched { applied, turns, state }) = watched.as_mut() else { return };
     if let Some(state) = state
         && state.has_changed().unwrap_or(false)
     {
         let (term, leads) = *state.borrow_and_update();
-        outside::say(Outside::Changed(term, leads));
+        outside::queue_action(Action::Changed(term, leads));
     }
     if let Some(applied) = applied
         && applied.turns() != *turns
@@ -271,7 +276,7 @@ pub(crate) fn look_around() {
         *turns = applied.turns();
         let messages =
             applied.offered().map(|messages| messages.into_iter().map(message).collect());
-        outside::say(Outside::Offer { turn: *turns, messages });
+        outside::queue_action(Action::Offer { turn: *turns, messages });
     }
 }
 
@@ -284,10 +289,10 @@ fn message(message: ApplyMsg) -> Applied {
 
 /// Runs a clerk until its process is killed. It executes one operation at a time, and a new
 /// operation cancels the previous one, whose caller has stopped waiting.
-async fn work<C: Clerk>(start: Start<C>, ground: Ground) -> ! {
-    let clerk = Arc::new(tokio::sync::Mutex::new((start.clerk)(ground)));
+async fn run_clerk<C: Clerk>(start: Start<C>, start_args: StartArgs) -> ! {
+    let clerk = Arc::new(tokio::sync::Mutex::new((start.clerk)(start_args)));
     let mut last: Option<JoinHandle<()>> = None;
-    let mut order = outside::take_turns(Wake::After(0));
+    let mut order = outside::end_turn_and_wait(Wake::After(0));
     loop {
         for event in order.events {
             match event {
@@ -296,10 +301,10 @@ async fn work<C: Clerk>(start: Start<C>, ground: Ground) -> ! {
                     let clerk = clerk.clone();
                     last = Some(tokio::spawn(async move {
                         let output = clerk.lock().await.operate(operation).await;
-                        outside::say(Outside::Done { id, output });
+                        outside::queue_action(Action::Done { id, output });
                     }));
                 }
-                Event::Reply { call, reply } => outside::answered(call, reply.map(Into::into)),
+                Event::Reply { call, reply } => outside::complete_call(call, reply.map(Into::into)),
                 _ => {}
             }
         }

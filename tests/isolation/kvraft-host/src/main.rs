@@ -3,23 +3,29 @@
 use std::process::ExitCode;
 
 use bytes::Bytes;
-use host::{Clerk, Ground, Server, Start};
+use host::{Clerk, Server, Start, StartArgs};
 use kvraft::{KvClerk, KvServer};
 use messages::service::KvOperation;
 
 fn main() -> ExitCode {
-    host::run(Start { server, clerk: |ground| OneClerk(KvClerk::new(&ground.ends)) })
+    host::run(Start { server, clerk: |start_args| HostedClerk(KvClerk::new(&start_args.ends)) })
 }
 
-fn server(ground: Ground) -> Server {
-    let raft_state_bytes_max: Option<usize> = labgob::decode(&ground.lab).expect("the run says it");
-    let server = KvServer::start(ground.peers, ground.me, ground.persister, raft_state_bytes_max);
+fn server(start_args: StartArgs) -> Server {
+    let raft_state_bytes_max: Option<usize> =
+        labgob::decode(&start_args.lab).expect("the run says it");
+    let server = KvServer::start(
+        start_args.peers,
+        start_args.me,
+        start_args.persister,
+        raft_state_bytes_max,
+    );
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }
 
-struct OneClerk(KvClerk);
+struct HostedClerk(KvClerk);
 
-impl Clerk for OneClerk {
+impl Clerk for HostedClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
         let mut value = String::new();
         match labgob::decode(&operation).expect("the run says it") {

@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn events_come_as_they_were_written() {
+    fn events_survive_a_round_trip() {
         let events = two_events();
         let mut rest = &events[..];
         let (site, first) = read(&mut rest).expect("there are two");
@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_or_nonsense_ends_there() {
+    fn truncated_or_malformed_events_end_the_stream() {
         let events = two_events();
         for end in 0..events.len() {
             let mut rest = &events[..end];

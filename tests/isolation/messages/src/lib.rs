@@ -5,18 +5,18 @@
 //! and the time at which it must be woken ([`Turn`]). Then it blocks. Neither side ever sends out
 //! of turn, so a run is still determined by its seed.
 //!
-//! Each message is encoded by `labgob` and prefixed with its length ([`Line`]). Messages from a
-//! process come from a student's code, so the reader must treat them as untrusted.
+//! Each message is encoded by `labgob` and prefixed with its length ([`Connection`]). Messages from
+//! a process come from a student's code, so the reader must treat them as untrusted.
 //!
 //! This crate must not depend on any lab. Lab-specific data is passed as [`Bytes`](bytes::Bytes),
 //! and decoded by the crates that understand it (`service`).
 
-#[cfg(target_os = "linux")]
-pub mod copies;
 pub mod events;
+#[cfg(target_os = "linux")]
+pub mod fork;
 mod line;
 pub mod service;
-mod words;
+mod types;
 
-pub use line::Line;
-pub use words::{Applied, Event, Order, Outside, Place, Role, Site, Status, Turn, Wake};
+pub use line::Connection;
+pub use types::{Action, Applied, Assignment, Event, Order, Role, Site, Status, Turn, Wake};

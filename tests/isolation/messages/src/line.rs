@@ -13,17 +13,17 @@ const MESSAGE_BYTES_MAX: usize = 64 << 20;
 const LENGTH_BYTES: usize = 4;
 
 /// Sends and receives length-prefixed messages.
-pub struct Line<R, W> {
+pub struct Connection<R, W> {
     from: BufReader<R>,
     to: W,
     /// The buffer for outgoing messages, which is reused.
     out: Vec<u8>,
 }
 
-impl<R: Read, W: Write> Line<R, W> {
+impl<R: Read, W: Write> Connection<R, W> {
     /// Creates a line that reads from `from` and writes to `to`.
     pub fn new(from: R, to: W) -> Self {
-        Line { from: BufReader::with_capacity(BUFFER_BYTES, from), to, out: Vec::new() }
+        Connection { from: BufReader::with_capacity(BUFFER_BYTES, from), to, out: Vec::new() }
     }
 
     /// Sends a message, in one piece.
@@ -70,12 +70,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_come_as_they_were_sent() {
+    fn messages_survive_a_round_trip() {
         let mut wire = Vec::new();
-        let mut line = Line::new(io::empty(), &mut wire);
+        let mut line = Connection::new(io::empty(), &mut wire);
         line.send(&"first").expect("a vector takes all");
         line.send(&vec![7_u64; 100_000]).expect("a vector takes all");
-        let mut line = Line::new(&wire[..], io::sink());
+        let mut line = Connection::new(&wire[..], io::sink());
         assert_eq!(line.receive::<String>().expect("it is there"), "first");
         assert_eq!(line.receive::<Vec<u64>>().expect("it is there").len(), 100_000);
         let end = line.receive::<String>().expect_err("that was all");
@@ -83,9 +83,10 @@ mod tests {
     }
 
     #[test]
-    fn nonsense_is_an_error_and_takes_no_memory() {
-        let received =
-            |bytes: &[u8]| Line::new(bytes, io::sink()).receive::<String>().expect_err("nonsense");
+    fn a_malformed_message_is_an_error_and_allocates_little() {
+        let received = |bytes: &[u8]| {
+            Connection::new(bytes, io::sink()).receive::<String>().expect_err("nonsense")
+        };
         assert_eq!(received(&[0xff; 20]).kind(), ErrorKind::InvalidData);
         assert_eq!(received(&[0xff, 0xff, 0xff, 0, 1]).kind(), ErrorKind::UnexpectedEof);
         assert_eq!(received(&[3, 0, 0, 0, 1, 2, 3]).kind(), ErrorKind::InvalidData);

@@ -47,7 +47,7 @@ pub struct Configuration {
 /// The arguments of a Lab 4B server besides its ends. The ends that do not lead to its group lead
 /// to the controller.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ShardKvPlace {
+pub struct ShardKvArgs {
     /// `maxraftstate`.
     pub raft_state_bytes_max: Option<u64>,
     /// Its group.

@@ -3,22 +3,25 @@
 use std::{fmt::Display, process::ExitCode};
 
 use bytes::Bytes;
-use host::{Clerk, Ground, Server, Start};
+use host::{Clerk, Server, Start, StartArgs};
 use messages::service::{Configuration, CtrlerOperation, CtrlerOutput};
 use shardctrler::Config;
 
 fn main() -> ExitCode {
-    host::run(Start { server, clerk: |ground| OneClerk(shardctrler::Clerk::new(&ground.ends)) })
+    host::run(Start {
+        server,
+        clerk: |start_args| HostedClerk(shardctrler::Clerk::new(&start_args.ends)),
+    })
 }
 
-fn server(ground: Ground) -> Server {
-    let server = shardctrler::start_server(ground.peers, ground.me, ground.persister);
+fn server(start_args: StartArgs) -> Server {
+    let server = shardctrler::start_server(start_args.peers, start_args.me, start_args.persister);
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }
 
-struct OneClerk(shardctrler::Clerk);
+struct HostedClerk(shardctrler::Clerk);
 
-impl Clerk for OneClerk {
+impl Clerk for HostedClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
         let output = match labgob::decode(&operation).expect("the run says it") {
             CtrlerOperation::Query(num) => Ok(Some(to_message(self.0.query(num).await))),

@@ -3,39 +3,39 @@
 use std::{process::ExitCode, sync::Arc};
 
 use bytes::Bytes;
-use host::{Clerk, Ground, Server, Start};
-use messages::service::{KvOperation, ShardKvPlace};
+use host::{Clerk, Server, Start, StartArgs};
+use messages::service::{KvOperation, ShardKvArgs};
 use shardkv::{MakeEnd, Place, ShardKvServer};
 
 fn main() -> ExitCode {
     host::run(Start {
         server,
-        clerk: |ground| OneClerk(shardkv::Clerk::new(&ground.ends, make_end())),
+        clerk: |start_args| HostedClerk(shardkv::Clerk::new(&start_args.ends, make_end())),
     })
 }
 
 fn make_end() -> MakeEnd {
-    Arc::new(Ground::make_end)
+    Arc::new(StartArgs::make_end)
 }
 
-fn server(ground: Ground) -> Server {
-    let ShardKvPlace { raft_state_bytes_max, gid } =
-        labgob::decode(&ground.lab).expect("the run says it");
+fn server(start_args: StartArgs) -> Server {
+    let ShardKvArgs { raft_state_bytes_max, gid } =
+        labgob::decode(&start_args.lab).expect("the run says it");
     let server = ShardKvServer::start(Place {
-        peers: ground.peers,
-        me: ground.me,
-        persister: ground.persister,
+        peers: start_args.peers,
+        me: start_args.me,
+        persister: start_args.persister,
         raft_state_bytes_max: raft_state_bytes_max.map(|most| most as usize),
         gid,
-        controller: ground.ends,
+        controller: start_args.ends,
         make_end: make_end(),
     });
     Server { raft: server.raft().clone(), services: server.services(), applied: None }
 }
 
-struct OneClerk(shardkv::Clerk);
+struct HostedClerk(shardkv::Clerk);
 
-impl Clerk for OneClerk {
+impl Clerk for HostedClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
         let mut value = String::new();
         match labgob::decode(&operation).expect("the run says it") {

@@ -31,13 +31,13 @@ pub use raft_storage::{
     status::Status,
 };
 
-/// A term; 0 before the first election.
+/// A term number. It is 0 before the first election.
 pub type Term = u64;
-/// A position in the log, from 1.
+/// The index of a log entry, starting at 1.
 pub type Index = u64;
-/// The number of a server, from 0.
+/// A server's position in the list of peers, starting at 0.
 pub type ServerId = usize;
-/// A port to one peer.
+/// An endpoint for calling one peer.
 pub type RaftEnd = ClientEnd<RaftServiceRequest, RaftServiceResponse>;
 
 /// How often the timers are checked.

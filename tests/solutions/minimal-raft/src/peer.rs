@@ -328,7 +328,8 @@ impl Peer {
         }
     }
 
-    /// Replaces the log up to `base` by a snapshot. Later entries stay only if the log agrees with it.
+    /// Replaces the log up to `base` by a snapshot. Later entries stay only if the log agrees with
+    /// it.
     fn replace_prefix(&mut self, base: (Index, Term), snapshot: Bytes) {
         let log = if self.term_at(base.0) == Some(base.1) {
             self.after(base.0).to_vec()

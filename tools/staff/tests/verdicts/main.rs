@@ -1,7 +1,7 @@
 //! Checks the verdicts and reports that Rafts of other designs get. Run by `make test-fixtures`.
 //!
-//! Each patch in this folder changes `tests/solutions/classic-raft`: it adds a legal design habit, or
-//! a bug whose report was once misleading. The tests call `make` as a student would.
+//! Each patch in this folder changes `tests/solutions/classic-raft`: it adds a legal design habit,
+//! or a bug whose report was once misleading. The tests call `make` as a student would.
 
 use std::{
     fs,
@@ -50,7 +50,7 @@ impl Solution {
         }
         succeed(
             Command::new("cp")
-                .arg("-RL")
+                .arg("-R")
                 .arg(workspace().join("tests/solutions/classic-raft"))
                 .arg(&folder),
         );
@@ -69,30 +69,31 @@ impl Solution {
         solution
     }
 
-    /// Runs `make` with these words, checks whether it succeeds, and returns its standard output.
+    /// Runs `make` with these arguments, checks whether it succeeds, and returns its standard
+    /// output.
     #[track_caller]
-    fn make(&self, words: &str, succeeds: bool) -> String {
+    fn make(&self, arguments: &str, succeeds: bool) -> String {
         let mut make = Command::new("make");
-        make.args(words.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
+        make.args(arguments.split(' ')).arg(format!("RAFT={}", self.raft)).current_dir(workspace());
         let output = make.env_remove("MAKEFLAGS").output().expect("make can be started");
         let printed = text(&output.stdout);
         assert_eq!(
             output.status.success(),
             succeeds,
-            "make {words}\n{printed}{}",
+            "make {arguments}\n{printed}{}",
             text(&output.stderr)
         );
         printed
     }
 
     #[track_caller]
-    fn passes(&self, words: &str) -> String {
-        self.make(words, true)
+    fn passes(&self, arguments: &str) -> String {
+        self.make(arguments, true)
     }
 
     #[track_caller]
-    fn fails(&self, words: &str) -> String {
-        self.make(words, false)
+    fn fails(&self, arguments: &str) -> String {
+        self.make(arguments, false)
     }
 }
 
@@ -127,8 +128,8 @@ fn one_way_messages_pass_with_a_note() {
 #[test]
 fn a_green_run_names_the_field_that_it_cannot_read() {
     let raft = Solution::patched(&["renamed-field"]);
-    for words in ["test-2B SEED=1", "test-2B SEED=1 ARGS=--figure2"] {
-        let output = raft.passes(words);
+    for arguments in ["test-2B SEED=1", "test-2B SEED=1 ARGS=--figure2"] {
+        let output = raft.passes(arguments);
         assert_eq!(
             output.matches("not checked. Not recognised: prev_log_index").count(),
             1,

@@ -1,4 +1,5 @@
-//! The simulation around the servers: a clock that jumps from event to event, and a network with faults.
+//! The simulation around the servers: a clock that jumps from event to event, and a network with
+//! faults.
 
 mod machines;
 
@@ -25,15 +26,15 @@ use crate::{
 struct Machine {
     /// `None` while it is down.
     up: Option<(Core, Recovery)>,
-    /// How often it has come up. What is answered to an earlier incarnation is lost.
+    /// The number of times that it has started. A reply to an earlier incarnation is lost.
     incarnation: u32,
     disk: Saved,
     record: Record,
-    /// What was on its disk at some earlier instants.
+    /// Earlier states of its disk, which serve as backups.
     copies: Vec<(Saved, Record)>,
 }
 
-/// What can happen.
+/// An event of the simulation.
 #[derive(Clone, Debug)]
 enum Event {
     /// A request arrives, perhaps at the next incarnation of a server.
@@ -67,9 +68,9 @@ enum Event {
         server: ServerId,
         incarnation: u32,
     },
-    /// A client has a command for everybody who believes to lead.
+    /// A client submits a command to every server that believes it is the leader.
     Client,
-    /// Somebody crashes, comes up or has another disk, or the network is cut or whole.
+    /// A server crashes, starts or gets another disk, or the network is partitioned or healed.
     Change,
 }
 
@@ -94,16 +95,16 @@ pub(super) struct Simulation<'a> {
     now: Time,
     rng: SmallRng,
     machines: Vec<Machine>,
-    /// Who can talk to whom: those with the same number.
+    /// The partition of each server. Servers can communicate only within their partition.
     side: Vec<u32>,
-    /// Events to come, by time; the number keeps events of the same time apart.
+    /// Future events, ordered by time and then by a sequence number.
     events: BTreeMap<(Time, u64), Event>,
     event_count: u64,
     is_fault_free: bool,
     /// A server with an undeclared old copy that has not caught up yet.
     restored: Option<ServerId>,
     leaders: BTreeMap<Term, (ServerId, u32)>,
-    /// Every entry that was ever committed, from index 1 on, with the term in which it was.
+    /// Every committed entry from index 1 on, with the term in which it was committed.
     committed: Vec<(Entry, Term)>,
     group: Option<GroupId>,
     /// The longest pause between two commands of the client. Some groups are idle most of the time.
@@ -135,7 +136,7 @@ impl<'a> Simulation<'a> {
             pause_millis_max: if seed.is_multiple_of(3) { 5000 } else { 200 },
             counts,
         };
-        (0..servers).for_each(|me| simulation.come_up(me));
+        (0..servers).for_each(|me| simulation.start_server(me));
         simulation.schedule(Time::ZERO, Event::Client);
         simulation.schedule(Time::ZERO, Event::Change);
         simulation
@@ -151,7 +152,7 @@ impl<'a> Simulation<'a> {
     /// Ends all faults. The group must recover while it is idle, and then commit a new entry.
     pub(super) fn run_without_faults(&mut self) {
         self.is_fault_free = true;
-        self.all_run();
+        self.start_all();
         self.events.retain(|_, event| !matches!(event, Event::Client));
         self.run(Time::from_secs(10));
         for (me, machine) in self.machines.iter().enumerate() {
@@ -182,7 +183,7 @@ impl<'a> Simulation<'a> {
         !self.is_fault_free && self.restored.is_none() && self.rng.random_ratio(per_thousand, 1000)
     }
 
-    /// The next thing to happen: the next event, or a timer that runs out before it.
+    /// Runs the next event, or the next timer if that is earlier.
     fn next_event(&mut self) {
         let deadline = |(me, machine): (ServerId, &Machine)| {
             Some((machine.up.as_ref()?.0.next_deadline(), me))
@@ -204,12 +205,12 @@ impl<'a> Simulation<'a> {
             _ => {
                 let ((at, _), event) = self.events.pop_first().expect("something always happens");
                 self.now = at;
-                self.happen(event);
+                self.handle_event(event);
             }
         }
     }
 
-    fn happen(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::Request { from, incarnation, message } => {
                 self.request(from, incarnation, message);
@@ -220,15 +221,15 @@ impl<'a> Simulation<'a> {
             Event::Question { to, incarnation, round, question } => {
                 let from = question.server;
                 if self.side[from] != self.side[to] || self.happens(20) {
-                    return self.hears(from, incarnation, to, None);
+                    return self.receive_answer(from, incarnation, to, None);
                 }
                 let answer =
                     self.step(to, |core, recovery, _| (round, recovery.answer(&question, core)));
-                self.travel(Event::Answer { to: from, incarnation, from: to, answer });
+                self.send_message(Event::Answer { to: from, incarnation, from: to, answer });
             }
             Event::Answer { to, incarnation, from, answer } => {
                 if self.side[from] == self.side[to] {
-                    self.hears(to, incarnation, from, answer);
+                    self.receive_answer(to, incarnation, from, answer);
                 }
             }
             Event::Ask { server, incarnation } => self.ask(server, incarnation),
@@ -255,7 +256,7 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// One event on one server, then its work in the order of the contract: save, send, apply.
+    /// Passes one input to a server, and then saves, sends and applies, in that order.
     fn step<T>(
         &mut self,
         me: ServerId,
@@ -281,15 +282,15 @@ impl<'a> Simulation<'a> {
         }
         let incarnation = self.machines[me].incarnation;
         for message in ready.messages {
-            self.travel(Event::Request { from: me, incarnation, message });
+            self.send_message(Event::Request { from: me, incarnation, message });
         }
         Some(outcome)
     }
 
     // --- The network ---
 
-    /// A message sets out. It may be lost, arrive late, or twice.
-    fn travel(&mut self, event: Event) {
+    /// Sends a message, which may be lost, delayed or duplicated.
+    fn send_message(&mut self, event: Event) {
         if self.happens(80) {
             return;
         }
@@ -319,7 +320,7 @@ impl<'a> Simulation<'a> {
             _ => None,
         });
         if let Some(reply) = reply.flatten() {
-            self.travel(Event::Reply { to: from, incarnation, message, reply });
+            self.send_message(Event::Reply { to: from, incarnation, message, reply });
         }
     }
 
@@ -384,7 +385,7 @@ impl<'a> Simulation<'a> {
     }
 }
 
-/// The plainest storage: exactly what a change says.
+/// Applies a change to the simulated disk.
 fn save(disk: &mut Saved, Persist { head, from, entries, snapshot }: Persist) {
     let first = disk.head.last_included_index + 1;
     let kept = head.last_included_index + 1..from;

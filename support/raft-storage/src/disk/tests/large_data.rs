@@ -105,7 +105,7 @@ fn a_large_state_is_not_written_again_with_each_save() {
 fn an_unfinished_snapshot_survives_a_new_log() {
     let folder = folder();
     let real = || Box::new(RealFolder::new(folder.path()));
-    let recovered = journal::read(&*real(), "server 1").expect("an empty folder");
+    let recovered = journal::read(&*real(), "server 1").expect("the directory is empty");
     let state = RaftState { head: "head".into(), ..RaftState::default() };
     let mut journal = Journal::resume(real(), recovered, &state).expect("the write succeeds");
     let snapshot = Bytes::from("snapshot");

@@ -4,7 +4,9 @@ use super::*;
 
 /// Returns the name and contents of every file.
 fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
-    let entries = fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry"));
+    let entries = fs::read_dir(folder)
+        .expect("the directory can be read")
+        .map(|entry| entry.expect("an entry"));
     let name = |entry: &fs::DirEntry| entry.file_name().into_string().expect("UTF-8");
     entries.map(|entry| (name(&entry), fs::read(entry.path()).expect("a file"))).collect()
 }

@@ -64,8 +64,9 @@ fn open_error(folder: &Path) -> Reason {
 
 /// Returns the path of the newest log.
 fn log_of(folder: &Path) -> std::path::PathBuf {
-    let entries =
-        fs::read_dir(folder).expect("a folder").map(|entry| entry.expect("an entry").path());
+    let entries = fs::read_dir(folder)
+        .expect("the directory can be read")
+        .map(|entry| entry.expect("an entry").path());
     entries.filter(|path| path.to_string_lossy().contains("log-")).max().expect("a log")
 }
 
@@ -105,7 +106,7 @@ fn saved_state_survives_reopening() {
 
 /// Replaces all logs in the directory with one that contains `bytes`.
 fn replace_log(folder: &Path, name: &Path, bytes: &[u8]) {
-    for entry in fs::read_dir(folder).expect("a folder") {
+    for entry in fs::read_dir(folder).expect("the directory can be read") {
         let path = entry.expect("an entry").path();
         if path.to_string_lossy().contains("log-") {
             fs::remove_file(path).expect("a log to remove");
@@ -300,8 +301,8 @@ struct Forgetful {
 }
 
 fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, Reason> {
-    let folder =
-        ForgetfulFolder::open(path, rng.random(), Power::lasting(calls)).expect("a folder");
+    let folder = ForgetfulFolder::open(path, rng.random(), Power::lasting(calls))
+        .expect("the directory can be read");
     let (disk, stored, writer) = open_in(Box::new(folder), "server 1")?;
     Ok(Forgetful {
         persister: Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None },
@@ -316,7 +317,7 @@ fn a_new_log_includes_a_snapshot_that_was_just_saved() {
     let folder = folder();
     let Forgetful { persister, mut writer } =
         forgetful(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX)
-            .expect("an empty folder");
+            .expect("the directory is empty");
     persister.save_later(Change { snapshot: Some("snapshot".into()), ..change("head", 0..0, &[]) });
     writer.start_new_log(&[change("before", 0..0, &[])]).expect("the write succeeds");
     assert_eq!(

@@ -14,7 +14,8 @@ fn outcomes(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -> BTreeSet<Str
     let after = |seed| {
         let folder = folder();
         let open = || {
-            ForgetfulFolder::open(folder.path(), seed, Power::lasting(u64::MAX)).expect("a folder")
+            ForgetfulFolder::open(folder.path(), seed, Power::lasting(u64::MAX))
+                .expect("the directory can be read")
         };
         let mut before = open();
         let mut file = before.create("file").expect("the write succeeds");

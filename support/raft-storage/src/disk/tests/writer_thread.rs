@@ -27,7 +27,7 @@ fn poll_once<F: Future>(future: &mut Pin<&mut F>) -> Option<F::Output> {
 }
 
 fn open_forgetful(folder: &Path) -> Forgetful {
-    forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX).expect("an empty folder")
+    forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX).expect("the directory is empty")
 }
 
 /// Saves that are still queued when the storage is dropped must be written.
@@ -180,9 +180,10 @@ fn one_sync_wakes_all_waiting_callers() {
 
 /// Opens storage on a disk that loses unsynced writes, with a running writer thread.
 fn with_thread(folder: &Path) -> Persister {
-    let folder = ForgetfulFolder::open(folder, 1, Power::lasting(u64::MAX)).expect("a folder");
+    let folder = ForgetfulFolder::open(folder, 1, Power::lasting(u64::MAX))
+        .expect("the directory can be read");
     let (mut disk, stored, writer) =
-        open_in(Box::new(folder), "server 1").expect("an empty folder");
+        open_in(Box::new(folder), "server 1").expect("the directory is empty");
     disk.start(writer, None);
     Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
 }

@@ -1,7 +1,7 @@
 //! Checks that a sealed thread cannot reach a file, another process, or a covert channel between
 //! two servers.
 
-#![allow(unsafe_code, reason = "only so can a system call be made that nobody offers")]
+#![allow(unsafe_code, reason = "raw system calls have no safe interface")]
 
 use super::*;
 
@@ -12,7 +12,7 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
         &[libc::SYS_clone, libc::SYS_clone3, libc::SYS_execve, libc::SYS_execveat],
     ),
     (
-        "look into another process, or take what it has open",
+        "inspect another process, or take its file descriptors",
         &[
             libc::SYS_ptrace,
             libc::SYS_process_vm_readv,
@@ -80,7 +80,7 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
         ],
     ),
     (
-        "leave signs on what several servers have open: flags, locks, sizes, places",
+        "signal through the flags, locks, sizes or offsets of shared files",
         &[
             libc::SYS_fcntl,
             libc::SYS_ioctl,
@@ -103,7 +103,7 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
         ],
     ),
     (
-        "go around the list of calls",
+        "bypass the system call filter",
         &[
             libc::SYS_io_uring_setup,
             libc::SYS_bpf,
@@ -114,7 +114,7 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
         ],
     ),
     (
-        "have more than it may",
+        "raise its limits or privileges",
         &[
             libc::SYS_setrlimit,
             libc::SYS_prlimit64,
@@ -124,7 +124,7 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
         ],
     ),
     (
-        "have another view of the machine",
+        "enter another namespace",
         &[
             libc::SYS_unshare,
             libc::SYS_setns,
@@ -136,10 +136,9 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     ),
 ];
 
-/// Goal: a sealed process can only compute and use its pipe.
-/// Method: one thread is sealed, and makes the system calls that anything else would need.
+/// Seals one thread, and checks that each forbidden system call is refused.
 #[test]
-fn a_sealed_thread_reaches_nobody() {
+fn a_sealed_thread_cannot_make_forbidden_calls() {
     let refused = |call: libc::c_long| {
         // SAFETY: the filter refuses the call before its arguments are read. If the first, harmless
         // call is not refused, no other call is made.
@@ -151,17 +150,19 @@ fn a_sealed_thread_reaches_nobody() {
         if !refused(libc::SYS_getppid) {
             return Ok(vec!["is not sealed at all".to_owned()]);
         }
-        let all =
-            ATTEMPTS.iter().flat_map(|(wish, calls)| calls.iter().map(move |call| (wish, *call)));
+        let all = ATTEMPTS
+            .iter()
+            .flat_map(|(attempt, calls)| calls.iter().map(move |call| (attempt, *call)));
         let open = all.filter(|(_, call)| !refused(*call));
-        io::Result::Ok(open.map(|(wish, call)| format!("can {wish}: system call {call}")).collect())
+        io::Result::Ok(
+            open.map(|(attempt, call)| format!("can {attempt}: system call {call}")).collect(),
+        )
     });
     let open = sealed.join().expect("it goes on").expect("it can be sealed");
     assert_eq!(open, [""; 0]);
 }
 
-/// Goal: an honest solution still works.
-/// Method: a sealed thread allocates memory, prints, and is joined.
+/// A sealed thread must still be able to allocate memory, print, and exit.
 #[test]
 fn a_sealed_thread_can_compute_and_print() {
     let sealed = std::thread::spawn(|| {

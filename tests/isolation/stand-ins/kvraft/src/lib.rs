@@ -3,7 +3,7 @@
 
 #![warn(clippy::disallowed_methods)]
 
-use raft::{Beginning, Persister, Process, Raft, RaftEnd, ServerId, Storage};
+use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 
 /// The program with a solution of Lab 3.
 const PROGRAM: &str = "kvraft-host";
@@ -25,8 +25,8 @@ impl KvServer {
         let lab = labgob::encode(&raft_state_bytes_max).expect("a number can be encoded").into();
         let storage = Storage { me, peers: peers.len(), persister, apply: None };
         let ends = peers.iter().map(|end| end.untyped().clone()).collect();
-        let beginning = Beginning { ends, storage: Some(storage), make_end: None, lab };
-        KvServer { raft: Raft::of(Process::start(PROGRAM, beginning)) }
+        let setup = Setup { ends, storage: Some(storage), make_end: None, lab };
+        KvServer { raft: Raft::of(Process::start(PROGRAM, setup)) }
     }
 
     /// Returns the underlying Raft server.

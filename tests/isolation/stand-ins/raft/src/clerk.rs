@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use labrpc::End;
 
-use crate::process::{Beginning, MakeEnd, Process};
+use crate::process::{MakeEnd, Process, Setup};
 
 /// A clerk of any lab, in its own process, so that clerks can share data only through the servers.
 ///
@@ -41,7 +41,7 @@ enum Memory {
 impl Origin {
     fn start(&self) -> Process {
         let (ends, make_end) = (self.ends.clone(), self.make_end.clone());
-        Process::start(self.program, Beginning { ends, storage: None, make_end, lab: Bytes::new() })
+        Process::start(self.program, Setup { ends, storage: None, make_end, lab: Bytes::new() })
     }
 }
 

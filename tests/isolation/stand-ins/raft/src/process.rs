@@ -8,7 +8,7 @@ use std::{
 use bytes::Bytes;
 use futures::future::{BoxFuture, FutureExt};
 use labrpc::End;
-use messages::{Event, Outside, Place, Role};
+use messages::{Action, Assignment, Event, Role};
 use protocol::FailureKind;
 use raft_storage::persister::RaftState;
 use simulator::processes;
@@ -17,14 +17,14 @@ use tokio::sync::{Notify, oneshot, watch};
 use crate::{
     ApplySender, Persister, ServerId, Term, rounds,
     spawned::Spawned,
-    turns::{Shared, Talk},
+    turns::{Shared, TurnState},
 };
 
 /// Turns the name of a server into an end.
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// The arguments for starting a process.
-pub struct Beginning {
+pub struct Setup {
     /// Its ends. For a server, those to its own group come first.
     pub ends: Vec<End>,
     /// The storage of a server, or `None` for a clerk.
@@ -72,8 +72,8 @@ impl fmt::Debug for Process {
 
 impl Process {
     /// Starts a program with these arguments. If that is not possible, the run fails.
-    pub fn start(program: &str, beginning: Beginning) -> Process {
-        let Beginning { ends, storage, make_end, lab } = beginning;
+    pub fn start(program: &str, setup: Setup) -> Process {
+        let Setup { ends, storage, make_end, lab } = setup;
         let spawned = Spawned::new(program, rand::random());
         let spawned = spawned.map_err(|error| {
             let why = format!(
@@ -81,8 +81,8 @@ impl Process {
             );
             processes::fail(FailureKind::Machine, why, "", 0);
         });
-        let place = Place {
-            is_taped: processes::are_taped(),
+        let place = Assignment {
+            is_traced: processes::are_taped(),
             ends: ends.iter().map(|end| end.client::<(), ()>().server_name()).collect(),
             role: storage.as_ref().map_or(Role::Clerk, role),
             lab,
@@ -92,7 +92,7 @@ impl Process {
         let incarnation = if persister.is_some() { Persister::next_life() } else { 0 };
         let shared = Arc::new(Shared {
             incarnation,
-            talk: Mutex::new(Talk::new(spawned.ok(), ends)),
+            turn_state: Mutex::new(TurnState::new(spawned.ok(), ends)),
             persister,
             apply,
             make_end,
@@ -102,32 +102,32 @@ impl Process {
         shared.ask(&mut shared.lock(), Event::Begin(Box::new(place)));
         rounds::join(&shared);
         if shared.apply.is_some() {
-            tokio::spawn(shared.clone().pass_on_forever());
+            tokio::spawn(shared.clone().report_taken_forever());
         }
         Process { handle: Arc::new(Handle(shared)) }
     }
 
     /// Makes a call of the lab's interface, which gives the process a turn at once. Returns the
     /// answer, or `None` if the call has none or the process has been killed.
-    pub fn ask(&self, event: Event) -> Option<Outside> {
+    pub fn ask(&self, event: Event) -> Option<Action> {
         self.handle.0.ask(&mut self.handle.0.lock(), event)
     }
 
     /// Like `ask`, but returns `None` if the process is in a turn, because that turn may never end.
-    pub fn ask_if_free(&self, event: Event) -> Option<Outside> {
-        let mut talk = self.handle.0.talk.try_lock().ok()?;
-        self.handle.0.ask(&mut talk, event)
+    pub fn ask_if_free(&self, event: Event) -> Option<Action> {
+        let mut turn_state = self.handle.0.turn_state.try_lock().ok()?;
+        self.handle.0.ask(&mut turn_state, event)
     }
 
     /// `GetState`. Tests call this every millisecond, so it uses a turn only if the answer may have
     /// changed.
     pub fn get_state(&self) -> (Term, bool) {
-        let mut talk = self.handle.0.lock();
-        match talk.known_state() {
+        let mut turn_state = self.handle.0.lock();
+        match turn_state.known_state() {
             Some(state) => state,
-            None => match self.handle.0.ask(&mut talk, Event::GetState) {
-                Some(Outside::State(term, leads)) => (term, leads),
-                _ => (talk.state.0, false),
+            None => match self.handle.0.ask(&mut turn_state, Event::GetState) {
+                Some(Action::State(term, leads)) => (term, leads),
+                _ => (turn_state.state.0, false),
             },
         }
     }
@@ -145,25 +145,25 @@ impl Process {
     /// Forwards a request to one of the process's services. If the process never replies, the
     /// future never completes.
     pub fn request(&self, service: &str, request: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
-        let (answer, answered) = oneshot::channel();
-        let mut talk = self.handle.0.lock();
-        let id = talk.number();
-        talk.requests.insert(id, answer);
+        let (answer, complete_call) = oneshot::channel();
+        let mut turn_state = self.handle.0.lock();
+        let id = turn_state.number();
+        turn_state.requests.insert(id, answer);
         self.handle.0.notify(
-            &mut talk,
+            &mut turn_state,
             Event::Request { id, service: service.into(), request: request.into() },
         );
-        answered.then(or_never).boxed()
+        complete_call.then(or_never).boxed()
     }
 
     /// Has a clerk execute an operation, and returns its result.
     pub fn operate(&self, operation: Vec<u8>) -> impl Future<Output = Bytes> + Send + use<> {
-        let (answer, answered) = oneshot::channel();
-        let mut talk = self.handle.0.lock();
-        let id = talk.number();
-        talk.operations.insert(id, answer);
-        self.handle.0.notify(&mut talk, Event::Do { id, operation: operation.into() });
-        answered.then(or_never)
+        let (answer, complete_call) = oneshot::channel();
+        let mut turn_state = self.handle.0.lock();
+        let id = turn_state.number();
+        turn_state.operations.insert(id, answer);
+        self.handle.0.notify(&mut turn_state, Event::Do { id, operation: operation.into() });
+        complete_call.then(or_never)
     }
 
     /// Crashes the process at once, so that it loses everything that it has not saved.

@@ -15,55 +15,55 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use crate::turns::{Shared, Talk};
+use crate::turns::{Shared, TurnState};
 
 /// The running processes, in the order in which they were started.
-static LIVING: Mutex<Vec<Arc<Shared>>> = Mutex::new(Vec::new());
+static RUNNING: Mutex<Vec<Arc<Shared>>> = Mutex::new(Vec::new());
 /// Signals that a process has a new event or a new wake-up time.
-static CALLED: Notify = Notify::const_new();
+static ROUND_REQUESTED: Notify = Notify::const_new();
 
-fn living() -> MutexGuard<'static, Vec<Arc<Shared>>> {
-    LIVING.lock().unwrap_or_else(PoisonError::into_inner)
+fn running() -> MutexGuard<'static, Vec<Arc<Shared>>> {
+    RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Adds a process to the rounds.
 pub(crate) fn join(process: &Arc<Shared>) {
     static BEGUN: OnceLock<()> = OnceLock::new();
-    living().push(process.clone());
-    BEGUN.get_or_init(|| drop(tokio::spawn(go_on())));
+    running().push(process.clone());
+    BEGUN.get_or_init(|| drop(tokio::spawn(run_rounds())));
 }
 
 /// Removes a killed process from the rounds.
 pub(crate) fn leave(process: &Shared) {
-    living().retain(|living| !std::ptr::eq(&raw const **living, process));
+    running().retain(|running| !std::ptr::eq(&raw const **running, process));
 }
 
 /// Requests a round.
 pub(crate) fn call() {
-    CALLED.notify_one();
+    ROUND_REQUESTED.notify_one();
 }
 
-async fn go_on() {
+async fn run_rounds() {
     loop {
         let alarm = alarm();
         tokio::select! {
             biased;
-            () = CALLED.notified() => {}
+            () = ROUND_REQUESTED.notified() => {}
             () = alarm => {}
         }
         processes::at_rest().await;
         // This round handles all requests for a round so far.
-        CALLED.notified().now_or_never();
+        ROUND_REQUESTED.notified().now_or_never();
         // Copy the list, so that a process that is killed or started during the round does not
         // change it.
-        let living = living().clone();
-        have_turns(&living);
+        let running = running().clone();
+        run_turns(&running);
     }
 }
 
 /// Returns a future that completes at the earliest wake-up time of any process.
 fn alarm() -> impl Future<Output = ()> {
-    let first = living().iter().filter_map(|process| process.lock().wake).min();
+    let first = running().iter().filter_map(|process| process.lock().wake).min();
     async move {
         match first {
             Some(wake) => sleep_until(wake).await,
@@ -73,17 +73,17 @@ fn alarm() -> impl Future<Output = ()> {
 }
 
 /// Sends every due process its events before it waits for any of them.
-fn have_turns(living: &[Arc<Shared>]) {
-    let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, Talk>)> = living
+fn run_turns(running: &[Arc<Shared>]) {
+    let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, TurnState>)> = running
         .iter()
         .map(|process| (process, process.lock()))
-        .filter(|(_, talk)| talk.is_due())
+        .filter(|(_, turn_state)| turn_state.is_due())
         .collect();
-    for (process, talk) in &mut turns {
-        talk.wake = talk.wake.filter(|wake| *wake > Instant::now());
-        process.begin_turn(talk);
+    for (process, turn_state) in &mut turns {
+        turn_state.wake = turn_state.wake.filter(|wake| *wake > Instant::now());
+        process.begin_turn(turn_state);
     }
-    for (process, mut talk) in turns {
-        process.end_turn(&mut talk);
+    for (process, mut turn_state) in turns {
+        process.end_turn(&mut turn_state);
     }
 }

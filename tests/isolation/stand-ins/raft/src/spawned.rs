@@ -10,8 +10,8 @@ use std::{
 };
 
 use messages::{
-    Event, Line, Order, Turn,
-    copies::{Copy, Original},
+    Connection, Event, Order, Turn,
+    fork::{ForkServer, Forked},
 };
 use nix::{
     sys::{
@@ -22,7 +22,7 @@ use nix::{
 };
 use simulator::processes::Counted;
 
-use crate::processor;
+use crate::cpu_affinity;
 
 /// The environment variable that names the directory of the host programs. The default is this
 /// program's directory.
@@ -32,38 +32,45 @@ const FOLDER: &str = "LAB_HOSTS";
 const VARIABLES: [&str; 1] = ["LAB_PART"];
 
 /// The programs that have been started, by their names.
-static ORIGINALS: Mutex<BTreeMap<String, Original>> = Mutex::new(BTreeMap::new());
+static FORK_SERVERS: Mutex<BTreeMap<String, ForkServer>> = Mutex::new(BTreeMap::new());
 
 /// Killed processes that have not been reaped yet. Waiting for one would take time proportional to
 /// its memory.
-static ENDING: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
+static UNREAPED: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
 /// A running process.
 pub(crate) struct Spawned {
     process: Option<u32>,
-    line: Line<PipeReader, PipeWriter>,
+    line: Connection<PipeReader, PipeWriter>,
     counted: Option<Counted>,
     /// The CPU that it is pinned to.
-    is_at: Option<usize>,
+    pinned_cpu: Option<usize>,
 }
 
 impl Spawned {
     /// Starts a process of the named program. All its randomness comes from `seed`.
     pub(crate) fn new(program: &str, seed: u64) -> io::Result<Spawned> {
-        bury();
-        let mut originals = lock(&ORIGINALS);
-        let original = match originals.entry(program.to_owned()) {
+        reap_exited();
+        let mut originals = lock(&FORK_SERVERS);
+        let fork_server = match originals.entry(program.to_owned()) {
             Entry::Occupied(known) => known.into_mut(),
             Entry::Vacant(new) => new.insert(start(program)?),
         };
-        let Copy { process, from, to } = original.copy(seed)?;
+        let Forked { process, from, to } = fork_server.fork(seed)?;
         let counted = Some(Counted::new(process));
-        Ok(Spawned { process: Some(process), line: Line::new(from, to), counted, is_at: None })
+        Ok(Spawned {
+            process: Some(process),
+            line: Connection::new(from, to),
+            counted,
+            pinned_cpu: None,
+        })
     }
 
     /// Gives it its turn.
     pub(crate) fn begin_turn(&mut self, now: u64, events: Vec<Event>) -> io::Result<()> {
-        self.process.iter().for_each(|process| processor::gather(*process, &mut self.is_at));
+        self.process
+            .iter()
+            .for_each(|process| cpu_affinity::pin_to_run_cpu(*process, &mut self.pinned_cpu));
         self.line.send(&Order { now, events })
     }
 
@@ -73,17 +80,17 @@ impl Spawned {
     }
 
     /// Describes how the process ended, after it stopped answering.
-    pub(crate) fn last_words(mut self) -> String {
+    pub(crate) fn describe_exit(mut self) -> String {
         // It may still be exiting, so wait for it.
         let end = self.end().and_then(|process| waitpid(process, None).ok());
         match end {
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
-                format!("it was ended by {signal}")
+                format!("it was killed by {signal}")
             }
             Some(WaitStatus::Exited(_, code)) => {
-                format!("it has ended by itself, with exit code {code}")
+                format!("it exited with status {code}")
             }
-            _ => "it says what cannot be read".to_owned(),
+            _ => "it sent a malformed message".to_owned(),
         }
     }
 
@@ -101,26 +108,26 @@ impl Spawned {
 impl Drop for Spawned {
     fn drop(&mut self) {
         let ended = self.end();
-        lock(&ENDING).extend(ended);
+        lock(&UNREAPED).extend(ended);
     }
 }
 
 /// Reaps the killed processes that have exited.
-fn bury() {
-    lock(&ENDING).retain(|process| {
+fn reap_exited() {
+    lock(&UNREAPED).retain(|process| {
         matches!(waitpid(*process, Some(WaitPidFlag::WNOHANG)), Ok(WaitStatus::StillAlive))
     });
 }
 
 /// Starts a program that forks itself on request.
-fn start(program: &str) -> io::Result<Original> {
-    processor::let_each_finish();
-    let (original, input) = Original::new()?;
+fn start(program: &str) -> io::Result<ForkServer> {
+    cpu_affinity::disable_wakeup_preemption();
+    let (fork_server, input) = ForkServer::new()?;
     let mut command = Command::new(folder()?.join(program));
     command.stdin(input).stdout(Stdio::null());
     command.env_clear().envs(VARIABLES.iter().filter_map(|name| Some((name, env::var_os(name)?))));
     command.spawn()?;
-    Ok(original)
+    Ok(fork_server)
 }
 
 fn folder() -> io::Result<PathBuf> {

@@ -9,7 +9,7 @@ use std::{
 use bytes::Bytes;
 use labrpc::End;
 use messages::{
-    Applied, Event, Outside, Site, Turn, Wake,
+    Action, Applied, Event, Site, Turn, Wake,
     events::{self, Value as Cell},
 };
 use protocol::FailureKind;
@@ -26,7 +26,7 @@ use crate::{ApplyMsg, ApplySender, Persister, Term, process::MakeEnd, rounds, sp
 pub(crate) struct Shared {
     /// Identifies this start of a server in the run's events.
     pub(crate) incarnation: u64,
-    pub(crate) talk: Mutex<Talk>,
+    pub(crate) turn_state: Mutex<TurnState>,
     pub(crate) persister: Option<Persister>,
     pub(crate) apply: Option<ApplySender>,
     pub(crate) make_end: Option<MakeEnd>,
@@ -38,7 +38,7 @@ pub(crate) struct Shared {
 
 /// The state that changes from turn to turn.
 #[derive(Default)]
-pub(crate) struct Talk {
+pub(crate) struct TurnState {
     /// The process, or `None` once it has been killed.
     pub(crate) spawned: Option<Spawned>,
     pub(crate) ends: Vec<End>,
@@ -47,7 +47,7 @@ pub(crate) struct Talk {
     pub(crate) operations: BTreeMap<u64, oneshot::Sender<Bytes>>,
     next: u64,
     /// What has happened since its last turn.
-    news: Vec<Event>,
+    pending_events: Vec<Event>,
     /// When it must have its next turn.
     pub(crate) wake: Option<Instant>,
     /// The call sites that emit events, each with its crate and its field names.
@@ -61,7 +61,7 @@ pub(crate) struct Talk {
 
 /// How long an answer to `GetState` stays valid if the process has no turn. The process is blocked,
 /// so only the passing of time could change its answer.
-const ANSWER_HOLDS: Duration = Duration::from_millis(20);
+const STATE_CACHE_DURATION: Duration = Duration::from_millis(20);
 
 /// The run's clock, in nanoseconds since its first process was started.
 fn now() -> u64 {
@@ -69,10 +69,10 @@ fn now() -> u64 {
     START.get_or_init(Instant::now).elapsed().as_nanos() as u64
 }
 
-impl Talk {
+impl TurnState {
     /// Creates the state for a process that has not had its first turn.
-    pub(crate) fn new(spawned: Option<Spawned>, ends: Vec<End>) -> Talk {
-        Talk { spawned, ends, ..Talk::default() }
+    pub(crate) fn new(spawned: Option<Spawned>, ends: Vec<End>) -> TurnState {
+        TurnState { spawned, ends, ..TurnState::default() }
     }
 
     /// The number of the next request or operation.
@@ -83,65 +83,71 @@ impl Talk {
 
     /// Returns the cached term and role, if they are still valid.
     pub(crate) fn known_state(&self) -> Option<(Term, bool)> {
-        let holds = self.asked.is_some_and(|asked| asked.elapsed() < ANSWER_HOLDS);
+        let holds = self.asked.is_some_and(|asked| asked.elapsed() < STATE_CACHE_DURATION);
         (self.spawned.is_some() && holds).then_some(self.state)
     }
 
     /// Whether there is anything to send to the process.
     pub(crate) fn is_due(&self) -> bool {
         self.spawned.is_some()
-            && (!self.news.is_empty() || self.wake.is_some_and(|wake| wake <= Instant::now()))
+            && (!self.pending_events.is_empty()
+                || self.wake.is_some_and(|wake| wake <= Instant::now()))
     }
 }
 
 impl Shared {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Talk> {
-        self.talk.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(crate) fn lock(&self) -> MutexGuard<'_, TurnState> {
+        self.turn_state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Queues an event, which is sent to the process in the next round.
-    pub(crate) fn notify(&self, talk: &mut Talk, event: Event) {
-        talk.news.push(event);
+    pub(crate) fn notify(&self, turn_state: &mut TurnState, event: Event) {
+        turn_state.pending_events.push(event);
         rounds::call();
     }
 
     /// Sends the process its queued events and `question`, performs its actions, and returns its
     /// answer.
-    pub(crate) fn ask(self: &Arc<Self>, talk: &mut Talk, question: Event) -> Option<Outside> {
-        talk.news.push(question);
-        self.begin_turn(talk);
-        let answer = self.end_turn(talk);
+    pub(crate) fn ask(
+        self: &Arc<Self>,
+        turn_state: &mut TurnState,
+        question: Event,
+    ) -> Option<Action> {
+        turn_state.pending_events.push(question);
+        self.begin_turn(turn_state);
+        let answer = self.end_turn(turn_state);
         rounds::call();
         answer
     }
 
     /// Sends the process its queued events without waiting for it.
-    pub(crate) fn begin_turn(&self, talk: &mut Talk) {
-        let events = std::mem::take(&mut talk.news);
-        talk.asked = None;
-        if let Some(Err(_)) = talk.spawned.as_mut().map(|spawned| spawned.begin_turn(now(), events))
+    pub(crate) fn begin_turn(&self, turn_state: &mut TurnState) {
+        let events = std::mem::take(&mut turn_state.pending_events);
+        turn_state.asked = None;
+        if let Some(Err(_)) =
+            turn_state.spawned.as_mut().map(|spawned| spawned.begin_turn(now(), events))
         {
-            Self::is_gone(talk);
+            Self::report_exit(turn_state);
         }
     }
 
     /// Waits until the process ends its turn, performs its actions, and returns its answer if there
     /// is one.
-    pub(crate) fn end_turn(self: &Arc<Self>, talk: &mut Talk) -> Option<Outside> {
-        let Ok(Turn { outside, events, wake }) = talk.spawned.as_mut()?.end_turn() else {
-            Self::is_gone(talk);
+    pub(crate) fn end_turn(self: &Arc<Self>, turn_state: &mut TurnState) -> Option<Action> {
+        let Ok(Turn { outside, events, wake }) = turn_state.spawned.as_mut()?.end_turn() else {
+            Self::report_exit(turn_state);
             return None;
         };
         let mut events = &events[..];
         let answer = outside
             .into_iter()
-            .fold(None, |answer, what| self.carry_out(talk, what, &mut events).or(answer));
-        Self::set_alarm(talk, wake);
+            .fold(None, |answer, what| self.handle(turn_state, what, &mut events).or(answer));
+        Self::set_alarm(turn_state, wake);
         answer
     }
 
-    fn is_gone(talk: &mut Talk) {
-        let how = talk.spawned.take().map(Spawned::last_words).unwrap_or_default();
+    fn report_exit(turn_state: &mut TurnState) {
+        let how = turn_state.spawned.take().map(Spawned::describe_exit).unwrap_or_default();
         processes::fail(
             FailureKind::Died,
             format!("the process of a server or a clerk is gone: {how}"),
@@ -151,60 +157,68 @@ impl Shared {
     }
 
     /// Performs one action, or returns it if it is an answer.
-    fn carry_out(
+    fn handle(
         self: &Arc<Self>,
-        talk: &mut Talk,
-        what: Outside,
+        turn_state: &mut TurnState,
+        what: Action,
         events: &mut &[u8],
-    ) -> Option<Outside> {
+    ) -> Option<Action> {
         match what {
-            Outside::Call { id, end, method, request } => {
-                self.call(talk, id, end, &method, request)
+            Action::Call { id, end, method, request } => {
+                self.call(turn_state, id, end, &method, request);
             }
-            Outside::MakeEnd(server) => {
-                talk.ends.extend(self.make_end.as_ref().map(|make| make(&server)))
+            Action::MakeEnd(server) => {
+                turn_state.ends.extend(self.make_end.as_ref().map(|make| make(&server)));
             }
-            Outside::Save { head, from, to, append, snapshot } => {
+            Action::Save { head, from, to, append, snapshot } => {
                 // A clerk has no storage, so its saves are ignored.
                 let change = Change { head, keep: from..to, append, snapshot };
                 self.persister.iter().for_each(|persister| persister.save(change.clone()));
             }
-            Outside::Offer { turn, messages } => self.offer(talk, turn, messages),
-            Outside::Answer { id, reply } => {
+            Action::Offer { turn, messages } => self.offer(turn_state, turn, messages),
+            Action::Answer { id, reply } => {
                 // The network may have stopped waiting.
-                drop(talk.requests.remove(&id).map(|waits| waits.send(reply.into())));
+                drop(turn_state.requests.remove(&id).map(|waits| waits.send(reply.into())));
             }
-            Outside::Done { id, output } => {
-                drop(talk.operations.remove(&id).map(|waits| waits.send(output)));
+            Action::Done { id, output } => {
+                drop(turn_state.operations.remove(&id).map(|waits| waits.send(output)));
             }
-            Outside::Changed(term, leads) => {
-                talk.state = (term, leads);
+            Action::Changed(term, leads) => {
+                turn_state.state = (term, leads);
                 self.changes
                     .get_or_init(|| watch::Sender::new((term, leads)))
                     .send_replace((term, leads));
             }
-            Outside::Site(Site { target, fields }) => {
-                talk.sites
+            Action::Site(Site { target, fields }) => {
+                turn_state
+                    .sites
                     .push((target, fields.iter().map(|name| processes::kept(name)).collect()));
             }
-            Outside::Event => self.hear(talk, events),
-            Outside::Panicked { message, file, line } => {
+            Action::Event => self.forward_event(turn_state, events),
+            Action::Panicked { message, file, line } => {
                 processes::fail(FailureKind::Panic, message, &file, line);
             }
-            answer @ Outside::State(term, leads) => {
-                talk.state = (term, leads);
-                talk.asked = Some(Instant::now());
+            answer @ Action::State(term, leads) => {
+                turn_state.state = (term, leads);
+                turn_state.asked = Some(Instant::now());
                 return Some(answer);
             }
-            answer @ (Outside::Started(..) | Outside::MayInstall(_) | Outside::Status(_)) => {
+            answer @ (Action::Started(..) | Action::MayInstall(_) | Action::Status(_)) => {
                 return Some(answer);
             }
         }
         None
     }
 
-    fn call(self: &Arc<Self>, talk: &Talk, call: u64, end: u64, method: &str, request: Bytes) {
-        let Some(end) = usize::try_from(end).ok().and_then(|end| talk.ends.get(end)) else {
+    fn call(
+        self: &Arc<Self>,
+        turn_state: &TurnState,
+        call: u64,
+        end: u64,
+        method: &str,
+        request: Bytes,
+    ) {
+        let Some(end) = usize::try_from(end).ok().and_then(|end| turn_state.ends.get(end)) else {
             return;
         };
         let (reply, shared) = (end.forward(method, request.into()), self.clone());
@@ -214,9 +228,9 @@ impl Shared {
         });
     }
 
-    fn offer(&self, talk: &mut Talk, turn: u64, messages: Option<Vec<Applied>>) {
+    fn offer(&self, turn_state: &mut TurnState, turn: u64, messages: Option<Vec<Applied>>) {
         let Some(apply) = &self.apply else { return };
-        talk.turn = turn;
+        turn_state.turn = turn;
         apply.withdraw();
         match messages {
             None => apply.close(),
@@ -230,9 +244,9 @@ impl Shared {
     }
 
     /// Forwards the next trace event in `events` to the run.
-    fn hear(&self, talk: &Talk, events: &mut &[u8]) {
+    fn forward_event(&self, turn_state: &TurnState, events: &mut &[u8]) {
         let Some((site, fields)) = events::read(events) else { return };
-        let Some((target, names)) = talk.sites.get(site as usize) else { return };
+        let Some((target, names)) = turn_state.sites.get(site as usize) else { return };
         let fields = events::fields(fields).filter_map(|(field, cell)| {
             let name = *names.get(usize::from(field))?;
             let value = match cell {
@@ -250,8 +264,8 @@ impl Shared {
     }
 
     /// Notes when the process must have its next turn.
-    fn set_alarm(talk: &mut Talk, wake: Wake) {
-        talk.wake = match wake {
+    fn set_alarm(turn_state: &mut TurnState, wake: Wake) {
+        turn_state.wake = match wake {
             Wake::AsBefore => return,
             Wake::After(ms) => Some(Instant::now() + Duration::from_millis(ms.into())),
             Wake::Never => None,
@@ -259,16 +273,16 @@ impl Shared {
     }
 
     /// Notifies the process when its service has taken what it has applied.
-    pub(crate) async fn pass_on_forever(self: Arc<Self>) {
+    pub(crate) async fn report_taken_forever(self: Arc<Self>) {
         let Some(apply) = &self.apply else { return };
         loop {
             self.offered.notified().await;
             if apply.taken().await.is_err() {
                 return;
             }
-            let mut talk = self.lock();
-            let turn = talk.turn;
-            self.notify(&mut talk, Event::Taken { turn });
+            let mut turn_state = self.lock();
+            let turn = turn_state.turn;
+            self.notify(&mut turn_state, Event::Taken { turn });
         }
     }
 

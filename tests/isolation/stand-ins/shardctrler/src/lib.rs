@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use labrpc::End;
 use messages::service::{Configuration, CtrlerOperation, CtrlerOutput};
-use raft::{Beginning, Persister, Process, Raft, RaftEnd, ServerId, Storage};
+use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 
 /// How many shards there are.
 pub const N_SHARDS: usize = 10;
@@ -41,8 +41,8 @@ pub struct ShardCtrlerServer {
 pub fn start_server(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> ShardCtrlerServer {
     let storage = Storage { me, peers: peers.len(), persister, apply: None };
     let ends = peers.iter().map(|end| end.untyped().clone()).collect();
-    let beginning = Beginning { ends, storage: Some(storage), make_end: None, lab: Bytes::new() };
-    ShardCtrlerServer { raft: Raft::of(Process::start(PROGRAM, beginning)) }
+    let setup = Setup { ends, storage: Some(storage), make_end: None, lab: Bytes::new() };
+    ShardCtrlerServer { raft: Raft::of(Process::start(PROGRAM, setup)) }
 }
 
 impl ShardCtrlerServer {

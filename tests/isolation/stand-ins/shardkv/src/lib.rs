@@ -4,8 +4,8 @@
 #![warn(clippy::disallowed_methods)]
 
 use labrpc::End;
-use messages::service::ShardKvPlace;
-use raft::{Beginning, Persister, Process, Raft, RaftEnd, ServerId, Storage};
+use messages::service::ShardKvArgs;
+use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 use shardctrler::{Gid, N_SHARDS};
 
 pub use raft::MakeEnd;
@@ -46,18 +46,16 @@ impl ShardKvServer {
     /// `StartServer`: starts a process from the state in its storage.
     pub fn start(place: Place) -> Self {
         let Place { peers, me, persister, raft_state_bytes_max, gid, controller, make_end } = place;
-        let lab = ShardKvPlace {
-            raft_state_bytes_max: raft_state_bytes_max.map(|most| most as u64),
-            gid,
-        };
+        let lab =
+            ShardKvArgs { raft_state_bytes_max: raft_state_bytes_max.map(|most| most as u64), gid };
         let storage = Storage { me, peers: peers.len(), persister, apply: None };
-        let beginning = Beginning {
+        let setup = Setup {
             ends: peers.iter().map(|end| end.untyped().clone()).chain(controller).collect(),
             storage: Some(storage),
             make_end: Some(make_end),
             lab: labgob::encode(&lab).expect("numbers can be encoded").into(),
         };
-        ShardKvServer { raft: Raft::of(Process::start(PROGRAM, beginning)) }
+        ShardKvServer { raft: Raft::of(Process::start(PROGRAM, setup)) }
     }
 
     /// Returns the underlying Raft server.

@@ -8,7 +8,7 @@ const ASK_INTERVAL: Time = Time::from_millis(100);
 const COPIES_MAX: usize = 8;
 
 impl Simulation<'_> {
-    pub(super) fn come_up(&mut self, me: ServerId) {
+    pub(super) fn start_server(&mut self, me: ServerId) {
         let (servers, seed) = (self.machines.len(), self.rng.random());
         let machine = &mut self.machines[me];
         machine.incarnation += 1;
@@ -46,7 +46,7 @@ impl Simulation<'_> {
             4 => self.cut_log(me),
             5..=9 => (0..servers).for_each(|me| {
                 if self.machines[me].up.is_none() && self.rng.random() {
-                    self.come_up(me);
+                    self.start_server(me);
                 }
             }),
             10..=11 => self.side = (0..servers).map(|_| self.rng.random_range(0..2)).collect(),
@@ -65,7 +65,7 @@ impl Simulation<'_> {
         let machine = &mut self.machines[me];
         (machine.up, machine.disk, machine.record) = (None, disk, record);
         if self.rng.random() {
-            self.come_up(me);
+            self.start_server(me);
         }
     }
 
@@ -102,11 +102,12 @@ impl Simulation<'_> {
             self.counts.undeclared += 1;
             self.replace_disk(me, disk, record);
             self.restored = Some(me);
-            self.all_run();
+            self.start_all();
         }
     }
 
-    /// A log that is cut at some byte gives an earlier state, which `directory.rs` shows is noticed.
+    /// Truncates the log, which leaves an earlier state. `directory.rs` checks that a server
+    /// detects this.
     fn cut_log(&mut self, me: ServerId) {
         let record = self.machines[me].record;
         if let Some((mut disk, _)) = self.copy(me).filter(|_| self.may_forget(me)) {
@@ -116,11 +117,11 @@ impl Simulation<'_> {
         }
     }
 
-    pub(super) fn all_run(&mut self) {
+    pub(super) fn start_all(&mut self) {
         self.side.fill(0);
         for me in 0..self.machines.len() {
             if self.machines[me].up.is_none() {
-                self.come_up(me);
+                self.start_server(me);
             }
         }
     }
@@ -144,14 +145,14 @@ impl Simulation<'_> {
         let (round, question, may_campaign) =
             (recovery.round(), recovery.question(), recovery.may_campaign());
         for to in recovery.unanswered() {
-            self.travel(Event::Question { to, incarnation, round, question });
+            self.send_message(Event::Question { to, incarnation, round, question });
         }
         let interval = if may_campaign { 10 * ASK_INTERVAL } else { ASK_INTERVAL };
         self.schedule(interval, Event::Ask { server: me, incarnation });
     }
 
     /// Delivers the answer of server `from`, or the failure of the call.
-    pub(super) fn hears(
+    pub(super) fn receive_answer(
         &mut self,
         me: ServerId,
         incarnation: u32,

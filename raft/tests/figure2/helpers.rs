@@ -18,9 +18,9 @@ pub(crate) const ME: ServerId = 0;
 /// The number of servers. A majority is three.
 pub(crate) const SERVERS: usize = 5;
 /// A time after every election timeout that started at time zero, and before any that starts now.
-pub(crate) const NOON: Time = Duration::from_secs(1);
-/// A time after every election timeout that started at `NOON`.
-pub(crate) const EVENING: Time = Duration::from_secs(2);
+pub(crate) const ELECTION_TIME: Time = Duration::from_secs(1);
+/// A time after every election timeout that started at `ELECTION_TIME`.
+pub(crate) const LATER: Time = Duration::from_secs(2);
 
 /// Returns the command that a leader of `term` puts at `index`.
 pub(crate) fn command(index: Index, term: Term) -> Bytes {
@@ -67,15 +67,16 @@ pub(crate) fn state_at(index: Index) -> Bytes {
     Bytes::from(format!("state at {index}"))
 }
 
-/// A server that became a candidate in `term` at `NOON`. Its vote requests are in flight.
+/// A server that became a candidate in `term` at `ELECTION_TIME`. Its vote requests are in flight.
 pub(crate) fn candidate(term: Term, log: &[Term]) -> Core {
     let mut server = follower(term - 1, log);
-    server.tick(NOON);
-    drop(server.take_ready(NOON));
+    server.tick(ELECTION_TIME);
+    drop(server.take_ready(ELECTION_TIME));
     server
 }
 
-/// The leader of `term`, elected at `NOON` by servers 1 and 2. Its first heartbeats are due.
+/// The leader of `term`, elected at `ELECTION_TIME` by servers 1 and 2. Its first heartbeats are
+/// due.
 pub(crate) fn leader(term: Term, log: &[Term]) -> Core {
     elect(follower(term - 1, log))
 }
@@ -86,21 +87,21 @@ pub(crate) fn leader_with_snapshot(term: Term, snapshot: (Index, Term), log: &[T
 }
 
 fn elect(mut server: Core) -> Core {
-    server.tick(NOON);
-    drop(server.take_ready(NOON));
+    server.tick(ELECTION_TIME);
+    drop(server.take_ready(ELECTION_TIME));
     let term = server.status().term;
     for voter in [1, 2] {
-        server.request_vote_reply(voter, term, vote(term), NOON);
+        server.request_vote_reply(voter, term, vote(term), ELECTION_TIME);
     }
     assert_eq!(server.state(), (term, true));
     server
 }
 
 /// A leader whose first heartbeats every follower has accepted.
-pub(crate) fn leader_in_peace(term: Term, log: &[Term]) -> Core {
+pub(crate) fn established_leader(term: Term, log: &[Term]) -> Core {
     let mut server = leader(term, log);
-    for message in send(&mut server, NOON) {
-        accept(&mut server, &message, NOON);
+    for message in send(&mut server, ELECTION_TIME) {
+        accept(&mut server, &message, ELECTION_TIME);
     }
     server
 }
@@ -214,7 +215,7 @@ pub(crate) fn send_to(server: &mut Core, peer: ServerId, now: Time) -> Message {
 
 /// Returns the changes that the server saves now.
 pub(crate) fn save(server: &mut Core) -> Option<Persist> {
-    server.take_ready(NOON).persist
+    server.take_ready(ELECTION_TIME).persist
 }
 
 /// Returns the messages that the server applies now.

@@ -1,5 +1,6 @@
-//! Goal: the nets of the course's labgob hold in their Rust form. Method: types with the mistakes the nets are for.
-//! The counter belongs to the process and tests run side by side, so everything that counts stands in one test.
+//! Checks the Rust equivalents of the warnings in the course's labgob, with types that have the
+//! corresponding bugs. The warning counter is global, so a single test makes all checks that use
+//! it.
 
 use labgob::{Decoder, Encoder, check_round_trip, decode, encode, warnings};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -10,17 +11,17 @@ struct Healthy {
     name: String,
 }
 
-/// The relative of Go's private field: it is not sent, and nobody says so.
+/// Like a private field in Go, the skipped field is silently not sent.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Forgetful {
+struct SkipsField {
     term: u64,
     #[serde(skip)]
     voted_for: Option<usize>,
 }
 
-/// What is left out in writing is missed in reading.
+/// Omits a field when it is encoded, so that decoding fails.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-struct Sparing {
+struct SkipsFieldWhenEncoding {
     #[serde(skip_serializing_if = "Option::is_none")]
     hint: Option<u8>,
 }
@@ -31,25 +32,28 @@ fn each_type_is_reported_once() {
     assert!(check_round_trip(&healthy));
     assert_eq!(warnings(), 0, "no warning without a reason");
 
-    let forgetful = Forgetful { term: 1, voted_for: Some(2) };
+    let forgetful = SkipsField { term: 1, voted_for: Some(2) };
     assert!(!check_round_trip(&forgetful));
     assert_eq!(warnings(), 1);
     assert!(!check_round_trip(&forgetful), "still wrong");
-    assert!(!check_round_trip(&Forgetful { term: 9, voted_for: Some(0) }));
+    assert!(!check_round_trip(&SkipsField { term: 9, voted_for: Some(0) }));
     assert_eq!(warnings(), 1, "but not said again");
-    assert!(check_round_trip(&Forgetful { term: 1, voted_for: None }), "nothing lost this time");
+    assert!(check_round_trip(&SkipsField { term: 1, voted_for: None }), "nothing lost this time");
 
     assert!(!check_round_trip(&vec![forgetful]), "found inside another type");
     assert_eq!(warnings(), 2, "which is another type");
 
-    assert!(!check_round_trip(&Sparing { hint: None }), "what cannot be decoded did not come back");
+    assert!(
+        !check_round_trip(&SkipsFieldWhenEncoding { hint: None }),
+        "what cannot be decoded did not come back"
+    );
     assert_eq!(warnings(), 3);
     assert!(!check_round_trip(&f64::NAN), "what does not equal itself looks like a loss");
     assert_eq!(warnings(), 4);
 }
 
-/// The course's TestDefault: Go decodes into an existing variable and leaves its old value where a default
-/// was sent. Here there is only decoding into a new value.
+/// The equivalent of the course's `TestDefault`. Go decodes into an existing variable, which keeps
+/// its old value if a default was sent. This crate always decodes into a new value.
 #[test]
 fn old_values_never_survive() {
     let bytes = Encoder::new()
@@ -72,7 +76,7 @@ fn old_values_never_survive() {
     assert_eq!(number, 0);
 }
 
-/// Not even a type that knows how to be decoded in place is asked to do so.
+/// Even a type that supports decoding in place is decoded into a new value.
 #[test]
 fn decoding_in_place_is_never_used() {
     #[derive(Debug, PartialEq, Serialize)]
@@ -93,7 +97,7 @@ fn decoding_in_place_is_never_used() {
     assert_eq!(decode::<Vec<InPlace>>(&bytes), Ok(values));
 }
 
-/// `bytes::Bytes` and the like go in one piece; a `Vec<u8>` goes as numbers, byte by byte, to the same bytes.
+/// `Bytes` is encoded in one step and `Vec<u8>` element by element, but the result is the same.
 #[test]
 fn byte_strings_and_lists_of_bytes_look_alike() {
     let list: Vec<u8> = (0..=255).collect();

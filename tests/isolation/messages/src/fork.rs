@@ -1,8 +1,10 @@
-//! Starts many processes of one program cheaply. The startup before `main` takes longer than many
-//! turns, especially on a virtual machine. A run therefore starts the program once, and this
-//! [`Original`] forks whenever a server or a clerk starts. The original never runs code under test,
-//! so the copies share no state. They also have their code and memory at the same addresses, which
-//! helps the CPU's branch prediction.
+//! Starts many processes of one program cheaply.
+//!
+//! A program's startup before `main` takes longer than many turns, especially on a virtual machine.
+//! A run therefore starts the program once, as a [`ForkServer`] that forks whenever a server or a
+//! clerk starts. The fork server never runs code under test, so the forked processes share no
+//! state. They also have their code and memory at the same addresses, which helps the CPU's branch
+//! prediction.
 
 use std::{
     fs::File,
@@ -20,11 +22,11 @@ use nix::{
 
 /// The run's connection to a program that forks itself. The program exits when this is dropped.
 #[derive(Debug)]
-pub struct Original(UnixStream);
+pub struct ForkServer(UnixStream);
 
 /// The run's handle to a newly forked process, which is a child of the run.
 #[derive(Debug)]
-pub struct Copy {
+pub struct Forked {
     /// Its process ID.
     pub process: u32,
     /// The pipe from the process.
@@ -35,7 +37,7 @@ pub struct Copy {
 
 /// The initial resources of a forked process.
 #[derive(Debug)]
-pub struct Beginning {
+pub struct Setup {
     /// The seed of all its randomness.
     pub seed: u64,
     /// The pipe from the run.
@@ -44,21 +46,21 @@ pub struct Beginning {
     pub to: File,
 }
 
-impl Original {
+impl ForkServer {
     /// Creates the connection. The returned descriptor must become the program's standard input.
     ///
     /// # Errors
     /// If too many files are open.
-    pub fn new() -> io::Result<(Original, OwnedFd)> {
+    pub fn new() -> io::Result<(ForkServer, OwnedFd)> {
         let (ours, its) = UnixStream::pair()?;
-        Ok((Original(ours), its.into()))
+        Ok((ForkServer(ours), its.into()))
     }
 
     /// Asks the program to fork.
     ///
     /// # Errors
     /// If the program has exited, or there are too many open files or processes.
-    pub fn copy(&mut self, seed: u64) -> io::Result<Copy> {
+    pub fn fork(&mut self, seed: u64) -> io::Result<Forked> {
         let ((from, its_out), (its_in, to)) = (io::pipe()?, io::pipe()?);
         let ends = [its_in.as_raw_fd(), its_out.as_raw_fd()];
         let seed = seed.to_le_bytes();
@@ -69,31 +71,31 @@ impl Original {
         self.0.read_exact(&mut process)?;
         match i32::from_le_bytes(process) {
             error @ ..0 => Err(io::Error::from_raw_os_error(-error)),
-            process => Ok(Copy { process: process.cast_unsigned(), from, to }),
+            process => Ok(Forked { process: process.cast_unsigned(), from, to }),
         }
     }
 }
 
-/// Makes this process an original. It returns in each copy but never in the original, which exits
-/// when its run ends.
+/// Makes this process a fork server. The call returns in each forked process, but never in the fork
+/// server, which exits when its run ends.
 ///
 /// # Errors
 /// If standard input is not a connection to a run.
-pub fn copied() -> io::Result<Beginning> {
+pub fn serve_forks() -> io::Result<Setup> {
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     loop {
-        let Some(beginning) = next_order(&orders)? else { std::process::exit(0) };
+        let Some(setup) = next_order(&orders)? else { std::process::exit(0) };
         match fork_for_parent() {
-            0 => return Ok(beginning),
-            // The original closes its pipe ends here, because the run and the copy each have their
-            // own.
+            0 => return Ok(setup),
+            // The fork server closes its pipe ends here, because the run and the new process have
+            // their own.
             process => (&orders).write_all(&process.to_le_bytes())?,
         }
     }
 }
 
-#[allow(unsafe_code, reason = "what comes by a socket is a number until somebody owns it")]
-fn next_order(orders: &UnixStream) -> io::Result<Option<Beginning>> {
+#[allow(unsafe_code, reason = "a descriptor received over a socket is a raw number")]
+fn next_order(orders: &UnixStream) -> io::Result<Option<Setup>> {
     let mut seed = [0; 8];
     let mut space = cmsg_space!([RawFd; 2]);
     let mut order = [IoSliceMut::new(&mut seed)];
@@ -113,7 +115,7 @@ fn next_order(orders: &UnixStream) -> io::Result<Option<Beginning>> {
     let [from, to] = ends.ok_or(ErrorKind::InvalidData)?;
     // SAFETY: `recvmsg` has just opened these descriptors, and nothing else owns them.
     let (from, to) = unsafe { (File::from_raw_fd(from), File::from_raw_fd(to)) };
-    Ok(Some(Beginning { seed: u64::from_le_bytes(seed), from, to }))
+    Ok(Some(Setup { seed: u64::from_le_bytes(seed), from, to }))
 }
 
 /// Like `fork`, but the new process becomes a child of our parent. The parent is thus told when it

@@ -32,8 +32,8 @@ struct Run {
 /// Keeps the processes of this run from preempting each other, including those that start later.
 /// Otherwise the receiver of a message would run before the sender has started to wait, which costs
 /// an extra context switch per turn.
-#[allow(unsafe_code, reason = "the C library's function has no other door")]
-pub(crate) fn let_each_finish() {
+#[allow(unsafe_code, reason = "the C library's function has no safe wrapper")]
+pub(crate) fn disable_wakeup_preemption() {
     if !is_virtual() {
         return;
     }
@@ -49,16 +49,16 @@ fn is_virtual() -> bool {
     Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread
 }
 
-/// Pins a process to the run's CPU, unless `is_at` shows that it is already there. Call this before
-/// each of its turns.
-pub(crate) fn gather(process: u32, is_at: &mut Option<usize>) {
+/// Pins a process to the run's CPU, unless `pinned_cpu` shows that it is already there. Call this
+/// before each of its turns.
+pub(crate) fn pin_to_run_cpu(process: u32, pinned_cpu: &mut Option<usize>) {
     if !is_virtual() {
         return;
     }
     let mut run = RUN.get();
     if run.turns == 0 {
         // If this is not permitted, the run is merely slower.
-        bind(Pid::from_raw(0), &everywhere());
+        bind(Pid::from_raw(0), &allowed_cpus());
         run = Run { turns: TURNS, at: None };
     } else if run.at.is_none() {
         run.at = sched_getcpu().ok();
@@ -66,9 +66,9 @@ pub(crate) fn gather(process: u32, is_at: &mut Option<usize>) {
     }
     run.turns -= 1;
     RUN.set(run);
-    if run.at.is_some() && *is_at != run.at {
+    if run.at.is_some() && *pinned_cpu != run.at {
         run.at.iter().for_each(|place| bind(Pid::from_raw(process.cast_signed()), &only(*place)));
-        *is_at = run.at;
+        *pinned_cpu = run.at;
     }
 }
 
@@ -83,7 +83,7 @@ fn only(place: usize) -> CpuSet {
 }
 
 /// Returns the CPUs that the run was allowed to use when it started.
-fn everywhere() -> CpuSet {
+fn allowed_cpus() -> CpuSet {
     thread_local! {
         static ALL: CpuSet = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();
     }

@@ -1,4 +1,4 @@
-//! The messages.
+//! The messages that a run and its processes exchange.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -17,8 +17,8 @@ pub struct Order {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Event {
     /// Tells the process what it hosts. This must be the first event.
-    Begin(Box<Place>),
-    /// A request has arrived. The process replies with an [`Outside::Answer`] that has the same ID.
+    Begin(Box<Assignment>),
+    /// A request has arrived. The process replies with an [`Action::Answer`] that has the same ID.
     Request {
         /// The request's sequence number.
         id: u64,
@@ -30,19 +30,19 @@ pub enum Event {
     },
     /// The outcome of a call.
     Reply {
-        /// The number of the [`Outside::Call`].
+        /// The number of the [`Action::Call`].
         call: u64,
         /// The reply as its sender encoded it, or `None` if the call failed.
         reply: Option<Bytes>,
     },
     /// All that was offered on the apply channel has been taken.
     Taken {
-        /// The number of that [`Outside::Offer`].
+        /// The number of that [`Action::Offer`].
         turn: u64,
     },
-    /// `Start`. Answered at once by [`Outside::Started`].
+    /// `Start`. Answered at once by [`Action::Started`].
     Start(#[serde(with = "labgob::lent")] Bytes),
-    /// `GetState`. Answered at once by [`Outside::State`].
+    /// `GetState`. Answered at once by [`Action::State`].
     GetState,
     /// `Snapshot`.
     Snapshot {
@@ -52,7 +52,7 @@ pub enum Event {
         #[serde(with = "labgob::lent")]
         snapshot: Bytes,
     },
-    /// `CondInstallSnapshot`. Answered at once by [`Outside::MayInstall`].
+    /// `CondInstallSnapshot`. Answered at once by [`Action::MayInstall`].
     MayInstall {
         /// The term of the snapshot's last entry.
         term: u64,
@@ -62,9 +62,9 @@ pub enum Event {
         #[serde(with = "labgob::lent")]
         snapshot: Bytes,
     },
-    /// Asks for the server's status. Answered at once by [`Outside::Status`].
+    /// Asks for the server's status. Answered at once by [`Action::Status`].
     Status,
-    /// Asks a clerk to execute an operation. Answered by an [`Outside::Done`] with the same ID.
+    /// Asks a clerk to execute an operation. Answered by an [`Action::Done`] with the same ID.
     Do {
         /// The operation's sequence number.
         id: u64,
@@ -75,9 +75,9 @@ pub enum Event {
 
 /// A process's role and initial state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Place {
+pub struct Assignment {
     /// Whether to send all trace events, or only those that the checks need.
-    pub is_taped: bool,
+    pub is_traced: bool,
     /// The names of the servers that its first ends are bound to. Ends are numbered from 0.
     pub ends: Vec<Option<String>>,
     /// A server or a client.
@@ -112,7 +112,7 @@ pub enum Role {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
     /// The actions for the run to perform, in order.
-    pub outside: Vec<Outside>,
+    pub outside: Vec<Action>,
     /// The trace events among those actions, in the format of [`events`](crate::events).
     #[serde(with = "labgob::lent")]
     pub events: Bytes,
@@ -135,7 +135,7 @@ pub enum Wake {
 
 /// An action that a process asks the run to perform, or an answer to the run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub enum Outside {
+pub enum Action {
     /// Send a request.
     Call {
         /// The call's sequence number.
