@@ -19,6 +19,8 @@ members = ["raft"]
 exclude = ["mine", "tests", "tools"]
 [workspace.package]
 version = "0.1.0"
+[workspace.dependencies]
+raft-storage = { path = "storage" }
 [package]
 name = "lab"
 version.workspace = true
@@ -52,7 +54,12 @@ impl Workspace {
         workspace.write("src/bin/raft-suite.rs", "fn main() {}");
         workspace.write("tests/suites/raft-suite/README.md", "");
         workspace.add_raft("raft", "reference");
-        for name in ["Makefile", "tools"] {
+        // The driver adds this dependency to every replaced Raft.
+        workspace
+            .write("storage/Cargo.toml", "[package]\nname = \"raft-storage\"\nedition = \"2024\"");
+        workspace.write("storage/src/lib.rs", "");
+        fs::create_dir(workspace.root.join("tools")).expect("it can be made");
+        for name in ["Makefile", "tools/course", "tools/xtask"] {
             symlink(repository().join(name), workspace.root.join(name))
                 .expect("a link can be made");
         }
@@ -240,6 +247,7 @@ fn unreadable_files_are_left_out_with_a_note() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let workspace = Workspace { root: folder.path().to_owned(), _folder: folder };
     workspace.write("tests/suites/raft-suite/README.md", "");
+    workspace.add_raft("raft", "reference");
     workspace.add_raft("mine", "mine");
     workspace.write("mine/closed/secret.rs", "");
     workspace.write("mine/private.rs", "");
