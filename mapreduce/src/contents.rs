@@ -40,7 +40,7 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let mut file = File::open(path).with_context(cannot)?;
     let mut first = Vec::new();
     file.by_ref().take(FIRST_BYTES).read_to_end(&mut first).with_context(cannot)?;
-    let kind = plain_text::other_kind(&first).map(|kind| format!("{name} is {kind}"));
+    let kind = plain_text::describe_binary_format(&first).map(|kind| format!("{name} is {kind}"));
     if let Some(kind) = kind.as_ref().filter(|_| app.needs_text()) {
         bail!("{kind}");
     }
