@@ -32,6 +32,10 @@ impl Encoding {
     }
 }
 
+// The older name, which the Lab 1 folder of a released handout uses.
+#[doc(hidden)]
+pub use describe_binary_format as other_kind;
+
 /// Recognizes common binary formats by their first bytes. Returns a description of the file, with
 /// advice where there is any.
 pub fn describe_binary_format(first: &[u8]) -> Option<&'static str> {
