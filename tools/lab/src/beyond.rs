@@ -5,14 +5,17 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     num::NonZeroU64,
+    path::PathBuf,
     time::Duration,
 };
 
 use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::other_solutions};
 use runner::{select, suites};
+use trace::{Trace, history::diagnose};
 
 use super::{
     cli::Format,
+    failure::diagnosis_text,
     plan::{Job, Plan},
     report::Outcome,
 };
@@ -49,6 +52,10 @@ fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
     plan.cases.iter().map(|case| case.part).filter(whole).collect()
 }
 
+/// The number of failed tests that are described, after a part that passed and after one that
+/// failed. The others are only named.
+const SHOWN_MAX: [usize; 2] = [5, 2];
+
 /// How many seeds each test is tried with, if there is time.
 pub(super) const SEEDS: u64 = 20;
 /// Returns the time allowed for these tests after all requested runs have finished. The first seed
@@ -76,6 +83,7 @@ struct Found {
     message: String,
     /// Whether the failure names a rule of the paper.
     is_rule: bool,
+    trace: Option<PathBuf>,
 }
 
 impl Beyond {
@@ -102,7 +110,13 @@ impl Beyond {
             String::new()
         };
         let message = place + message.lines().next().unwrap_or_default() + &explanation;
-        self.failed.push(Found { case: job.case, seed: job.seed, message, is_rule });
+        self.failed.push(Found {
+            case: job.case,
+            seed: job.seed,
+            message,
+            is_rule,
+            trace: outcome.trace,
+        });
     }
 
     /// Returns whether all `planned` tests have been tried.
@@ -134,8 +148,17 @@ impl Beyond {
         let count = self.failed.len();
         let fail = if count == 1 { "fails" } else { "fail" };
         let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
-        for Found { case, seed, message, .. } in &self.failed {
+        let (shown, others) = self.failed.split_at(count.min(SHOWN_MAX[usize::from(!is_green)]));
+        // After a part that failed, the screen already has the evidence for its first failure.
+        let mut is_explained = !is_green;
+        for Found { case, seed, message, trace, .. } in shown {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
+            let trace =
+                trace.as_ref().filter(|_| !is_explained).and_then(|file| Trace::read(file).ok());
+            if let Some(diagnosis) = trace.as_ref().and_then(diagnose) {
+                text += &diagnosis_text(&diagnosis);
+                is_explained = diagnosis.cause.is_some();
+            }
             let name = select::pattern(case, []);
             text += &format!(
                 "    make test-{} TEST={name} SEED={seed}{}\n",
@@ -143,7 +166,11 @@ impl Beyond {
                 other_solutions()
             );
         }
-        text + &self.skips()
+        if !others.is_empty() {
+            let names: Vec<&str> = others.iter().map(|found| found.case.name).collect();
+            text += &format!("  also failed: {}\n", names.join(", "));
+        }
+        if is_green { text + &self.skips() } else { text }
     }
 
     /// Returns a line for each reason for skipping, with the tests that no seed ran.

@@ -1,45 +1,229 @@
-//! Formats a failed run for people: the failure, what else the framework knows, and what to do
-//! next.
+//! Formats a failed run for people. The terminal gets one screen: what went wrong, the evidence,
+//! and the next command. Everything else that the framework knows goes to a file.
 
-use protocol::FailureKind;
+use std::{fs, path::PathBuf};
+
+use protocol::{Failure, FailureKind, shell};
 use runner::{
     failure::{fail_line, is_to_be_written, name, report_of},
     output::indented,
+    replace::may_replace,
+};
+use trace::{
+    Trace, cut,
+    history::{Diagnosis, diagnose},
 };
 
 use super::{last_events, plan::Job, replay, report::Outcome};
 
-/// Returns the whole report, beginning with Go's `--- FAIL` line. It is empty for a run that
-/// passed.
-pub(super) fn report(job: &Job, outcome: &Outcome) -> String {
-    let mut text = String::new();
-    match &outcome.record.failure {
-        Some(failure) => text += &report_of(job.case.name, failure),
-        None if outcome.passed() => return text,
-        None => text += &fail_line(job.case.name, outcome.record.seconds),
-    }
-    for note in &outcome.notes {
-        text += &indented(note, 4);
-    }
-    if let Some(trace) = &outcome.trace {
-        if !outcome.record.failure.as_ref().is_some_and(is_to_be_written) {
-            text += &last_events::of(trace, &text);
+/// The number of lines that the report of a failure should not exceed.
+const SCREEN_LINES: usize = 25;
+/// The number of lines that a failure message may have on the screen.
+const MESSAGE_LINES_MAX: usize = 7;
+/// The number of characters that one of those lines may have. Some are whole explanations.
+const MESSAGE_WIDTH: usize = 400;
+/// The number of source lines that are shown with the diagnosis of a hang.
+const PLACES_MAX: usize = 3;
+/// The column at which sentences are wrapped.
+const WIDTH: usize = 116;
+/// How many characters of two long values are shown before and after their first difference.
+const CONTEXT: (usize, usize) = (30, 50);
+
+/// The texts that describe one failed run.
+#[derive(Default)]
+pub(super) struct Report {
+    /// The report for the terminal, beginning with Go's `--- FAIL` line.
+    pub(super) screen: String,
+    /// Only the lines that the course's tests print before the message.
+    pub(super) heading: String,
+    /// The first line of the message, unless the heading has it.
+    pub(super) message: String,
+    /// The lines that name the cause, if it is known.
+    pub(super) cause: Option<String>,
+}
+
+/// Builds the report of a run and saves its full version. It is empty for a run that passed.
+pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
+    let notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
+    let replay = format!("    replay: {}\n", replay_line(job, outcome));
+    let events = outcome.trace.as_ref().map(|file| format!("    events: {}\n", file.display()));
+    let events = events.unwrap_or_default();
+    let Some(failure) = &outcome.record.failure else {
+        if outcome.passed() {
+            return Report::default();
         }
-        text += &format!("    events: {}\n", trace.display());
+        let heading = fail_line(job.case.name, outcome.record.seconds);
+        let screen = format!("{heading}{notes}{events}{replay}");
+        return Report { screen, heading, message: notes, cause: None };
+    };
+    let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
+    let trace = file.and_then(|file| Some((file, Trace::read(file).ok()?)));
+    let diagnosis = trace.as_ref().and_then(|(_, trace)| diagnose(trace));
+    let whole = report_of(job.case.name, failure) + &notes;
+    let mut evidence = trace
+        .as_ref()
+        .map_or_else(String::new, |(_, trace)| last_events::first_wrong(trace, &whole));
+    evidence += &diagnosis.as_ref().map_or_else(String::new, diagnosis_text);
+    let why =
+        trace.as_ref().and_then(|(file, trace)| last_events::why_no_leader(trace, file, &whole));
+    let commands = commands(job, outcome, failure, why, diagnosis.is_some());
+
+    let details = trace.as_ref().map_or_else(String::new, |(_, trace)| last_events::details(trace));
+    let list: String =
+        commands.iter().map(|(name, line)| format!("    {name}: {line}\n")).collect();
+    let full = format!("{whole}{evidence}{details}{events}{replay}{list}");
+    let saved = (!is_to_be_written(failure)).then(|| save(job, &full)).flatten();
+
+    let mut ending =
+        saved.map_or_else(String::new, |file| format!("    full report: {}\n", file.display()));
+    ending += &(events + &replay);
+    ending.extend(commands.first().map(|(_, line)| format!("    next: {line}\n")));
+    let lines = |text: &str| text.lines().count();
+    let room = SCREEN_LINES.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
+    let mut screen = report_of(job.case.name, &shortened(failure, diagnosis.as_ref(), room))
+        + &notes
+        + &evidence;
+    if let (Some((_, trace)), None) = (&trace, &diagnosis) {
+        screen += &last_events::of_servers(
+            trace,
+            SCREEN_LINES.saturating_sub(lines(&screen) + lines(&ending)),
+        );
     }
-    text += &format!("    replay: {}\n", replay_line(job, outcome));
-    let failure = outcome.record.failure.as_ref();
-    let debugger = failure.and_then(|failure| replay::debugger(job, outcome.record.clock, failure));
-    let stage = failure.and_then(|failure| replay::stage(job, outcome.record.clock, failure));
-    text += &stage.map_or_else(String::new, |line| {
-        format!("    play: {line}\n    save: {line} ARGS='--save run.html'\n")
-    });
-    text += &debugger.map_or_else(String::new, |line| format!("    debug: {line}\n"));
-    let explore = failure.and_then(|failure| replay::explore(job, failure));
-    text += &explore.map_or_else(String::new, |line| format!("    explore: {line}\n"));
-    let shrink = failure.and_then(|failure| replay::shrink(job, outcome.record.clock, failure));
-    text += &shrink.map_or_else(String::new, |line| format!("    shrink: {line}\n"));
-    text + &replay::hint(&job.case).map_or_else(String::new, |line| format!("    hint: {line}\n"))
+    let heading: String =
+        screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
+    // An apply error has its message in the heading, as in the course.
+    let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
+    let message = message.map_or_else(String::new, |line| cut(line, 2 * WIDTH) + "\n");
+    let cause = diagnosis.and_then(|diagnosis| diagnosis.cause).map(|cause| cause_text(&cause));
+    Report { screen: screen + &ending, heading, message, cause }
+}
+
+/// Returns the commands that help with this failure, each with its label, the most useful first.
+fn commands(
+    job: &Job,
+    outcome: &Outcome,
+    failure: &Failure,
+    why: Option<String>,
+    is_diagnosed: bool,
+) -> Vec<(&'static str, String)> {
+    let clock = outcome.record.clock;
+    let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
+    let look =
+        ("look", file.map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::path(file))));
+    let debug = ("debug", replay::debugger(job, clock, failure));
+    let [first, second] = if is_diagnosed { [look, debug] } else { [debug, look] };
+    let play = replay::stage(job, clock, failure);
+    let save = play.as_ref().map(|line| format!("{line} ARGS='--save run.html'"));
+    let commands = [
+        ("why", why),
+        first,
+        second,
+        ("hint", replay::hint(&job.case)),
+        ("shrink", replay::shrink(job, clock, failure)),
+        ("explore", replay::explore(job, failure)),
+        ("play", play),
+        ("save", save),
+    ];
+    commands.into_iter().filter_map(|(name, line)| Some((name, line?))).collect()
+}
+
+/// Writes the full report next to the traces. Returns `None` if that fails, which costs the user
+/// only the details.
+fn save(job: &Job, text: &str) -> Option<PathBuf> {
+    let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
+    let file = trace::folder().join(name).with_extension("txt");
+    may_replace(&file, "--- FAIL: ").or_else(|_| may_replace(&file, "apply error: ")).ok()?;
+    fs::create_dir_all(trace::folder()).and_then(|()| fs::write(&file, text)).ok()?;
+    Some(file)
+}
+
+/// Formats a diagnosis as indented lines.
+pub(super) fn diagnosis_text(diagnosis: &Diagnosis) -> String {
+    let text = diagnosis.to_string();
+    let facts: Vec<&str> = text.lines().take(1 + diagnosis.evidence.len()).collect();
+    indented(&facts.join("\n"), 4)
+        + &cause_text(diagnosis.cause.as_deref().unwrap_or(Diagnosis::UNKNOWN))
+}
+
+/// Wraps a cause into indented lines.
+pub(super) fn cause_text(cause: &str) -> String {
+    let (mut text, mut line) = (String::new(), "    cause:".to_owned());
+    for word in cause.split(' ') {
+        if line.chars().count() + 1 + word.chars().count() > WIDTH {
+            text += &(std::mem::replace(&mut line, " ".repeat(10)) + "\n");
+        }
+        line = line + " " + word;
+    }
+    text + &line + "\n"
+}
+
+/// Returns the parts of a failure that belong on the screen, in about `room` lines.
+fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
+    let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
+    if let Some(diagnosis) = diagnosis {
+        // The diagnosis replaces guesses and the servers' states.
+        let lines = short
+            .message
+            .lines()
+            .filter(|line| diagnosis.cause.is_none() || !line.starts_with(Failure::GUESS));
+        short.message = lines.take(room.saturating_sub(2).max(4)).collect::<Vec<_>>().join("\n");
+        short.places.retain(|line| is_blocked_at(line, &diagnosis.blocked));
+        short.places.truncate(PLACES_MAX);
+        short.servers.clear();
+    }
+    // Besides the message, there are the `--- FAIL` line, the kind and the step.
+    let room = room.saturating_sub(short.message.lines().count() + 3);
+    if diagnosis.is_none() && short.places.len() + short.servers.len() > room {
+        short.places.truncate(room.saturating_sub(short.servers.len()).max(room / 2));
+        short.servers.truncate(room - short.places.len());
+    }
+    short
+}
+
+/// Returns whether a line such as `server 1 waits at kvraft/src/server.rs:7` shows where one of the
+/// `blocked` servers waits in the student's code. A line at which many servers wait is an idle loop.
+fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
+    let Some((owners, place)) =
+        line.split_once(" waits at ").or_else(|| line.split_once(" wait at "))
+    else {
+        return false;
+    };
+    let is_given = ["tests/", "labrpc/", "support/", "raft/given/"]
+        .iter()
+        .any(|folder| place.starts_with(folder));
+    let name =
+        |owner: &str| owner.trim_start_matches("server ").split(" (").next().map(str::to_owned);
+    let owners: Vec<String> = owners.split(", ").filter_map(name).collect();
+    !is_given
+        && owners.len() <= blocked.len().max(2)
+        && owners.iter().any(|owner| blocked.contains(owner))
+}
+
+/// Limits the length and the number of a message's lines. An expected and a received value are
+/// shortened around their first difference.
+fn shortened_message(message: &str) -> String {
+    let mut lines: Vec<String> = message.lines().map(str::to_owned).collect();
+    let separator = lines.iter().position(|line| line == "received:" || line == ", got");
+    if let Some(at) = separator.filter(|at| (1..lines.len() - 1).contains(at)) {
+        let same = lines[at - 1]
+            .chars()
+            .zip(lines[at + 1].chars())
+            .take_while(|(one, other)| one == other);
+        let skipped = same.count().saturating_sub(CONTEXT.0);
+        let is_long =
+            [at - 1, at + 1].iter().any(|at| lines[*at].chars().count() > CONTEXT.0 + CONTEXT.1);
+        for at in [at - 1, at + 1].into_iter().filter(|_| is_long) {
+            let rest =
+                cut(&lines[at].chars().skip(skipped).collect::<String>(), CONTEXT.0 + CONTEXT.1);
+            lines[at] = if skipped > 0 { format!("…{rest}") } else { rest };
+        }
+    }
+    if lines.len() > MESSAGE_LINES_MAX {
+        let hidden = lines.len() - (MESSAGE_LINES_MAX - 1);
+        lines.truncate(MESSAGE_LINES_MAX - 1);
+        lines.push(format!("({hidden} more lines are in the full report)"));
+    }
+    lines.iter().map(|line| cut(line, MESSAGE_WIDTH)).collect::<Vec<_>>().join("\n")
 }
 
 /// Returns a one-line report, for use when there are too many failures.
@@ -56,4 +240,46 @@ pub(super) fn replay_line(job: &Job, outcome: &Outcome) -> String {
     let harness =
         outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
     replay::command(job, outcome.record.clock, harness)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_values_are_shortened_around_their_difference() {
+        let (same, rest) = ("a".repeat(3000), "z".repeat(700));
+        let message = format!("Get(0): expected:\n{same}LOST{rest}\nreceived:\n{same}{rest}");
+        let short = shortened_message(&message);
+        let lines: Vec<&str> = short.lines().collect();
+        assert!(lines[1].starts_with("…aaa") && lines[1].contains("aLOSTz"), "{short}");
+        assert!(lines[3].contains("aazz") && short.len() < 300, "{short}");
+        assert_eq!(
+            shortened_message("Get(0): expected:\nab\nreceived:\na"),
+            "Get(0): expected:\nab\nreceived:\na"
+        );
+    }
+
+    #[test]
+    fn the_largest_failure_fits_its_room() {
+        let many = |count| vec!["x".repeat(5000); count];
+        let failure = Failure::new(FailureKind::TimeLimit, many(40).join("\n"), 1.0);
+        let failure =
+            Failure { step: "a step".into(), places: many(17), servers: many(12), ..failure };
+        assert_eq!(report_of("TestA", &shortened(&failure, None, 21)).lines().count(), 21);
+    }
+
+    #[test]
+    fn a_hang_shows_only_the_students_lines_that_take_part() {
+        let blocked = ["server-100-1".to_owned(), "2".to_owned()];
+        for (line, is_shown) in [
+            ("server-100-1 (3 tasks) waits at shardkv/src/server.rs:7", true),
+            ("server 2 waits at kvraft/src/server.rs:7", true),
+            ("server-100-2 waits at shardkv/src/server.rs:7", false),
+            ("server-100-1 waits at labrpc/src/end.rs:7", false),
+            ("server-100-0, server-100-1, server-100-2 wait at shardkv/src/poll.rs:7", false),
+        ] {
+            assert_eq!(is_blocked_at(line, &blocked), is_shown, "{line}");
+        }
+    }
 }

@@ -1,20 +1,12 @@
 //! What a trace adds to a failure report: the first bad event, and the last events of every server.
 
-use std::{ops::RangeInclusive, path::Path};
+use std::path::Path;
 
 use protocol::shell;
-use runner::output::indented;
 use trace::{Event, Trace, What, history::Line, invariants::suspect};
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER: &str = "expected one leader, got none";
-
-/// A report should fit on one screen, or it will not be read.
-const REPORT_LINES_MAX: usize = 40;
-
-/// The lines around the report: the seed and the title, the commands at the end, and the results of
-/// the run and of all runs.
-const LINES_AROUND: usize = 13;
 
 /// The maximum number of events per server, which is about as many as a reader can keep in mind.
 const PER_SERVER_MAX: usize = 10;
@@ -22,36 +14,28 @@ const PER_SERVER_MAX: usize = 10;
 /// A restart at most this long before a server's last events is shown with them.
 const RECENT_MICROS: u64 = 500_000;
 
-/// The number of lines of a key's history, depending on the room that is left.
-const HISTORY: RangeInclusive<usize> = 4..=14;
-
-/// The lines above the history: the command that shows more, and the heading.
-const LINES_OF_HISTORY: usize = 2;
+/// The number of lines of a key's history.
+const HISTORY_LINES: usize = 30;
 
 /// The maximum number of characters in a line.
 const WIDTH: usize = 120;
 
-/// Returns the text to add to a report. It is empty if the trace cannot be read, and the report's
-/// line about the trace is then still true.
-pub(super) fn of(file: &Path, report: &str) -> String {
-    let Ok(trace) = Trace::read(file) else { return String::new() };
+/// Returns the details for a full report: the history of the failure's key, if there are shards,
+/// and the last events of every server.
+pub(super) fn details(trace: &Trace) -> String {
+    of_key(trace).unwrap_or_default() + &of_servers(trace, usize::MAX)
+}
+
+/// Returns the last events of every server, in at most `room` lines.
+pub(super) fn of_servers(trace: &Trace, room: usize) -> String {
     let servers = trace.servers();
-    let cause = why(&trace, file, report) + &indented(&trace::history::cause(&trace), 4);
-    let around = LINES_AROUND + report.lines().count() + cause.lines().count();
-    let left = REPORT_LINES_MAX.saturating_sub(around);
-    let each = (left.saturating_sub(servers.len()) / servers.len().max(1)).min(PER_SERVER_MAX);
-    let wrong = wrong(&trace, file, report);
-    if let Some(history) = of_key(&trace, left.saturating_sub(LINES_OF_HISTORY)) {
-        let look = format!("    look: make logs FILE={} ARGS=--first-bad\n", shell::path(file));
-        let look = if wrong.contains(&look) { String::new() } else { look };
-        return wrong + &look + &history + &cause;
-    }
-    wrong + &cause + &servers.iter().map(|server| last(&trace, server, each)).collect::<String>()
+    let each = (room / servers.len().max(1)).saturating_sub(1).min(PER_SERVER_MAX);
+    servers.iter().map(|server| last(trace, server, each)).collect()
 }
 
 /// If there is no leader, returns the command that explains why one of the servers is not the
 /// leader. This requires that their messages can be decoded.
-fn why(trace: &Trace, file: &Path, report: &str) -> String {
+pub(super) fn why_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<String> {
     let servers = trace.servers();
     // Prefer a connected server, because being cut off is already an explanation.
     let is_connected = |server: &&String| {
@@ -65,15 +49,12 @@ fn why(trace: &Trace, file: &Path, report: &str) -> String {
         .find(is_connected)
         .or(servers.first())
         .filter(|_| report.contains(NO_LEADER) && !report.contains(referee::NOT_CHECKED));
-    server.map_or_else(String::new, |server| {
-        format!("    why: make why SERVER={server} FILE={}\n", shell::path(file))
-    })
+    server.map(|server| format!("make why SERVER={server} FILE={}", shell::path(file)))
 }
 
-/// Returns the history of the failure's key. In a run with shards, this says more than the last
-/// events of nine or more servers.
-fn of_key(trace: &Trace, room: usize) -> Option<String> {
-    let way = trace::history::way(trace, room.clamp(*HISTORY.start(), *HISTORY.end()))?;
+/// Returns the history of the failure's key, in a run with shards.
+fn of_key(trace: &Trace) -> Option<String> {
+    let way = trace::history::way(trace, HISTORY_LINES)?;
     let cut = |line: &Line| {
         format!("      {}", line.printed().trim_end())
             .chars()
@@ -86,18 +67,19 @@ fn of_key(trace: &Trace, room: usize) -> Option<String> {
 }
 
 /// Describes the first event that violates an invariant. The test may have failed much later.
-fn wrong(trace: &Trace, file: &Path, report: &str) -> String {
+pub(super) fn first_wrong(trace: &Trace, report: &str) -> String {
     let found =
         suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
+    // The failure message already describes an answer that is not linearizable.
+    let found = found.filter(|found| suspect::misfit(trace).as_ref() != Some(found));
     found.map_or_else(String::new, |found| {
-        let look = format!("    look: make logs FILE={} ARGS=--first-bad\n", shell::path(file));
         // An invariant that was checked during the run is already the failure message, although it
         // may quote a different part of a long value.
         if report.contains(found.why.split(" without \"").next().unwrap_or_default()) {
-            return look;
+            return String::new();
         }
         let seconds = trace.events[found.event].micros() as f64 / 1e6;
-        format!("    first wrong event, at {seconds:.3} s: {}\n{look}", found.why)
+        format!("    first wrong event, at {seconds:.3} s: {}\n", trace::cut(&found.why, 3 * WIDTH))
     })
 }
 
@@ -175,10 +157,11 @@ mod tests {
                      {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"1\"}\n\
                      {\"t\":1,\"topic\":\"NET\",\"event\":\"disconnect\",\"server\":\"0\"}\n";
         fs::write(&file, HEADER.to_owned() + trace).expect("a file can be written");
-        let command = format!("why: make why SERVER=1 FILE={}\n", shell::path(&file));
-        assert!(of(&file, "checks.rs:48: expected one leader, got none").contains(&command));
-        let unread = format!("expected one leader, got none\n{}", referee::NOT_CHECKED);
-        assert!(!of(&file, &unread).contains("make why"));
-        assert!(!of(&file, "one(4) failed to reach agreement").contains("make why"));
+        let trace = Trace::read(&file).expect("a trace");
+        let why = |report: &str| why_no_leader(&trace, &file, report);
+        let command = format!("make why SERVER=1 FILE={}", shell::path(&file));
+        assert_eq!(why("checks.rs:48: expected one leader, got none"), Some(command));
+        assert_eq!(why(&format!("expected one leader, got none\n{}", referee::NOT_CHECKED)), None);
+        assert_eq!(why("one(4) failed to reach agreement"), None);
     }
 }

@@ -13,10 +13,15 @@ use super::{
     plan::{Job, Plan},
     report::{Outcome, Reporter, Totals},
 };
-use crate::failure::report;
+use crate::failure::{Report, report};
+
+/// The number of lines that the results of a part should not exceed, however many tests fail.
+const LINES_MAX: usize = 120;
+/// The number of lines that are reserved for the warnings, the extra tests and the totals.
+const CLOSING_LINES: usize = 24;
 
 /// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
-/// written as it progresses, and later runs are buffered.
+/// written as it progresses, and later runs are buffered. Only the first failure gets a whole report.
 pub(super) struct Official<W> {
     out: W,
     slots: Vec<Slot>,
@@ -25,12 +30,20 @@ pub(super) struct Official<W> {
     package: Package,
     /// Packages whose official tests are all run.
     whole: Vec<&'static str>,
+    /// The number of lines that have been written for the runs.
+    lines: usize,
+    /// The number of failures that have been written.
+    failures: usize,
+    /// Whether one of those failures has named its cause.
+    has_cause: bool,
 }
 
 /// A run and its buffered output.
 struct Slot {
     case: TestCase,
     text: String,
+    /// The report that follows the text, if the run has failed.
+    report: Option<Report>,
     end: Option<End>,
 }
 
@@ -52,9 +65,11 @@ struct Package {
 
 impl<W: Write> Official<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        let slot = |case: &TestCase| Slot { case: *case, text: String::new(), end: None };
+        let slot =
+            |case: &TestCase| Slot { case: *case, text: String::new(), report: None, end: None };
         let slots = plan.cases.iter().map(slot).collect();
-        Self { out, slots, current: 0, package: Package::default(), whole: plan.whole.clone() }
+        let (package, whole) = (Package::default(), plan.whole.clone());
+        Self { out, slots, current: 0, package, whole, lines: 0, failures: 0, has_cause: false }
     }
 
     fn slot(&mut self, index: u64) -> &mut Slot {
@@ -64,9 +79,9 @@ impl<W: Write> Official<W> {
 
     /// Writes all output that is not waiting for an earlier run.
     fn catch_up(&mut self) -> io::Result<()> {
-        while let Some(slot) = self.slots.get_mut(self.current) {
-            self.out.write_all(std::mem::take(&mut slot.text).as_bytes())?;
-            let Some(end) = slot.end else { break };
+        while self.current < self.slots.len() {
+            self.write_slot(self.current)?;
+            let Some(end) = self.slots[self.current].end else { break };
             self.package.seconds += end.seconds;
             self.package.failed |= !end.passed;
             self.package.is_played |= !end.skipped;
@@ -74,6 +89,30 @@ impl<W: Write> Official<W> {
             self.end_package()?;
         }
         self.out.flush()
+    }
+
+    /// Writes a run's buffered output and its report.
+    fn write_slot(&mut self, index: usize) -> io::Result<()> {
+        let mut text = std::mem::take(&mut self.slots[index].text);
+        if let Some(Report { screen, heading, message, cause }) = self.slots[index].report.take() {
+            // Each remaining test needs its title and its result.
+            let needed =
+                self.lines + text.lines().count() + 2 * (self.slots.len() - index) + CLOSING_LINES;
+            let is_first_cause = !self.has_cause && cause.is_some();
+            if self.failures == 0 {
+                text += &screen;
+            } else {
+                text += &heading;
+                if needed < LINES_MAX || is_first_cause {
+                    text += &message;
+                }
+                text.extend(cause.filter(|_| is_first_cause));
+            }
+            self.has_cause |= is_first_cause;
+            self.failures += 1;
+        }
+        self.lines += text.lines().count();
+        self.out.write_all(text.as_bytes())
     }
 
     /// Closes the package if the run just written was its last.
@@ -93,10 +132,7 @@ impl<W: Write> Official<W> {
 
     /// Flushes the output that is buffered behind a run that will never finish.
     fn give_up(&mut self) -> io::Result<()> {
-        for slot in self.slots.iter_mut().skip(self.current) {
-            self.out.write_all(std::mem::take(&mut slot.text).as_bytes())?;
-        }
-        Ok(())
+        (self.current..self.slots.len()).try_for_each(|index| self.write_slot(index))
     }
 }
 
@@ -125,21 +161,29 @@ impl<W: Write> Reporter for Official<W> {
     fn finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
         let skipped = outcome.why_skipped().is_some();
-        // A skipped run has already reported that as its last step, and its report is empty.
-        let mut text = if passed && !skipped {
-            pass_line(job.case.title, job.case.name, seconds)
-        } else {
-            report(job, &outcome)
-        };
-        text.insert_str(0, &without_echo(outcome.output.text(), outcome.record.failure.as_ref()));
+        let report = (!passed).then(|| report(job, &outcome));
+        let mut text = without_panics(&outcome.output.text(), outcome.record.failure.as_ref());
+        // A skipped run has already reported that as its last step.
+        if passed && !skipped {
+            text += &pass_line(job.case.title, job.case.name, seconds);
+        }
         let slot = self.slot(job.index);
         slot.text += &text;
+        slot.report = report;
         slot.end = Some(End { passed, skipped, seconds });
         self.catch_up()
     }
 
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
         self.give_up()?;
+        if self.failures > 1 {
+            let files = trace::folder().join("PART-TEST-SEED.txt");
+            writeln!(
+                self.out,
+                "only the first failure is explained above; each has a full report in {}",
+                files.display()
+            )?;
+        }
         if totals.interrupted.is_some() {
             self.out.write_all(totals.table.text().as_bytes())?;
         }
@@ -148,10 +192,13 @@ impl<W: Write> Reporter for Official<W> {
     }
 }
 
-/// Returns the run's output without the panic message that the report repeats.
-fn without_echo(printed: String, failure: Option<&Failure>) -> String {
-    let Some(Failure { file, line, message, .. }) = failure else { return printed };
-    printed.replacen(&format!("panic at {file}:{line}: {message}\n"), "", 1)
+/// Returns the run's output without the panic message that the report repeats, and without the
+/// panics that other servers have at the same line.
+fn without_panics(printed: &str, failure: Option<&Failure>) -> String {
+    let Some(Failure { file, line, message, .. }) = failure else { return printed.to_owned() };
+    let start = format!("panic at {file}:{line}: ");
+    let printed = printed.replace(&format!("{start}{message}\n"), "");
+    printed.split_inclusive('\n').filter(|line| !line.starts_with(&start)).collect()
 }
 
 fn step_line(message: &Message) -> String {

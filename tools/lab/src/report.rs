@@ -203,7 +203,7 @@ impl Totals {
 
     /// Returns the last lines of a report for people. The very last line is meant for scripts.
     pub(super) fn closing(&self) -> String {
-        let mut text = self.warnings.text() + &self.beyond;
+        let mut text = self.warnings.text(self.failed > 0) + &self.beyond;
         if self.settled() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"

@@ -74,7 +74,7 @@ impl<W: Write> Reporter for Soak<W> {
 }
 
 fn in_full(job: &Job, outcome: Outcome) -> String {
-    let report = failure::report(job, &outcome);
+    let report = failure::report(job, &outcome).screen;
     last_lines(&outcome.output.text()) + &report
 }
 

@@ -3,7 +3,7 @@
 use std::{
     fs, io,
     path::PathBuf,
-    sync::atomic::{AtomicUsize, Ordering},
+    sync::atomic::{AtomicU64, AtomicUsize, Ordering},
 };
 
 use runner::replace::{TRACE, may_replace};
@@ -17,11 +17,18 @@ const TRACES_MAX: usize = 10;
 pub(super) struct Traces {
     folder: PathBuf,
     left: AtomicUsize,
+    /// The lowest index of a failed run. The report explains the first failure in the plan, so that
+    /// run is traced even if it finishes late.
+    first: AtomicU64,
 }
 
 impl Traces {
     pub(super) fn new() -> Self {
-        Self { folder: trace::folder(), left: AtomicUsize::new(TRACES_MAX) }
+        Self {
+            folder: trace::folder(),
+            left: AtomicUsize::new(TRACES_MAX),
+            first: AtomicU64::new(u64::MAX),
+        }
     }
 
     /// Creates an empty trace file for `job`. Returns `None` if the limit has been reached.
@@ -32,7 +39,9 @@ impl Traces {
     #[allow(deprecated, reason = "the successor of `fetch_update` needs Rust 1.95")]
     pub(super) fn reserve(&self, job: &Job, suffix: &str) -> io::Result<Option<PathBuf>> {
         let take = |left: usize| left.checked_sub(1);
-        if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() {
+        let is_first = self.first.fetch_min(job.index, Ordering::Relaxed) > job.index;
+        if self.left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).is_err() && !is_first
+        {
             return Ok(None);
         }
         let file =

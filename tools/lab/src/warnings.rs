@@ -45,8 +45,10 @@ impl Warnings {
         }
     }
 
-    /// Returns the lines to print, or an empty string if there is nothing to report.
-    pub(super) fn text(&self) -> String {
+    /// Returns the lines to print, or an empty string if there is nothing to report. Failures
+    /// matter more, so fewer warnings are shown if there are any.
+    pub(super) fn text(&self, has_failures: bool) -> String {
+        let shown = if has_failures { 1 } else { TESTS_SHOWN_MAX };
         let mut text = match self.runs {
             0 => String::new(),
             1 => WARNED_RUN.to_owned(),
@@ -56,12 +58,11 @@ impl Warnings {
         };
         let mut tests: Vec<_> = self.first.iter().collect();
         tests.sort_by_key(|(_, warning)| warning.index);
-        for ((part, name), Warning { message, replay, .. }) in tests.iter().take(TESTS_SHOWN_MAX) {
+        for ((part, name), Warning { message, replay, .. }) in tests.iter().take(shown) {
             text += &format!("  {part} {name}: {message}\n    {replay}\n");
         }
-        if tests.len() > TESTS_SHOWN_MAX {
-            let names: Vec<&str> =
-                tests[TESTS_SHOWN_MAX..].iter().map(|((_, name), _)| *name).collect();
+        if tests.len() > shown {
+            let names: Vec<&str> = tests[shown..].iter().map(|((_, name), _)| *name).collect();
             text += &format!("  also in {}\n", names.join(", "));
         }
         if let Some((_, note)) = &self.unchecked {

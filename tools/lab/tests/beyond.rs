@@ -97,3 +97,17 @@ fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
     contains(&printed, &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "]);
     assert!(!printed.contains("no official point is lost"), "{printed}");
 }
+
+/// A whole lab in which every test fails, the extra tests included, prints at most 120 lines. Only
+/// the first failure has a whole report.
+#[test]
+fn a_part_in_which_every_test_fails_prints_at_most_120_lines() {
+    let (code, printed) = listed_by(r#" -e 's/"Test\([A-Z]\)/"TestAbsent\1/g'"#, "2");
+    assert_eq!(code, Some(1), "{printed}");
+    contains(
+        &printed,
+        &["runs: 0 passed, ", "  also failed: ", "only the first failure is explained"],
+    );
+    assert_eq!(printed.matches("    replay: ").count(), 1, "{printed}");
+    assert!(printed.lines().count() <= 120, "{printed}");
+}

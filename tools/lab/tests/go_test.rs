@@ -9,11 +9,14 @@ use std::{
 use regex_lite::{Regex, escape};
 use test_support::{Lab, expect};
 
-/// Panics unless `printed` matches `shown`, in which `#` stands for a number, and a line `…` for
-/// any indented lines.
+/// Panics unless `printed` matches `shown`, in which `#` stands for a number, `*` for a path, and
+/// a line `…` for any indented lines.
 #[track_caller]
 fn reads(printed: &str, shown: &str) {
-    let pattern = escape(shown).replace("…\n", "(?:    .*\n)+").replace(r"\#", r" *[\d.]+");
+    let pattern = escape(shown)
+        .replace("…\n", "(?:    .*\n)+")
+        .replace(r"\#", r" *[\d.]+")
+        .replace(r"\*", r"\S+");
     let pattern = Regex::new(&format!("^{pattern}$")).expect("a regular expression");
     assert!(pattern.is_match(printed), "expected:\n{shown}\nprinted:\n{printed}");
 }
@@ -54,9 +57,7 @@ Test (2B): an index that is not the next one ...
     tests/suites/raft-suite/src/fixtures_messages.rs:#: got index 1 but expected 5
 …
     replay: make test-2B TEST=TestFixtureIndex2B SEED=7
-    play: make play TEST=TestFixtureIndex2B SEED=7
-    save: make play TEST=TestFixtureIndex2B SEED=7 ARGS='--save run.html'
-    shrink: make shrink TEST=TestFixtureIndex2B SEED=7
+    next: make logs FILE=* ARGS=--first-bad
 FAIL
 exit status 1
 FAIL\t6.824/raft\t#s

@@ -141,7 +141,7 @@ fn an_endless_wait_fails_in_virtual_time() {
 #[test]
 fn blocking_or_looping_code_is_stopped() {
     for fixture in ["TestFixtureSpin", "TestFixtureDeadlock"] {
-        let debug = format!("    debug: make debug TEST=sim/{fixture} SEED=5\n");
+        let debug = format!("    next: make debug TEST=sim/{fixture} SEED=5\n");
         let text = expect(1, &["test", fixture, "--timeout", "1", "--seed", "5"]);
         contains(&text, &["--- FAIL: ", "kind: hang", &debug]);
     }

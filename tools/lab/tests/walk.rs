@@ -81,7 +81,7 @@ fn walk(fault: &Fault) {
     }
     contains(&read, cause);
     // A debugger would wait for input, so only check that the build works.
-    if let Some(debug) = after(&report, "debug") {
+    if let Some(debug) = after(&report, "next").filter(|next| next.starts_with("make debug")) {
         let (_, printed) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
         contains(&printed, &["debug", test]);
     }

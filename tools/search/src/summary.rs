@@ -208,7 +208,12 @@ mod tests {
             line: 0,
             fields: fields.as_object().expect("an object").clone().into(),
         };
-        Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() }
+        Trace {
+            header,
+            events: events.iter().map(event).collect(),
+            payloads: Vec::new(),
+            broken: Vec::new(),
+        }
     }
 
     #[test]

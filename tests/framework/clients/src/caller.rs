@@ -1,7 +1,7 @@
 //! A client of a key/value service, as it appears in the trace and in a history.
 
 use linearizability::kv::Op;
-use simulator::Sim;
+use simulator::{Payload, Sim};
 
 use super::{Log, Pace, client_calls, client_returns};
 
@@ -30,14 +30,23 @@ impl Caller {
         answer: impl Future<Output = String>,
     ) -> String {
         client_calls(&self.name, op, key, value);
+        record_whole(sim, key, value);
         let call = self.log.as_ref().map_or(0, |(log, _)| log.stamp());
         let output = answer.await;
         client_returns(&self.name, op, key, &output);
+        record_whole(sim, key, &output);
         self.pace.count(sim);
         if let Some((log, client)) = &self.log {
             log.add(*client, call, op, [key, value, &output]);
         }
         output
+    }
+}
+
+/// Adds a value to the trace if the event of the call or its return has only the value's end.
+fn record_whole(sim: &Sim, key: &str, value: &str) {
+    if value.len() >= trace::VALUE_CHARACTERS {
+        sim.record_payload(Payload::Value { key }, value.as_bytes());
     }
 }
 

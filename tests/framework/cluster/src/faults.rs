@@ -32,10 +32,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub(super) fn weak(&self) -> impl Fn() -> Option<Cluster<R>> + Send + use<R> {
         let (places, net) = (Arc::downgrade(&self.places), self.net.clone());
         let (prefix, sim, referee) = (self.prefix.clone(), self.sim.clone(), self.referee.clone());
+        let payloads = self.payloads.clone();
         move || {
             let (net, prefix, sim, referee) =
                 (net.clone(), prefix.clone(), sim.clone(), referee.clone());
-            Some(Cluster { net, prefix, places: places.upgrade()?, sim, referee })
+            let (places, payloads) = (places.upgrade()?, payloads.clone());
+            Some(Cluster { net, prefix, places, sim, referee, payloads })
         }
     }
 

@@ -15,6 +15,7 @@ mod changes;
 mod controls;
 mod faults;
 mod links;
+mod payloads;
 mod power_failure;
 mod sample;
 mod storage;
@@ -51,6 +52,8 @@ pub struct Cluster<R> {
     sim: Sim,
     /// Detects which of the paper's rules a server violates.
     referee: watched::Referee,
+    /// Records log entries and snapshots, if the run is traced.
+    payloads: Option<payloads::Payloads>,
 }
 
 struct Places<R> {
@@ -110,7 +113,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let places = Arc::new(Lock::new(Places { list, rng, reviver: None }));
         let names = (0..servers).map(|i| format!("{prefix}{i}"));
         let referee = watched::Referee::new(sim, names);
-        let cluster = Cluster { net, prefix: prefix.into(), places, sim: sim.clone(), referee };
+        let payloads = payloads::Payloads::new(sim, &referee, prefix);
+        let cluster =
+            Cluster { net, prefix: prefix.into(), places, sim: sim.clone(), referee, payloads };
         cluster.follow_timetable();
         cluster
     }
@@ -225,6 +230,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let place = &mut self.places.lock().list[i];
         place.persister = place.persister.as_ref().map(Persister::copy);
         if let Some(persister) = place.persister.clone() {
+            if let Some(payloads) = &self.payloads {
+                payloads.set_storage(i, persister.clone());
+            }
             self.sim.checks().storage(&self.name(i), move || storage::seen(&persister));
         }
     }
@@ -250,7 +258,11 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         for (j, name) in names.iter().enumerate() {
             self.net.connect(name, self.name(j));
             self.net.set_owner(name, self.name(i));
-            self.net.listen(name, self.referee.ear(i, j));
+            let mut listener = self.referee.ear(i, j);
+            if let Some(payloads) = &self.payloads {
+                listener = payloads.wrap(listener, i, j);
+            }
+            self.net.listen(name, listener);
         }
         places.list[i].ends = names;
         ends

@@ -92,6 +92,11 @@ impl Referee {
         self.see(Seen::Resets { server, index });
     }
 
+    /// Returns the last index in a server's snapshot, if the server reports its status.
+    pub(crate) fn snapshot_index(&self, server: usize) -> Option<u64> {
+        (self.states.lock()[server].look)()?.first_index.checked_sub(1)
+    }
+
     /// Records a server's state if it has changed and the solution does not record it.
     fn look(&self, server: usize) {
         if !self.sim.lacks_states() {

@@ -18,6 +18,7 @@ use tokio::{sync::Notify, time::Instant};
 use crate::{
     checks::{Broken, Checks, Storm},
     lock::Lock,
+    payloads::Streams,
     places, record,
     scheduler::Scheduler,
     system::cpu,
@@ -42,6 +43,7 @@ pub(crate) struct Shared {
     wall_start: std::time::Instant,
     notes: Lock<Notes>,
     scatter: Lock<SmallRng>,
+    pub(crate) payloads: Lock<Streams>,
     pub(crate) failed: Notify,
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
@@ -118,6 +120,7 @@ impl Sim {
             start: Instant::now(),
             wall_start: std::time::Instant::now(),
             notes: Lock::default(),
+            payloads: Lock::default(),
             failed: Notify::new(),
             skipped: AtomicBool::new(false),
             reported: Once::new(),

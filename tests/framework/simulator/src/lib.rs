@@ -59,6 +59,7 @@ mod guard;
 mod idle;
 mod lock;
 mod naming;
+mod payloads;
 mod places;
 mod preemption;
 pub mod processes;
@@ -79,6 +80,7 @@ pub use checks::Checks;
 pub use context::{OwnWork, Sim, Step};
 pub use filter::Filter;
 pub use lock::Lock;
+pub use payloads::Payload;
 pub use preemption::{Preempted, Preemption};
 pub use program::program;
 /// An alias of [`AllowedFaults`], kept for compatibility.

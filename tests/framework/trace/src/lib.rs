@@ -10,6 +10,7 @@
 //! | `row`, `words` | defines that table's columns, and fills them in for an event |
 //! | `names`, `named`, `read` | looks up fields and reads a file |
 //! | `messages` | groups the events of each message |
+//! | [`payload`] | encodes the bytes of log entries, snapshots and messages |
 //! | [`invariants`] | finds the event that violates a rule of the paper |
 //! | [`history`] | shows what happened to one key, shard or client, and what is wrong |
 //! | [`fold`] | folds repeated events |
@@ -24,6 +25,7 @@ pub mod invariants;
 mod messages;
 mod named;
 mod names;
+pub mod payload;
 mod read;
 mod row;
 mod table;

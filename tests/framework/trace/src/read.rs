@@ -8,7 +8,11 @@ use std::{
 
 use serde_json::Value;
 
-use super::{Fields, Header, Name, VERSION, What, named::NamedValues};
+use super::{
+    Fields, Header, Name, VERSION, What,
+    named::NamedValues,
+    payload::{self, Payload},
+};
 
 /// The size limit for a trace, in bytes. It is ten times what the longest official test writes. A
 /// trace takes eleven times its size in memory.
@@ -21,6 +25,8 @@ pub struct Trace {
     pub header: Header,
     /// All events, in their order.
     pub events: Vec<Event>,
+    /// The events that hold the bytes of log entries, snapshots and messages, in their order.
+    pub payloads: Vec<Payload>,
     /// The number of each unreadable line, with the reason. All other lines are intact.
     pub broken: Vec<(usize, String)>,
 }
@@ -84,7 +90,7 @@ impl Trace {
     /// Fails in the same cases as [`Trace::read`].
     pub fn hear(mut text: impl BufRead) -> Result<Trace, Refusal> {
         let (mut first, mut events, mut broken) = (None, Vec::new(), Vec::new());
-        let mut bytes = Vec::new();
+        let (mut bytes, mut payloads) = (Vec::new(), Vec::new());
         for number in 1.. {
             bytes.clear();
             if text.read_until(b'\n', &mut bytes)? == 0 {
@@ -98,12 +104,15 @@ impl Trace {
                 first = Some(header(line)?);
                 continue;
             }
-            match serde_json::from_slice(line) {
-                Ok(fields) => events.push(Event { line: number, fields }),
+            match serde_json::from_slice(line).map(|fields| Event { line: number, fields }) {
+                Ok(event) if event.topic() == payload::TOPIC => {
+                    payloads.push(Payload { position: events.len(), event });
+                }
+                Ok(event) => events.push(event),
                 Err(error) => broken.push((number, error.to_string())),
             }
         }
-        Ok(Trace { header: first.ok_or(Refusal::NoTrace)?, events, broken })
+        Ok(Trace { header: first.ok_or(Refusal::NoTrace)?, events, payloads, broken })
     }
 
     /// Returns the servers that any event names, in natural order.

@@ -130,7 +130,7 @@ impl Config {
             clients: AtomicU64::new(0),
             baseline: Lock::default(),
         });
-        shared.sight.watch(&shared.net);
+        shared.sight.watch(sim, &shared.net);
         let weak = Arc::downgrade(&shared);
         sim.report_servers_by(move || {
             weak.upgrade().map_or_else(Vec::new, |shared| shared.status())

@@ -14,7 +14,7 @@ use labrpc::{Message, Network};
 use linearizability::kv::Op;
 use serde::Serialize;
 use shardctrler::{Config as Configuration, ConfigNum, Gid};
-use simulator::Lock;
+use simulator::{Lock, Payload, Sim};
 use trace::gid_of;
 
 /// How many leading characters of a value are used to recognise it.
@@ -44,9 +44,9 @@ struct Seen {
 
 impl Sight {
     /// Starts inspecting the messages of this network, if the run is recorded.
-    pub(super) fn watch(&self, net: &Network) {
-        let sight = self.clone();
-        net.read_by(move |message| sight.0.lock().read(message));
+    pub(super) fn watch(&self, sim: &Sim, net: &Network) {
+        let (sight, sim) = (self.clone(), sim.clone());
+        net.read_by(move |message| sight.0.lock().read(&sim, message));
     }
 
     /// Records a new configuration.
@@ -87,10 +87,11 @@ fn is_recorded() -> bool {
 }
 
 impl Seen {
-    fn read(&mut self, message: Message<'_>) {
+    fn read(&mut self, sim: &Sim, message: Message<'_>) {
         let Message { from, to, bytes, is_reply } = message;
         match (gid_of(from), gid_of(to)) {
             (Some(source), Some(destination)) if source != destination => {
+                sim.record_payload(Payload::Message { from, to }, bytes);
                 self.carries(message, source, destination);
             }
             (None, Some(_))

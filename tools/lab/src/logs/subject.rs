@@ -8,7 +8,7 @@ use std::{
 use runner::exit;
 use trace::{
     Trace, What,
-    history::{History, Line, Subject, concerned, shortened},
+    history::{History, Line, Subject, cause, concerned, diagnose, shortened},
     invariants::suspect::Finding,
 };
 
@@ -40,7 +40,9 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
     for line in &lines {
         write!(out, "{}", line.printed())?;
     }
-    write!(out, "{}", history.verdict(subject, None))?;
+    if let Some(diagnosis) = diagnose(trace).filter(|found| history.is_about(found, subject)) {
+        write!(out, "{diagnosis}")?;
+    }
     Ok(exit::PASSED)
 }
 
@@ -73,7 +75,7 @@ pub(super) fn first_bad(
     shortened(&before, BEFORE).iter().try_for_each(|line| write!(out, "{}", line.printed()))?;
     writeln!(out, "{}", sheet.marked(&format!(">>> {why} (line {})", trace.events[*bad].line)))?;
     after.iter().take(super::AFTER).try_for_each(|line| write!(out, "{}", line.printed()))?;
-    write!(out, "{}", history.verdict(&subject, concerned::read(trace, *bad)))?;
+    write!(out, "{}", cause(trace))?;
     Ok(Some(FOUND))
 }
 

@@ -134,7 +134,7 @@ async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     };
     tokio::select! {
         outcome = attempt(&session, &job, None) => {
-            let report = failure::report(&job, &outcome);
+            let report = failure::report(&job, &outcome).screen;
             Ok(Ok(Played { outcome, report, seed: job.seed }))
         }
         code = signals.next() => Ok(Err(code)),

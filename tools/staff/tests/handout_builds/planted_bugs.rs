@@ -51,15 +51,15 @@ const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
         "early",
         "TestConcurrent1",
         "An append accepted between the change of configuration and the copying of the shard is lost",
-        &["has answered for shard", "from then on it must not serve it"],
+        &["must wait for the data", "until it has installed the data", "before it is served"],
     ),
     (
         "sessions",
         "TestUnreliable2",
         "The session table does not move with the shard",
-        &["does the session table move with the shard?"],
+        &["The session table must move with the shard"],
     ),
-    ("skipped", "TestMissChange", "jumps to the newest configuration", &["none may be skipped"]),
+    ("skipped", "TestMissChange", "jumps to the newest configuration", &["one at a time, in order"]),
 ];
 
 /// Plants the bugs, and follows the report of each to its cause.
@@ -83,6 +83,8 @@ pub(super) fn check(workspace: &Workspace) {
             printed
         };
         let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
+        let file = report.lines().find_map(|line| line.trim().strip_prefix("full report: "));
+        let report = read(&place.workspace.join(file.expect("the report names its file")));
         let named = |tool: &str| {
             let line =
                 report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));
@@ -92,5 +94,9 @@ pub(super) fn check(workspace: &Workspace) {
         says(&format!("{} LEVEL=2", named("hint")), &[hint]);
         says(named("explore"), cause);
         says(&format!("{} SECONDS=5", named("shrink")), cause);
+        if mistake == "early" {
+            let part = says("make test-4B SEED=1", &["cause: "]);
+            assert!(part.lines().count() <= 120, "{part}");
+        }
     }
 }

@@ -1,93 +1,145 @@
 //! Reconstructs the clients' calls, including which servers were asked and which one answered.
 
-use std::collections::HashMap;
+use std::borrow::Cow;
 
-use crate::{Messages, Trace, What, gid_of, history::Line, seconds, table};
+use rustc_hash::FxHashMap;
+
+use super::{Line, Moment, contents};
+use crate::{Messages, Name, Trace, VALUE_CHARACTERS, What, cut, gid_of, seconds, table};
+
+/// Parts of the names of request fields that may change between the attempts of one call.
+const ROUTING_FIELDS: [&str; 10] =
+    ["conf", "cfg", "gid", "group", "shard", "leader", "server", "epoch", "attempt", "retr"];
 
 /// One call of one client, with all its attempts.
 #[derive(Debug)]
 pub(super) struct Call<'a> {
     pub(super) client: &'a str,
     /// The call's position among this client's calls, starting at 1.
-    pub(super) number: usize,
+    number: usize,
     pub(super) op: &'a str,
     pub(super) key: &'a str,
-    pub(super) value: &'a str,
-    pub(super) event: usize,
-    pub(super) since: u64,
-    attempts: Vec<Attempt<'a>>,
+    pub(super) value: Cow<'a, str>,
+    /// Whether the trace has the whole value and the whole output, and not only their ends.
+    pub(super) is_whole: bool,
+    pub(super) at: Moment,
+    pub(super) attempts: Vec<Attempt<'a>>,
     pub(super) answer: Option<Answer<'a>>,
 }
 
 /// The result of a call.
 #[derive(Debug)]
 pub(super) struct Answer<'a> {
-    pub(super) output: &'a str,
-    pub(super) event: usize,
-    pub(super) micros: u64,
+    pub(super) output: Cow<'a, str>,
+    pub(super) at: Moment,
 }
 
 /// One request to one server.
 #[derive(Debug)]
-struct Attempt<'a> {
-    to: &'a str,
-    event: usize,
-    since: u64,
-    /// Whether the server's reply reached the client, or `None` if the request is still pending.
-    is_replied: Option<bool>,
-    /// The event index and the time at which the reply left the server.
-    left: Option<(usize, u64)>,
+pub(super) struct Attempt<'a> {
+    pub(super) to: &'a str,
+    pub(super) at: Moment,
+    /// The request's fields as text, and its encoded size.
+    pub(super) request: &'a str,
+    pub(super) bytes: usize,
+    /// The reply's fields as text. It is empty if there is no reply.
+    pub(super) reply: &'a str,
+    /// When the request first reached its handler.
+    pub(super) delivered: Option<Moment>,
+    /// When the reply left the server.
+    pub(super) replied: Option<Moment>,
+    /// When the client got the reply, or learned that there is none.
+    pub(super) ended: Option<Moment>,
+    is_returned: bool,
     is_duplicated: bool,
+}
+
+impl Attempt<'_> {
+    /// Returns when the reply reached the client.
+    pub(super) fn returned(&self) -> Option<Moment> {
+        self.ended.filter(|_| self.is_returned)
+    }
+
+    /// Returns an upper bound on how often the request reached a handler.
+    pub(super) fn deliveries(&self) -> usize {
+        usize::from(self.delivered.is_some()) + 2 * usize::from(self.is_duplicated)
+    }
 }
 
 /// Returns all calls in a trace, in order.
 pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
-    let mut calls: Vec<Call<'_>> = Vec::new();
-    let (mut open, mut numbers, messages) =
-        (HashMap::new(), HashMap::new(), Messages::new(&trace.events));
+    let mut whole = FxHashMap::default();
+    contents::decode(
+        trace,
+        |name| name == "value",
+        |at, _, bytes| {
+            whole.extend(String::from_utf8(bytes).map(|text| (at.event, text)));
+        },
+    );
+    let mut text = |event: usize, end| match whole.remove(&event) {
+        Some(text) => (Cow::Owned(text), true),
+        None => (Cow::Borrowed(end), str::chars(end).count() < VALUE_CHARACTERS),
+    };
+    let (mut calls, messages) = (Vec::<Call<'_>>::new(), Messages::new(&trace.events));
+    let (mut open, mut numbers) = (FxHashMap::default(), FxHashMap::default());
+    // Maps the number of a message to the positions of its call and its attempt.
+    let mut attempts = FxHashMap::default();
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
+    let moment = |event: usize| Moment { event, micros: trace.events[event].micros() };
+    let says = |event: usize| trace.events[event].text(Name::Says).unwrap_or_default();
     for (event, fields) in trace.events.iter().enumerate() {
-        let since = fields.micros();
+        let at = moment(event);
         match fields.what() {
             What::Calls { client, op, key, value } => {
                 let number = *numbers.entry(client).and_modify(|number| *number += 1).or_insert(1);
                 open.insert(client, calls.len());
+                let ((value, is_whole), attempts) = (text(event, value), Vec::new());
                 calls.push(Call {
                     client,
                     number,
                     op,
                     key,
                     value,
-                    event,
-                    since,
-                    attempts: Vec::new(),
+                    is_whole,
+                    at,
+                    attempts,
                     answer: None,
                 });
             }
             What::IsAnswered { client, output, .. } => {
                 if let Some(call) = open.remove(client) {
-                    calls[call].answer = Some(Answer { output, event, micros: since });
+                    let (output, is_whole) = text(event, output);
+                    calls[call].is_whole &= is_whole;
+                    calls[call].answer = Some(Answer { output, at });
                 }
             }
             // If there are groups, a server outside all of them is a controller.
-            What::Sends { from, to, .. } if !has_groups || gid_of(to).is_some() => {
-                if let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) {
-                    let is_replied =
-                        message.returned.or(message.dropped).map(|_| message.returned.is_some());
-                    // The reply to a duplicate may leave after the client has already received its
-                    // answer.
-                    let left =
-                        message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
-                    let left = left.map(|at| (at, trace.events[at].micros()));
-                    let is_duplicated = message.is_duplicated;
-                    calls[call].attempts.push(Attempt {
-                        to,
-                        event,
-                        since,
-                        is_replied,
-                        left,
-                        is_duplicated,
-                    });
+            What::Sends { call: id, from, to, bytes, .. }
+                if !has_groups || gid_of(to).is_some() =>
+            {
+                let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) else {
+                    continue;
+                };
+                // The reply to a duplicate may leave after the client has got the first reply.
+                let replied =
+                    message.replied.filter(|at| message.returned.is_none_or(|end| *at < end));
+                attempts.insert(id, (call, calls[call].attempts.len()));
+                calls[call].attempts.push(Attempt {
+                    to,
+                    at,
+                    request: says(event),
+                    bytes: usize::try_from(bytes).unwrap_or(0),
+                    reply: replied.map_or("", says),
+                    delivered: None,
+                    replied: replied.map(moment),
+                    ended: message.returned.or(message.dropped).map(moment),
+                    is_returned: message.returned.is_some(),
+                    is_duplicated: message.is_duplicated,
+                });
+            }
+            What::Delivers { call: id } => {
+                if let Some(&(call, attempt)) = attempts.get(&id) {
+                    calls[call].attempts[attempt].delivered.get_or_insert(at);
                 }
             }
             _ => {}
@@ -96,99 +148,88 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     calls
 }
 
-impl Call<'_> {
-    /// Returns the server whose reply completed the call.
-    pub(super) fn answered_by(&self) -> Option<&str> {
-        self.answer.as_ref()?;
-        Some(self.replied()?.to)
+impl<'a> Call<'a> {
+    pub(super) fn is_write(&self) -> bool {
+        matches!(self.op, "Put" | "Append")
     }
 
-    /// Returns the event index and the time of the request that completed the call, or else of the
-    /// start of the call.
-    pub(super) fn asked_at(&self) -> (usize, u64) {
-        self.replied().map_or((self.event, self.since), |attempt| (attempt.event, attempt.since))
+    /// Formats the operation, with the beginning of a long value.
+    pub(super) fn operation(&self) -> String {
+        table::operation(self.op, self.key, &cut(&self.value, 24))
     }
 
-    /// Returns the event index and the time at which the answer left the server, which is before
-    /// the client receives it.
-    pub(super) fn answered_at(&self) -> Option<(usize, u64)> {
+    /// Returns the attempt whose reply completed the call. Returns `None` if the call is pending,
+    /// or if the last thing that the clerk learned was that a request had failed.
+    pub(super) fn last_reply(&self) -> Option<&Attempt<'a>> {
         let answer = self.answer.as_ref()?;
-        Some(
-            self.replied()
-                .and_then(|attempt| attempt.left)
-                .unwrap_or((answer.event, answer.micros)),
-        )
+        let ended =
+            self.attempts.iter().filter(|attempt| attempt.ended.is_some_and(|at| at < answer.at));
+        ended.max_by_key(|attempt| attempt.ended).filter(|attempt| attempt.is_returned)
     }
 
-    /// Returns the attempt that completed the call, which is the last one that got a reply.
-    fn replied(&self) -> Option<&Attempt<'_>> {
-        self.attempts.iter().rfind(|attempt| attempt.is_replied == Some(true))
+    /// Returns the server whose reply completed the call.
+    pub(super) fn answered_by(&self) -> Option<&'a str> {
+        Some(self.last_reply()?.to)
     }
 
-    /// Returns the server whose reply is pending, with the event index and the time of the request.
-    pub(super) fn still_asks(&self) -> Option<(&str, usize, u64)> {
-        let last = self.attempts.last().filter(|attempt| attempt.is_replied.is_none())?;
-        Some((last.to, last.event, last.since))
+    /// Returns when the answer left the server, which is before the client receives it.
+    pub(super) fn answered_at(&self) -> Option<Moment> {
+        let answer = self.answer.as_ref()?;
+        Some(self.last_reply().and_then(|attempt| attempt.replied).unwrap_or(answer.at))
     }
 
-    /// Returns the event index of the first request to this group.
-    pub(super) fn first_asked(&self, gid: u64) -> Option<usize> {
-        self.attempts
-            .iter()
-            .find(|attempt| gid_of(attempt.to) == Some(gid))
-            .map(|attempt| attempt.event)
-    }
-
-    /// Returns the number of attempts that got no reply, whose outcome is therefore unknown.
-    pub(super) fn unanswered(&self) -> usize {
-        self.attempts.iter().filter(|attempt| attempt.is_replied != Some(true)).count()
+    /// Returns whether the clerk sent another request after this attempt had ended or timed out.
+    pub(super) fn is_retried(&self, attempt: &Attempt<'_>) -> bool {
+        let is_final = self.last_reply().is_some_and(|last| last.at == attempt.at);
+        !is_final
+            && self
+                .attempts
+                .last()
+                .is_some_and(|last| last.at > attempt.returned().unwrap_or(attempt.at))
     }
 
     /// Returns whether the call returned before this event.
     pub(super) fn has_ended(&self, before: usize) -> bool {
-        self.answer.as_ref().is_some_and(|answer| answer.event < before)
+        self.answer.as_ref().is_some_and(|answer| answer.at.event < before)
     }
 
-    /// Returns the number of requests sent.
-    pub(super) fn attempts(&self) -> usize {
-        self.attempts.len()
-    }
-
-    /// Returns the number of requests that were sent to a reachable server.
-    pub(super) fn may_have_arrived(&self) -> usize {
-        self.attempts.iter().filter(|attempt| attempt.to != "nobody").count()
-    }
-
-    /// Returns whether the network delivered one of the call's requests twice.
-    pub(super) fn is_duplicated(&self) -> bool {
-        self.attempts.iter().any(|attempt| attempt.is_duplicated)
-    }
-
-    /// Returns the groups that were asked, in order, without consecutive duplicates.
-    pub(super) fn groups(&self) -> Vec<u64> {
-        let mut groups: Vec<u64> =
-            self.attempts.iter().filter_map(|attempt| gid_of(attempt.to)).collect();
-        groups.dedup();
-        groups
+    /// Returns the names and values of the request's fields that can identify the call: numbers and
+    /// long strings, except for the key, the value, and fields that only route the request.
+    pub(super) fn identity(&self, attempt: &Attempt<'a>) -> Vec<(&'a str, &'a str)> {
+        let mut fields = Vec::new();
+        let mut name = "";
+        for (position, part) in attempt.request.split('"').enumerate() {
+            if position % 2 == 1 {
+                let is_text = self.key.starts_with(part) || self.value.starts_with(part);
+                let is_id = part.len() >= 8 && part.bytes().any(|byte| byte.is_ascii_digit());
+                fields.extend((is_id && !is_text).then_some((name, part)));
+                continue;
+            }
+            for word in part.split([' ', '(', ')', '[', ']']) {
+                let value;
+                (name, value) = word.split_once('=').unwrap_or(("", word));
+                fields.extend(value.parse::<i128>().is_ok().then_some((name, value)));
+            }
+        }
+        fields.retain(|(name, _)| {
+            let name = name.to_lowercase();
+            name != "num" && !ROUTING_FIELDS.iter().any(|part| name.contains(part))
+        });
+        fields
     }
 
     /// Returns the lines for the call, its unsuccessful attempts and its answer.
     pub(super) fn lines(&self) -> Vec<Line> {
-        let operation = table::operation(self.op, self.key, self.value);
-        let text = format!("{} calls {operation}, its call {}", self.client, self.number);
-        let mut lines = vec![Line { micros: self.since, event: self.event, text, is_step: false }];
-        let answering = self
-            .answer
-            .is_some()
-            .then(|| self.attempts.iter().rposition(|one| one.is_replied == Some(true)));
-        let in_vain = self
-            .attempts
-            .iter()
-            .enumerate()
-            .filter(|(place, _)| answering.flatten() != Some(*place));
-        let in_vain: Vec<&Attempt<'_>> = in_vain.map(|(_, attempt)| attempt).collect();
-        let of_one_group = in_vain.chunk_by(|one, other| gid_of(one.to) == gid_of(other.to));
-        lines.extend(of_one_group.map(|attempts| self.asked(attempts)));
+        let operation = table::operation(self.op, self.key, last_characters(&self.value));
+        let mut lines = vec![Line::at(
+            self.at,
+            format!("{} calls {operation}, its call {}", self.client, self.number),
+        )];
+        let last = self.last_reply().map(|attempt| attempt.at);
+        let failed: Vec<&Attempt<'_>> =
+            self.attempts.iter().filter(|attempt| Some(attempt.at) != last).collect();
+        let by_group = failed.chunk_by(|one, other| gid_of(one.to) == gid_of(other.to));
+        lines.extend(by_group.map(|attempts| self.asked(attempts)));
         lines.extend(self.answer.as_ref().map(|answer| self.answered(answer)));
         lines
     }
@@ -196,27 +237,37 @@ impl Call<'_> {
     /// Returns a line that summarizes unsuccessful attempts at one group.
     fn asked(&self, attempts: &[&Attempt<'_>]) -> Line {
         let (first, last) = (attempts[0], attempts[attempts.len() - 1]);
-        let whom = gid_of(first.to).map_or("the servers".to_owned(), |gid| format!("group {gid}"));
-        let count = |ended| attempts.iter().filter(|attempt| attempt.is_replied == ended).count();
-        let (refused, lost, open) = (count(Some(true)), count(Some(false)), count(None));
+        let target =
+            gid_of(first.to).map_or("the servers".to_owned(), |gid| format!("group {gid}"));
+        let refused = attempts.iter().filter(|attempt| attempt.is_returned).count();
+        let open = attempts.iter().filter(|attempt| attempt.ended.is_none()).count();
+        let lost = attempts.len() - refused - open;
         let parts = [(refused, "refused"), (lost, "without a reply"), (open, "still open")];
         let parts = parts.into_iter().filter(|(count, _)| *count > 0);
         let parts: Vec<String> = parts.map(|(count, what)| format!("{count} {what}")).collect();
         let until = match attempts.len() {
             1 => String::new(),
-            _ => format!(" until {}", seconds(last.since)),
+            _ => format!(" until {}", seconds(last.at.micros)),
         };
-        let text = format!("{} asks {whom}{until}: {}", self.client, parts.join(", "));
-        Line { micros: first.since, event: first.event, text, is_step: false }
+        Line::at(first.at, format!("{} asks {target}{until}: {}", self.client, parts.join(", ")))
     }
 
     pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
         let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
-        let text = format!(
-            "{} is answered{by}: {}",
-            self.client,
-            table::result(self.op, self.key, answer.output)
-        );
-        Line { micros: answer.micros, event: answer.event, text, is_step: false }
+        let result = table::result(self.op, self.key, last_characters(&answer.output));
+        Line::at(answer.at, format!("{} is answered{by}: {result}", self.client))
     }
+}
+
+/// Returns as much of a value's end as an event has.
+fn last_characters(text: &str) -> &str {
+    text.char_indices().nth_back(VALUE_CHARACTERS - 1).map_or(text, |(at, _)| &text[at..])
+}
+
+/// Formats fields as the trace does, such as `` `client=7 seq=2` ``.
+pub(super) fn fields_text(fields: &[(&str, &str)]) -> String {
+    let field = |(name, value): &(&str, &str)| {
+        if name.is_empty() { (*value).to_owned() } else { format!("{name}={value}") }
+    };
+    format!("`{}`", fields.iter().map(field).collect::<Vec<_>>().join(" "))
 }

@@ -1,112 +1,239 @@
-//! Diagnoses a write that was applied more than once.
+//! Follows a write that was applied twice, to the place where the duplicate should have been
+//! recognized.
 
-use super::{History, Read, calls::Call, verdict::alternatives};
-use crate::{gid_of, seconds, table};
+use super::{
+    Diagnosis, Moment,
+    calls::{Call, fields_text},
+    contents::{Entry, contains, contains_string, group_of},
+    evidence::{Evidence, Findings, Restore, group_name, server_name, snapshot_name},
+    lost::DISTINCT,
+};
 
-/// The questions to ask when a server has applied a request twice.
-const RECOGNISED: &str = "has each attempt the same number? Is it recognised when the entry is applied, also after a later number of that client?";
+impl Evidence<'_> {
+    /// Diagnoses a read that shows `write` to have been applied more than once.
+    pub(super) fn doubled(&self, write: &Call<'_>, read: &Call<'_>) -> Diagnosis {
+        let mut findings = Findings::default();
+        self.describe_call(write, &mut findings);
+        let mut entries = self.entries_of(write);
+        entries.retain(|entry| entry.committed.is_some());
+        let cause = match entries[..] {
+            [entry] => self.replayed(write, entry, read, &mut findings),
+            _ => Self::renumbered(write, &mut findings)
+                .or_else(|| self.unrecognized(write, &entries, read, &mut findings)),
+        };
+        let fault = if write.op == "Put" {
+            "in which the Put has undone a later write"
+        } else {
+            "with one copy too many"
+        };
+        self.describe_read(read, fault, &mut findings);
+        let summary =
+            format!("{} was called once, but took effect more than once", write.operation());
+        Diagnosis::new(summary, findings, cause)
+    }
 
-impl History<'_> {
-    /// Describes text that appears in a value more often than clients wrote it, with possible
-    /// causes.
-    pub(super) fn doubled(&self, key: &str, read: &Read<'_>) -> Option<String> {
-        let written = self.written(key, self.reading(key, read.event)?.event);
-        written.iter().find_map(|call| {
-            let (value, count) = (call.value, read.text.matches(call.value).count());
-            let others: usize = written.iter().map(|other| other.value.matches(value).count()).sum();
-            if count <= others && read.repeated != Some(value) {
-                return None;
-            }
-            // Among writes of the same value, pick the one that is most likely to have been
-            // repeated.
-            let alike = written.iter().rev().filter(|other| other.value == value);
-            let call =
-                alike.max_by_key(|other| (other.unanswered(), other.attempts(), other.is_duplicated()))?;
-            let (count, operation) = (count.max(2), table::operation(call.op, key, value));
-            let how = repetition(call).unwrap_or_default();
-            // Other writes may contain the same text, so the count alone says little.
-            let written = if 1 < others && others < count {
-                format!(" instead of at most {others}")
-            } else {
-                String::new()
-            };
-            let fact = format!(
-                "'{value}' is in the value {count} times{written}: {operation} is call {} of {}{how}",
-                call.number, call.client
-            );
-            Some([vec![fact], alternatives(self.why_doubled(call, read.event))].concat().join("\n"))
+    /// Checks whether the attempts of one call identify themselves differently.
+    fn renumbered(write: &Call<'_>, findings: &mut Findings) -> Option<String> {
+        let (first, last) = (
+            write.attempts.iter().find(|attempt| attempt.delivered.is_some())?,
+            write.attempts.last()?,
+        );
+        let (before, after) = (write.identity(first), write.identity(last));
+        let changed = before.iter().zip(&after).filter(|(before, after)| before != after);
+        let (before, after): (Vec<_>, Vec<_>) =
+            changed.map(|(before, after)| (*before, *after)).unzip();
+        if before.is_empty() {
+            return None;
+        }
+        let (before, after) = (fields_text(&before), fields_text(&after));
+        findings.add(
+            last.at,
+            format!("the clerk sends it with {after}; an earlier attempt had {before}"),
+        );
+        Some(
+            "the clerk changed the request's identity when it retried, so the servers saw a new request. Every \
+             attempt of one call must have the same client ID and sequence number."
+                .to_owned(),
+        )
+    }
+
+    /// Returns the first server that is known to have the write twice, and when. It is the first
+    /// whose snapshot shows that, or else the one that answered the read.
+    fn first_witness<'s>(
+        &'s self,
+        write: &Call<'_>,
+        read: &'s Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<(&'s str, Moment)> {
+        let answer = read.answer.as_ref()?;
+        // The value's text from the first copy to the second appears only in a state that has both.
+        let (first, last) = (answer.output.find(&*write.value), answer.output.rfind(&*write.value));
+        let span =
+            first.zip(last).filter(|(first, last)| first < last && write.value.len() >= DISTINCT);
+        let span =
+            span.map(|(first, last)| &answer.output.as_bytes()[first..last + write.value.len()]);
+        let mut snapshots = self
+            .contents
+            .snapshots
+            .iter()
+            .filter(|snapshot| (write.at..answer.at).contains(&snapshot.at));
+        let Some(snapshot) =
+            span.and_then(|span| snapshots.find(|snapshot| contains(&snapshot.bytes, span)))
+        else {
+            return read.answered_by().zip(read.answered_at());
+        };
+        let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
+        findings.add(snapshot.at, format!("{server} has saved a {name} that has it twice"));
+        Some((snapshot.server, snapshot.at))
+    }
+
+    /// Diagnoses a write that has only one committed entry.
+    fn replayed(
+        &self,
+        write: &Call<'_>,
+        entry: &Entry<'_>,
+        read: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (server, until) = self.first_witness(write, read, findings)?;
+        let (marker, restores) = (self.marker(write)?, self.restores(server));
+        let restore = restores.iter().rfind(|restore| {
+            restore.at < until
+                && restore.snapshot.at > entry.at
+                && contains(&restore.snapshot.bytes, marker.as_bytes())
+        })?;
+        findings.add(restore.at, format!("{}, which has it", restore.describe()));
+        let (name, index) = (server_name(server), entry.index);
+        Some(match restore.snapshot.index {
+            Some(last) if last < index => format!(
+                "the snapshot up to entry {last} already has the effect of entry {index}, so {name} applied that \
+                 entry again. A snapshot's index must be that of the last entry in its state."
+            ),
+            _ => format!(
+                "the write is in the log only once, and {name} has it twice after restoring a snapshot that has \
+                 it. Entries that a snapshot covers must not be applied again."
+            ),
         })
     }
 
-    /// Describes a read that returns a Put's value, although another write finished after that Put
-    /// began.
-    pub(super) fn put_again(&self, key: &str, read: &Read<'_>) -> Option<String> {
-        let put = self.writes(key).rfind(|call| call.op == "Put" && call.value == read.text)?;
-        let is_later = |call: &&Call<'_>| {
-            call.event != put.event && call.has_ended(read.event) && !call.has_ended(put.event)
-        };
-        let later: Vec<_> = self.writes(key).filter(is_later).collect();
-        let operation = |call: &Call<'_>| table::operation(call.op, key, call.value);
-        // The other write may never have been applied. If it began after the Put had finished, it
-        // is reported as missing instead.
-        if let Some((call, why)) = later.iter().find_map(|call| Some((call, self.deposed(call)?))) {
-            return (!put.has_ended(call.event))
-                .then(|| format!("the value does not show {}: {why}", operation(call)));
+    /// Diagnoses a write that has several committed entries with the same identity.
+    fn unrecognized(
+        &self,
+        write: &Call<'_>,
+        entries: &[&Entry<'_>],
+        read: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (first, last) = (*entries.first()?, *entries.last()?);
+        if group_of(first.server) != group_of(last.server) {
+            let own =
+                entries.iter().filter(|entry| group_of(entry.server) == group_of(last.server));
+            return self.unrecognized_after_move(write, first, last, own.count(), findings);
         }
-        let how = repetition(put).filter(|_| !later.is_empty())?;
+        let (server, until) = self.first_witness(write, read, findings)?;
+        let is_between = |restore: &&Restore<'_>| {
+            let snapshot = restore.snapshot;
+            restore.at < until
+                && snapshot.at > first.at
+                && snapshot.index.map_or(snapshot.at < last.at, |index| {
+                    (first.index..last.index).contains(&index)
+                })
+        };
+        // The witness may have got its state from any server of the group that applied both entries.
+        let mut restores = self.restores(server);
+        if group_of(server) != group_of(first.server) {
+            restores = self.restores(last.server);
+        }
+        let Some(restore) = restores.iter().rfind(is_between) else {
+            let is_inherited = restores
+                .iter()
+                .any(|restore| !restore.is_restart && restore.at > last.at && restore.at <= until);
+            let is_later = |call: &&Call<'_>| {
+                call.client == write.client && call.at > write.at && call.at < last.at
+            };
+            let detail = if self.calls.iter().any(|call| is_later(&call)) {
+                ", even after later requests of that client"
+            } else {
+                ""
+            };
+            return (!is_inherited).then(|| format!(
+                "the same request was committed as entries {} and {}, and was applied more than once. Duplicates \
+                 must be detected when an entry is applied{detail}.",
+                first.index, last.index
+            ));
+        };
+        let name = server_name(restore.snapshot.server);
+        let Some(id) = self.id_of(write) else {
+            findings
+                .add(restore.at, format!("{}, which is between the entries", restore.describe()));
+            return Some(format!(
+                "{name} applied the duplicate after it had restored a snapshot taken after the first entry. The \
+                 session table must be saved in the snapshot, restored from it, and checked on apply."
+            ));
+        };
+        if id.is_in(&restore.snapshot.bytes) {
+            findings.add(restore.at, format!("{}, which has the client's ID", restore.describe()));
+            return Some(format!(
+                "{name} applied the duplicate although its snapshot has the client's ID. The session table \
+                 must be restored from the snapshot, and checked when an entry is applied."
+            ));
+        }
+        findings.add(
+            restore.at,
+            format!("{}, which lacks the client's ID {}", restore.describe(), id.text),
+        );
         Some(format!(
-            "the value is that of {}{how}: is the answer from an old state, or was the Put carried out again?",
-            operation(put)
+            "{name} restored a snapshot without the client's ID, so it could not recognize the retry. The \
+             session table must be part of the snapshot."
         ))
     }
 
-    /// Returns possible reasons why a server applied this call twice before the event `until`.
-    fn why_doubled(&self, call: &Call<'_>, until: usize) -> Vec<String> {
-        let gid = call.answered_by().and_then(gid_of);
-        if repetition(call).is_none() {
-            let crashed = self.crashed(gid, call.event, until);
-            return Vec::from_iter(crashed.map(|crashed| {
-                format!("{crashed}: is an entry applied again that is in the snapshot already?")
-            }));
-        }
-        let mut causes = vec![RECOGNISED.to_owned()];
-        if call.groups().len() > 1 {
-            causes.insert(0, "does the session table move with the shard?".to_owned());
-        }
-        // The session table matters for as long as a request may arrive, and the network may
-        // deliver one long after the answer.
-        let answered = call
-            .answer
-            .as_ref()
-            .filter(|_| !call.is_duplicated())
-            .map_or(until, |answer| answer.event);
-        causes.extend(self.snapshots_got(call.event..until).into_iter().next().map(|(server, micros)| {
-            let time = seconds(micros);
-            format!("{server} has got a snapshot from the leader at {time}: does its session table replace that of the service?")
-        }));
-        // A server that restarts from a snapshot taken between two entries of this call applies the
-        // second entry as well.
-        let has_snapshots = self.trace.events[..until].iter().any(|event| event.topic() == "SNAP");
-        let crashed = self.crashed(gid, call.event, if has_snapshots { until } else { answered });
-        causes.extend(match crashed {
-            Some(crashed) => Some(format!(
-                "{crashed}: does the session table come back, from the log or the snapshot?"
-            )),
-            None => has_snapshots.then(|| "is the session table in the snapshot?".to_owned()),
+    /// Diagnoses a write that two groups have committed. The second group has `count` entries.
+    fn unrecognized_after_move(
+        &self,
+        write: &Call<'_>,
+        first: &Entry<'_>,
+        last: &Entry<'_>,
+        count: usize,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (shard, marker) = (self.shards.of_key(write.key), self.marker(write)?);
+        let (source, destination) = (group_name(first.server), group_name(last.server));
+        let transfer = self.contents.transfers.iter().find(|transfer| {
+            (first.at..last.at).contains(&transfer.at)
+                && group_of(transfer.to) == group_of(last.server)
+                && contains_string(&transfer.bytes, write.key)
+                && contains(&transfer.bytes, marker.as_bytes())
         });
-        causes
-    }
-}
-
-/// Returns a clause, to follow the call's name, that says how it may have reached servers more than
-/// once.
-fn repetition(call: &Call<'_>) -> Option<String> {
-    let groups: Vec<String> = call.groups().iter().map(|gid| format!("group {gid}")).collect();
-    match call.attempts() {
-        _ if groups.len() > 1 => Some(format!(", which has asked {}", groups.join(" and then "))),
-        times @ 2.. if call.may_have_arrived() > 1 => {
-            Some(format!(", which was sent {times} times"))
+        let Some(transfer) = transfer else {
+            // The first group rejected the write, so both copies are from the second group.
+            return (count > 1).then(|| format!(
+                "{destination} committed the same request {count} times and applied it more than once. \
+                 Duplicates must be detected when an entry is applied."
+            ));
+        };
+        let moved = format!("shard {shard} goes from {} to {} with it", transfer.from, transfer.to);
+        let Some(id) = self.id_of(write) else {
+            findings.add(transfer.at, moved);
+            return Some(format!(
+                "{source} applied the write, and {destination} applied its retry again after it got the shard. \
+                 The session table must move with the shard, and be checked on apply."
+            ));
+        };
+        let mut messages = self.contents.transfers.iter().filter(|other| {
+            (first.at..last.at).contains(&other.at) && group_of(other.to) == group_of(last.server)
+        });
+        if messages.any(|message| id.is_in(&message.bytes)) {
+            findings.add(transfer.at, format!("{moved}; the client's ID arrives too"));
+            return Some(format!(
+                "{destination} got the write and the client's ID from {source}, and still applied the retry. It \
+                 must merge the session table that it receives, keep it, and check it on apply."
+            ));
         }
-        _ => call.is_duplicated().then(|| ", whose request has arrived twice".to_owned()),
+        findings.add(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
+        Some(format!(
+            "{destination} got the shard without the client's ID, so it could not recognize the retry. The \
+             session table must move with the shard."
+        ))
     }
 }

@@ -1,188 +1,782 @@
-//! Diagnoses a write that is missing from a read.
+//! Follows an acknowledged write through logs, snapshots and transfers, to the first place where it
+//! is missing.
 
-use super::{History, Read, calls::Call, shards::Passage, verdict::alternatives};
-use crate::{Event, What, gid_of, seconds, table};
+use super::{
+    Diagnosis, Moment,
+    calls::{Attempt, Call, fields_text},
+    contents::{Entry, Snapshot, Transfer, contains, contains_string, group_of},
+    evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
+};
+use crate::gid_of;
 
-impl History<'_> {
-    /// Describes a write that was confirmed to a client but is missing. If `why` is true, adds
-    /// possible causes.
-    pub(super) fn lost(&self, key: &str, read: Read<'_>, why: bool) -> Option<Vec<String>> {
-        let get = self.reading(key, read.event)?;
-        let lost = self.lost_write(key, &read, get.event)?;
-        let answer = lost.answer.as_ref()?;
-        let how = lost.answered_by().map_or("whose call has returned to".to_owned(), |server| {
-            format!("which {server} has answered")
-        });
-        let missing = format!(
-            "'{}' is missing, {how} {} at {}",
-            lost.value,
-            lost.client,
-            seconds(answer.micros)
+/// A text of this length is unlikely to appear in a payload by chance.
+pub(super) const DISTINCT: usize = 5;
+
+/// A committed write that a read lacks.
+struct Trail<'e> {
+    evidence: &'e Evidence<'e>,
+    write: &'e Call<'e>,
+    read: &'e Call<'e>,
+    /// The committed entry after which the write was acknowledged.
+    entry: &'e Entry<'e>,
+    /// The server that answered the read, and when its reply left.
+    reader: (&'e str, Moment),
+    /// Text that shows the write in a payload.
+    marker: String,
+    /// Texts that show the key's data in a payload, with or without the write.
+    anchors: Vec<&'e str>,
+}
+
+impl<'e> Evidence<'e> {
+    /// Diagnoses a read that lacks `write`, and that begins with the value of `base`.
+    pub(super) fn lost(
+        &self,
+        write: &Call<'_>,
+        base: Option<&Call<'_>>,
+        read: &Call<'_>,
+    ) -> Diagnosis {
+        if let Some(base) = base.filter(|base| self.is_logged_around(base, write)) {
+            return self.doubled(base, read);
+        }
+        let mut findings = Findings::default();
+        self.describe_call(write, &mut findings);
+        let cause = self
+            .reused_identity(write, &mut findings)
+            .or_else(|| self.uncommitted_write(write, &mut findings))
+            .or_else(|| self.unconfirmed_read(read, &mut findings))
+            .or_else(|| self.trail(write, read)?.follow(&mut findings))
+            .or_else(|| self.empty_repeated_read(read, &mut findings));
+        self.describe_read(read, "without it", &mut findings);
+        let summary = format!(
+            "{} was acknowledged, but a later {} lacks it",
+            write.operation(),
+            read.operation()
         );
-        let between = |call| {
-            self.uncommitted(call).or_else(|| self.deposed(call)).or_else(|| self.outdated(call))
-        };
-        let why = match between(lost).or_else(|| between(get)) {
-            _ if !why => Vec::new(),
-            Some(between) => vec![between],
-            None => self.why_lost(lost, answer.event, read.event),
-        };
-        Some([vec![missing], alternatives(why)].concat())
+        Diagnosis::new(summary, findings, cause)
     }
 
-    /// Returns the first write that is missing from a read but must be in it. The read was called
-    /// at the event `begin`.
-    fn lost_write(&self, key: &str, read: &Read<'_>, begin: usize) -> Option<&Call<'_>> {
-        let written = self.written(key, begin);
-        let puts: Vec<_> =
-            written.iter().filter(|call| call.op == "Put" && call.event < read.event).collect();
-        // Any other Put may have come later and replaced the write.
-        let stays = |call: &Call<'_>| {
-            puts.iter().all(|put| put.event == call.event || put.has_ended(call.event))
+    /// Adds the wrong read. `fault` says what is wrong with a value that is not empty.
+    pub(super) fn describe_read(&self, read: &Call<'_>, fault: &str, findings: &mut Findings) {
+        let Some(answer) = &read.answer else { return };
+        let value = if answer.output.is_empty() {
+            "an empty value".to_owned()
+        } else {
+            format!("a value {fault}")
         };
-        let mut due = written.iter().copied().filter(|call| stays(call) && call.has_ended(begin));
-        if let Some(missing) = read.missing.filter(|_| read.is_cut != [false; 2]) {
-            return due
-                .rfind(|call| missing.starts_with(call.value) || call.value.starts_with(missing));
-        }
-        // If only part of the value is known, the write must certainly belong in that part. It must
-        // have come after the part's first write and before its last.
-        let places =
-            || written.iter().filter_map(|call| Some((read.text.find(call.value)?, *call)));
-        let is_unique = |call: &&Call<'_>| {
-            self.writes(key).filter(|other| other.value == call.value).count() == 1
-        };
-        let [first, last] =
-            [places().min_by_key(|(at, _)| *at), places().max_by_key(|(at, _)| *at)]
-                .map(|place| place.map(|(_, call)| call).filter(is_unique));
-        due.find(|call| {
-            !read.text.contains(call.value)
-                && (!read.is_cut[0] || first.is_some_and(|first| first.has_ended(call.event)))
-                && (!read.is_cut[1] || last.is_some_and(|last| call.has_ended(last.event)))
+        let server = read.answered_by().map(|server| format!(", from {}", server_name(server)));
+        let (client, get, server) = (read.client, read.operation(), server.unwrap_or_default());
+        findings.add(answer.at, format!("{client}'s {get} returns {value}{server}"));
+    }
+
+    /// Returns whether `put` was committed both before and after `write`.
+    fn is_logged_around(&self, put: &Call<'_>, write: &Call<'_>) -> bool {
+        let committed =
+            |call| self.entries_of(call).into_iter().filter(|entry| entry.committed.is_some());
+        committed(write).next().is_some_and(|entry| {
+            committed(put).any(|first| first.at < entry.at)
+                && committed(put).any(|last| last.at > entry.at)
         })
     }
 
-    /// Describes a server that answered without committing anything since the request. Does not
-    /// apply if an earlier attempt may have taken effect.
-    fn uncommitted(&self, call: &Call<'_>) -> Option<String> {
-        let (server, (asked, since), (answered, until)) =
-            (call.answered_by()?, call.asked_at(), call.answered_at()?);
-        let commits = |events: &[Event]| {
-            let mut own = events.iter().filter(|event| event.server() == server);
-            own.any(|event| {
-                matches!(event.what(), What::Commits { .. } | What::LearnsCommit { .. })
-            })
-        };
-        let is_it = (call.op == "Get" || call.unanswered() == 0)
-            && !commits(&self.trace.events[asked..answered])
-            && self.trace.events.iter().any(|event| {
-                matches!(event.what(), What::Commits { .. } | What::LearnsCommit { .. })
-            });
-        let operation = table::operation(call.op, call.key, call.value);
-        let [since, until] = [since, until].map(seconds);
-        is_it.then(|| format!(
-            "{server} was asked for {operation} at {since}, has answered at {until}, and has committed nothing in between: does it wait until the entry is committed and applied?"
-        ))
-    }
-
-    /// Describes a server that answered after it had lost its leadership.
-    pub(super) fn deposed(&self, call: &Call<'_>) -> Option<String> {
-        let (server, (asked, since), (answered, until)) =
-            (call.answered_by()?, call.asked_at(), call.answered_at()?);
-        let between = self.trace.events[asked..answered].iter();
-        let is_it = |event: &&Event| {
-            matches!(event.what(), What::SeesNewerTerm) && event.server() == server
-        };
-        let [since, lost, until] =
-            [since, between.clone().find(is_it)?.micros(), until].map(seconds);
-        Some(format!(
-            "{server} was asked at {since}, has seen a newer term at {lost}, and has answered at {until}: what is applied at the index may be another entry"
-        ))
-    }
-
-    /// Describes a group that learned, between the request and its answer, that it no longer owns
-    /// the shard.
-    fn outdated(&self, call: &Call<'_>) -> Option<String> {
-        let (shard, gid) = (self.shards.of_key(call.key), gid_of(call.answered_by()?)?);
-        let ((asked, since), (answered, until)) = (call.asked_at(), call.answered_at()?);
-        let (num, heard) = self.shards.taken_away(shard, gid, asked..answered)?;
-        let [since, heard, until] = [since, heard, until].map(seconds);
-        Some(format!(
-            "group {gid} was asked at {since}, has heard at {heard} of configuration {num}, which takes shard {shard} away, and has answered at {until}: whose it is must be looked at when the entry is applied"
-        ))
-    }
-
-    /// Describes what happened to a lost write between its answer and the event `until`.
-    fn why_lost(&self, lost: &Call<'_>, answer: usize, until: usize) -> Vec<String> {
-        let shard = self.shards.of_key(lost.key);
-        let gid = lost.answered_by().and_then(gid_of);
-        if let Some(gid) = gid
-            && let Some(Passage { micros, to, .. }) =
-                self.shards.departure(shard, gid, lost.asked_at().0)
-        {
-            let time = seconds(micros);
-            return vec![format!(
-                "group {gid} had sent the contents of shard {shard} to group {to} at {time}: from then on it must not serve it"
-            )];
-        }
-        let mut sentences = Vec::new();
-        let seen = self.last_seen(lost, answer, until);
-        if let (Some(gid), None) = (gid, seen) {
-            let first = lost.first_asked(gid).unwrap_or(answer);
-            let arrival =
-                self.shards.arrival(shard, gid, first).filter(|(event, _)| *event < answer);
-            sentences.extend(arrival.map(|(_, micros)| {
-                let time = seconds(micros);
-                format!("group {gid} was asked for that before it got shard {shard}, at {time}: a request that is refused must not count as done")
-            }));
-        }
-        let (gid, since) = seen.unwrap_or((gid, answer));
-        let departure = gid.and_then(|gid| self.shards.next_departure(shard, gid, since));
-        // A write that was accepted before the configuration existed is part of the shard's data.
-        let is_late =
-            |gone: &Passage| gone.event < until && self.shards.cause_of(shard, gone) < Some(answer);
-        sentences.extend(departure.filter(is_late).map(|Passage { micros, to, .. }| {
-            let time = seconds(micros);
-            format!("shard {shard} has gone to group {to} at {time}: what is accepted after its contents are copied is lost")
-        }));
-        if sentences.is_empty() {
-            // The servers of one group may restart with different values.
-            let since = if self.has_shards() { since } else { answer };
-            let crashed = || {
-                Some(format!(
-                    "{}: is all of it in the log or in the snapshot, and are both read at the start?",
-                    self.crashed(gid, since, until)?
-                ))
-            };
-            sentences.extend(self.installed(lost.key, answer, until).into_iter().chain(crashed()));
-        }
-        sentences
-    }
-
-    /// Describes the server that answered the wrong read of this key, if it received a snapshot
-    /// after the event `since`.
-    fn installed(&self, key: &str, since: usize, until: usize) -> Option<String> {
-        let server = self.reading(key, until)?.answered_by()?;
-        let time =
-            seconds(self.snapshots_got(since..until).iter().rfind(|(got, _)| got == server)?.1);
-        Some(format!(
-            "{server}, which has answered the read, has got a snapshot from the leader at {time}: does the service take it over? Did it contain its last entry?"
-        ))
-    }
-
-    /// Returns the group and the event of the last answer that contained the lost write.
-    fn last_seen(
-        &self,
-        lost: &Call<'_>,
-        answer: usize,
-        until: usize,
-    ) -> Option<(Option<u64>, usize)> {
-        let reads = self.calls.iter().filter(|call| call.key == lost.key && call.op == "Get");
-        let mut seen = reads.filter_map(|call| {
-            let read = call.answer.as_ref()?;
-            let is_it = (answer..until).contains(&read.event) && read.output.contains(lost.value);
-            is_it.then(|| (call.answered_by().and_then(gid_of), read.event))
+    /// Checks whether the write's request looks like a retry of a different, earlier write.
+    fn reused_identity(&self, write: &Call<'_>, findings: &mut Findings) -> Option<String> {
+        let identity = write.identity(write.last_reply()?);
+        let earlier = self.calls.iter().rfind(|other| {
+            other.is_write()
+                && other.at < write.at
+                && other.attempts.first().is_some_and(|attempt| other.identity(attempt) == identity)
         });
-        seen.next_back()
+        let earlier = earlier.filter(|_| !identity.is_empty())?;
+        let fields = fields_text(&identity);
+        let (client, operation) = (earlier.client, earlier.operation());
+        findings.add(earlier.at, format!("{client} sends {operation} with {fields}"));
+        Some(format!(
+            "two different writes were sent with the same {fields}, so a server cannot tell the second \
+             from a retry. Each clerk needs its own ID, and each new call a new sequence number."
+        ))
+    }
+
+    /// Checks whether the clerk returned without a successful reply.
+    fn impatient_clerk(&self, call: &Call<'_>) -> Option<String> {
+        let Some(attempt) = call.last_reply() else {
+            return Some(
+                "the clerk returned although its last request got no reply. It must retry until a server \
+                 reports success."
+                    .to_owned(),
+            );
+        };
+        let others =
+            self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
+        let mut alike =
+            others.filter(|(_, other)| other.returned().is_some() && other.reply == attempt.reply);
+        let is_failure =
+            !attempt.reply.is_empty() && alike.any(|(call, other)| call.is_retried(other));
+        is_failure.then(|| {
+            format!(
+                "the clerk returned after the reply {}, although it retries after the same reply in other \
+                 calls. It must retry until a server reports success.",
+                shown(attempt.reply)
+            )
+        })
+    }
+
+    /// Checks whether a write was acknowledged without being committed.
+    pub(super) fn uncommitted_write(
+        &self,
+        write: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let entries = self.entries_of(write);
+        let is_committed = entries.iter().any(|entry| entry.committed.is_some());
+        if let Some(cause) =
+            self.impatient_clerk(write).filter(|_| !is_committed || write.last_reply().is_some())
+        {
+            return Some(cause);
+        }
+        let attempt = write.last_reply().filter(|_| self.sees_entries())?;
+        let (server, replied) = (server_name(attempt.to), attempt.replied?);
+        let Some(entry) = entries.last() else {
+            return Some(format!(
+                "{server} acknowledged the write, but had sent no log entry with it. A write may be \
+                 acknowledged only after it has been committed and applied."
+            ));
+        };
+        let is_early = entries.len() == 1
+            && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
+        if is_early && !is_committed {
+            return Some(format!(
+                "{server} acknowledged the write before any other server had confirmed its entry. A handler \
+                 must wait until the entry is committed and applied."
+            ));
+        }
+        if is_committed {
+            None
+        } else {
+            self.answered_without_commit(entry, attempt.to, replied, findings)
+        }
+    }
+
+    /// Describes a successful reply whose entry is not committed, if that is certain.
+    fn answered_without_commit(
+        &self,
+        entry: &Entry<'_>,
+        server: &str,
+        replied: Moment,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (name, index, log) = (server_name(server), entry.index, self.contents.log(server)?);
+        let Some(other) = log.replacement(entry) else {
+            // The leader announces a commit only with its next request.
+            let is_announced = self.sent_since(replied.event).iter().any(|message| {
+                message.from == server && message.method.to_lowercase().contains("append")
+            });
+            return is_announced.then(|| format!(
+                "{name} reported success although entry {index} was not committed. A handler may report \
+                 success only after its own command has been applied, and never after a timeout."
+            ));
+        };
+        findings.add(other.at, self.describe_entry(other, "another command"));
+        Some(format!(
+            "{name} reported success, but its entry {index} was never committed: another command took that \
+             index. A handler may report success only if the command applied at its index is its own."
+        ))
+    }
+
+    /// Checks whether a read was answered without a committed entry or a confirmation of the leader.
+    pub(super) fn unconfirmed_read(
+        &self,
+        read: &Call<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        if let Some(cause) = self.impatient_clerk(read) {
+            return Some(cause);
+        }
+        let attempt = read.last_reply().filter(|_| self.sees_entries())?;
+        let (delivered, replied) = (attempt.delivered?, attempt.replied?);
+        let entries = self.entries_of(read);
+        let own = entries.iter().rfind(|entry| entry.server == attempt.to && entry.at >= delivered);
+        if let Some(entry) = own.filter(|entry| entry.committed.is_none()) {
+            let cause = self.answered_without_commit(entry, attempt.to, replied, findings)?;
+            findings.add(entry.at, self.describe_entry(entry, &read.operation()));
+            return Some(cause);
+        }
+        if entries.iter().any(|entry| entry.committed.is_some()) {
+            return None;
+        }
+        let server = server_name(attempt.to);
+        // A lease allows a leader to read locally, so a local read is at fault only on a server
+        // that may not have applied the newest committed entry.
+        let log = self.contents.log(attempt.to)?;
+        let newest = log.committed().rfind(|entry| entry.at < delivered);
+        let leader =
+            log.entries.iter().rfind(|entry| entry.at < delivered).map(|entry| entry.server);
+        let is_current = leader == Some(attempt.to)
+            && newest.is_some_and(|entry| {
+                entry.server == attempt.to && !self.has_started(attempt.to, entry.at..delivered)
+            })
+            && log.committed().next_back().is_some_and(|entry| entry.server == attempt.to)
+            && self.has_round_trip(attempt.to, newest?.at.event..delivered.event);
+        if self.has_round_trip(attempt.to, delivered.event..replied.event) {
+            return None;
+        }
+        let text = format!(
+            "{server} answers {} with no log entry and no reply from a peer",
+            read.operation()
+        );
+        findings.add(replied, text);
+        (!is_current).then(|| format!(
+            "{server} answered a Get from its local state, which can be out of date even if it believes that \
+             it is the leader. A Get must go through the log."
+        ))
+    }
+
+    /// Returns whether the server has started during this time.
+    fn has_started(&self, server: &str, during: std::ops::Range<Moment>) -> bool {
+        let mut events = self.trace.events[during.start.event..during.end.event].iter();
+        events.any(|event| event.topic() == "CRASH" && event.server() == server)
+    }
+
+    /// Checks whether a Get that was committed twice returned nothing.
+    fn empty_repeated_read(&self, read: &Call<'_>, findings: &mut Findings) -> Option<String> {
+        read.answer.as_ref().filter(|answer| answer.output.is_empty())?;
+        let attempt = read.last_reply()?;
+        let mut entries =
+            self.entries_of(read).into_iter().filter(|entry| entry.committed.is_some());
+        let first = entries.rfind(|entry| Some(entry.at) < attempt.delivered)?;
+        let is_source =
+            |source: &&Attempt<'_>| source.to == first.server && source.delivered <= Some(first.at);
+        let source = read.attempts.iter().rfind(is_source)?;
+        // The server must still have had the value, and the first entry must not have been rejected.
+        let is_intact = self.restores(attempt.to).is_empty()
+            || self
+                .snapshots_of(attempt.to)
+                .next_back()
+                .is_some_and(|last| contains_string(&last.bytes, read.key));
+        if !is_intact
+            || (self.has_shards() && source.returned().is_some())
+            || group_of(first.server) != group_of(attempt.to)
+        {
+            return None;
+        }
+        findings.add(first.at, self.describe_entry(first, &read.operation()));
+        findings.add(
+            attempt.delivered?,
+            format!("a retry of that Get reaches {}", server_name(attempt.to)),
+        );
+        Some(
+            "the retry of a Get that was already committed got an empty value. A duplicate Get must still be \
+             answered with the key's value."
+                .to_owned(),
+        )
+    }
+
+    /// Prepares the search for a committed write. Returns `None` if it cannot be recognized.
+    fn trail(&'e self, write: &'e Call<'e>, read: &'e Call<'e>) -> Option<Trail<'e>> {
+        let acknowledged = write.answered_at()?;
+        let group = group_of(write.answered_by()?);
+        let entries = self.entries_of(write).into_iter().filter(|entry| entry.committed.is_some());
+        let entries: Vec<_> = entries.filter(|entry| entry.at < acknowledged).collect();
+        let entry =
+            entries.iter().rfind(|entry| group_of(entry.server) == group).or(entries.last())?;
+        let reader = (read.answered_by()?, read.answered_at()?);
+        let of_key = self.calls.iter().filter(|call| call.is_write() && call.key == write.key);
+        let of_key: Vec<&Call<'_>> = of_key.filter(|call| call.at < reader.1).collect();
+        // Another Put may have replaced the write, and then a payload without it proves nothing.
+        let is_replaceable = of_key
+            .iter()
+            .any(|put| put.op == "Put" && put.at != write.at && !put.has_ended(write.at.event));
+        let marker = self.marker(write).filter(|_| !is_replaceable)?;
+        let last_put =
+            of_key.iter().rposition(|put| put.op == "Put" && put.at < write.at).unwrap_or(0);
+        let first = of_key[last_put..].iter().find(|call| !call.value.is_empty());
+        let anchors = first.into_iter().map(|call| &*call.value).chain([&*write.value]);
+        let anchors = anchors.enumerate().filter(|(at, text)| *at == 0 || text.len() >= DISTINCT);
+        let anchors = anchors.map(|(_, text)| text).collect();
+        Some(Trail { evidence: self, write, read, entry, reader, marker, anchors })
+    }
+
+    /// Returns text that shows this write in a payload. If its value is short or also goes to
+    /// another key, the text begins with the writes that directly precede it.
+    pub(super) fn marker(&self, write: &Call<'_>) -> Option<String> {
+        let writes = || self.calls.iter().filter(|call| call.is_write());
+        let is_shared = writes().any(|other| other.key != write.key && other.value == write.value);
+        if write.value.len() >= DISTINCT && !is_shared {
+            return Some(write.value.to_string());
+        }
+        let of_key: Vec<&Call<'_>> = writes().filter(|call| call.key == write.key).collect();
+        let (mut marker, mut first) = (write.value.to_string(), write);
+        while first.op == "Append" && marker.len() < write.value.len() + DISTINCT {
+            let overlaps = |other: &&Call<'_>| {
+                other.at != first.at
+                    && !other.has_ended(first.at.event)
+                    && !first.has_ended(other.at.event)
+            };
+            if of_key.iter().any(overlaps) {
+                return None;
+            }
+            let Some(previous) = of_key.iter().rfind(|call| call.at < first.at) else { break };
+            marker.insert_str(0, &previous.value);
+            first = previous;
+        }
+        match marker.len() {
+            0 => None,
+            // The whole value is one byte, so its length precedes it.
+            1 => Some(format!("\u{1}{marker}")),
+            _ => (!is_shared || marker.len() > write.value.len()).then_some(marker),
+        }
+    }
+}
+
+impl<'e> Trail<'e> {
+    fn has_write(&self, bytes: &[u8]) -> bool {
+        contains(bytes, self.marker.as_bytes())
+    }
+
+    /// Returns whether a payload has the key's data, with or without the write.
+    fn has_data(&self, bytes: &[u8]) -> bool {
+        contains_string(bytes, self.write.key)
+            && self.anchors.iter().any(|text| contains(bytes, text.as_bytes()))
+    }
+
+    /// Follows the write from group to group, and returns the cause of its loss.
+    fn follow(&self, findings: &mut Findings) -> Option<String> {
+        let evidence = self.evidence;
+        if !evidence.has_shards() {
+            return self.lost_in_group(self.entry, self.reader, findings);
+        }
+        if let Some(cause) = self.written_without_shard(findings) {
+            return Some(cause);
+        }
+        let shard = evidence.shards.of_key(self.write.key);
+        let (mut entry, mut hops) = (self.entry, Findings::default());
+        let cause = loop {
+            let mut transfers = self.transfers().filter(|transfer| {
+                transfer.at > entry.at && group_of(transfer.from) == group_of(entry.server)
+            });
+            // A late copy of an earlier transfer may still be on its way.
+            let left = self.departure(entry).map(|(_, configuration)| configuration.at);
+            let Some(transfer) = transfers.find(|transfer| {
+                left.is_none_or(|left| transfer.at > left)
+                    && (left.is_some() || !self.sees_configurations())
+            }) else {
+                break self.not_transferred(entry, findings);
+            };
+            let (from, to) = (transfer.from, transfer.to);
+            if !self.has_write(&transfer.bytes) {
+                findings
+                    .add(transfer.at, format!("shard {shard} goes from {from} to {to} without it"));
+                break self.lost_while_owned(entry, (from, transfer.at), findings);
+            }
+            hops.lines.clear();
+            hops.add(transfer.at, format!("shard {shard} goes from {from} to {to} with it"));
+            let mut installs = self.installs(to).filter(|install| install.at >= transfer.at);
+            match installs.find(|install| self.has_write(&install.bytes)) {
+                Some(install) => entry = install,
+                None => break self.not_installed(transfer, findings),
+            }
+        };
+        findings.lines.append(&mut hops.lines);
+        cause
+    }
+
+    fn sees_configurations(&self) -> bool {
+        !self.evidence.logged_configurations(self.entry.server).is_empty()
+    }
+
+    /// Returns the transfers of the key's data before the read.
+    fn transfers(&self) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
+        let transfers = self.evidence.contents.transfers.iter();
+        transfers.filter(|transfer| transfer.at < self.reader.1 && self.has_data(&transfer.bytes))
+    }
+
+    /// Returns the committed entries of a server's group that hold the key's data from another
+    /// group, up to the read.
+    fn installs(&self, server: &str) -> impl Iterator<Item = &'e Entry<'e>> {
+        let evidence = self.evidence;
+        let arrival = self.transfers().find(|transfer| group_of(transfer.to) == group_of(server));
+        let since = arrival.map(|transfer| transfer.at);
+        let read = evidence.entries_of(self.read).last().map_or(self.reader.1, |entry| entry.at);
+        let writes = evidence
+            .calls
+            .iter()
+            .filter(|call| call.key == self.write.key && self.anchors.contains(&&*call.value));
+        let requests: Vec<Moment> =
+            writes.flat_map(|call| evidence.entries_of(call)).map(|entry| entry.at).collect();
+        let entries = evidence.contents.log(server).into_iter().flat_map(|log| log.committed());
+        entries.filter(move |entry| {
+            since.is_some_and(|since| (since..read).contains(&entry.at))
+                && self.has_data(&entry.bytes)
+                && !requests.contains(&entry.at)
+        })
+    }
+
+    /// Returns the newest configuration in the log before `at`, and whether it gives the shard to
+    /// the server's group.
+    fn configuration(
+        &self,
+        server: &str,
+        at: impl Fn(&Entry<'_>) -> bool,
+    ) -> Option<(u64, &'e Entry<'e>, bool)> {
+        let (shards, logged) = (&self.evidence.shards, self.evidence.logged_configurations(server));
+        let earlier = logged.into_iter().rev().filter(|(_, entry)| at(entry));
+        let (num, entry) = earlier.max_by_key(|(num, _)| *num)?;
+        Some((num, entry, Some(shards.owner(num, shards.of_key(self.write.key))) == gid_of(server)))
+    }
+
+    /// Returns the first configuration after `entry` that takes the shard from the entry's group.
+    fn departure(&self, entry: &Entry<'_>) -> Option<(u64, &'e Entry<'e>)> {
+        let (shards, gid) = (&self.evidence.shards, gid_of(entry.server)?);
+        let current = self
+            .configuration(entry.server, |other| other.index < entry.index)
+            .map_or(0, |found| found.0);
+        let mut logged = self.evidence.logged_configurations(entry.server).into_iter();
+        logged.find(|(num, other)| {
+            other.index > entry.index
+                && *num > current
+                && shards.owner(*num, shards.of_key(self.write.key)) != gid
+        })
+    }
+
+    /// Checks whether the write was committed while its group did not have the shard.
+    fn written_without_shard(&self, findings: &mut Findings) -> Option<String> {
+        let (evidence, entry) = (self.evidence, self.entry);
+        let (group, shard) = (group_name(entry.server), evidence.shards.of_key(self.write.key));
+        // An earlier entry of the same write may be the one that was applied.
+        let entries = evidence.entries_of(self.write);
+        let mut committed =
+            entries.iter().filter(|other| other.committed.is_some() && other.at <= entry.at);
+        let configuration =
+            |of: &Entry<'_>| self.configuration(of.server, |other| other.index < of.index);
+        if committed.any(|other| configuration(other).is_none_or(|(.., is_owner)| is_owner)) {
+            return None;
+        }
+        let (num, configuration, _) = configuration(entry)?;
+        findings.add(
+            configuration.at,
+            evidence.describe_entry(configuration, &format!("configuration {num}")),
+        );
+        Some(format!(
+            "{group} acknowledged a write that it committed after configuration {num}, in which it does \
+             not own shard {shard}. Ownership must be checked when the entry is applied, and the client must \
+             get the rejection."
+        ))
+    }
+
+    /// Diagnoses a write whose group sent no copy of the shard between `entry` and the read.
+    fn not_transferred(&self, entry: &'e Entry<'e>, findings: &mut Findings) -> Option<String> {
+        let (evidence, (reader, at)) = (self.evidence, self.reader);
+        let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
+        if let Some(cause) = self.served_after_departure(findings) {
+            return Some(cause);
+        }
+        let skipped = |findings: &mut Findings| {
+            [reader, entry.server]
+                .into_iter()
+                .find_map(|server| evidence.skipped(gid_of(server)?, at, findings))
+        };
+        if group_of(reader) == group_of(entry.server)
+            && self.departure(entry).is_none_or(|(_, left)| left.at > read)
+        {
+            return self
+                .lost_while_owned(entry, self.reader, findings)
+                .or_else(|| skipped(findings));
+        }
+        if let Some(cause) = skipped(findings) {
+            return Some(cause);
+        }
+        let sent = self
+            .transfers()
+            .next_back()
+            .filter(|transfer| group_of(transfer.from) == group_of(entry.server));
+        if let Some(Transfer { at, from, to, .. }) = sent.filter(|transfer| transfer.at < entry.at)
+        {
+            let (source, shard) = (group_name(from), evidence.shards.of_key(self.write.key));
+            findings.add(*at, format!("shard {shard} goes from {from} to {to}"));
+            return Some(format!(
+                "{source} accepted a write after it had sent shard {shard} away. A group must stop serving a \
+                 shard before it hands over a copy."
+            ));
+        }
+        self.served_without_data(
+            self.departure(entry).map_or(entry.at, |(_, left)| left.at),
+            findings,
+        )
+    }
+
+    /// Checks whether the read was answered by a group that got no copy of the shard after `since`.
+    fn served_without_data(&self, since: Moment, findings: &mut Findings) -> Option<String> {
+        let (evidence, (reader, at)) = (self.evidence, self.reader);
+        let (group, shard) = (group_name(reader), evidence.shards.of_key(self.write.key));
+        let is_incoming = |message: &&Transfer<'_>| {
+            (since..at).contains(&message.at) && group_of(message.to) == group_of(reader)
+        };
+        if let Some(Transfer { at, from, to, bytes }) = self.transfers().rfind(is_incoming) {
+            let copy = if self.has_write(bytes) { "with" } else { "without" };
+            findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} it"));
+            return None;
+        }
+        if let Some((num, logged, _)) = self.configuration(reader, |entry| entry.at < at) {
+            findings
+                .add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
+        }
+        if let Some(Transfer { at, from, to, bytes }) =
+            evidence.contents.transfers.iter().rfind(is_incoming)
+        {
+            let text = format!(
+                "{to} gets its group's last message, from {from}: {} bytes, without this key",
+                bytes.len()
+            );
+            findings.add(*at, text);
+        }
+        Some(format!(
+            "{group} served shard {shard} although no message had brought it the shard's data. The new owner \
+             must wait for the data, and the old owner must keep the data until it has arrived."
+        ))
+    }
+
+    /// Diagnoses a write that reached a group but is not in its log.
+    fn not_installed(&self, transfer: &Transfer<'_>, findings: &mut Findings) -> Option<String> {
+        let (group, shard) = (group_name(transfer.to), self.evidence.shards.of_key(self.write.key));
+        if let Some(cause) = self.evidence.skipped(gid_of(self.reader.0)?, self.reader.1, findings)
+        {
+            return Some(cause);
+        }
+        let is_reader = group_of(transfer.to) == group_of(self.reader.0);
+        let is_owner = self
+            .configuration(transfer.to, |entry| entry.at < self.reader.1)
+            .is_none_or(|found| found.2);
+        if !is_reader || !is_owner {
+            return self
+                .served_after_departure(findings)
+                .or_else(|| self.served_without_data(transfer.at, findings));
+        }
+        Some(format!(
+            "{group} served shard {shard} although the data that it had received was not committed in its \
+             log. A shard must be installed through the log before it is served."
+        ))
+    }
+
+    /// Checks whether the read was answered by a group that no longer owned the shard.
+    fn served_after_departure(&self, findings: &mut Findings) -> Option<String> {
+        let (evidence, (reader, at)) = (self.evidence, self.reader);
+        let (group, shard) = (group_name(reader), evidence.shards.of_key(self.write.key));
+        let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
+        let (num, logged, _) =
+            self.configuration(reader, |entry| entry.at < read).filter(|found| !found.2)?;
+        findings.add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
+        Some(format!(
+            "{group} answered a Get after it had committed configuration {num}, in which it does not own shard \
+             {shard}. Ownership must be checked when the entry is applied, also for a Get."
+        ))
+    }
+
+    /// Diagnoses a write that a group had in `entry`, and that `observer` lacks later.
+    fn lost_while_owned(
+        &self,
+        entry: &'e Entry<'e>,
+        observer: (&'e str, Moment),
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let evidence = self.evidence;
+        let (group, shard) = (group_name(entry.server), evidence.shards.of_key(self.write.key));
+        let installs: Vec<_> =
+            self.installs(entry.server).filter(|install| install.at < observer.1).collect();
+        let stale = installs
+            .iter()
+            .find(|install| install.index > entry.index && !self.has_write(&install.bytes));
+        // Correct groups also log old copies, and ignore them. The copy is at fault only if the
+        // write is not already missing before it.
+        let until = stale.map_or(observer, |stale| (observer.0, stale.at));
+        if self.first_lacking(entry, until.1).is_some() || stale.is_none() {
+            return self
+                .lost_in_group(entry, observer, findings)
+                .or_else(|| self.rejected_first(findings));
+        }
+        let stale = stale?;
+        if let Some(cause) = self.not_restored(entry, observer, findings) {
+            return Some(cause);
+        }
+        findings.add(
+            stale.at,
+            evidence.describe_entry(stale, &format!("a copy of shard {shard} without it")),
+        );
+        let logged = evidence.logged_configurations(entry.server);
+        let foreign = logged.iter().filter(|(num, other)| {
+            other.index < entry.index
+                && Some(evidence.shards.owner(*num, shard)) != gid_of(entry.server)
+        });
+        let since = foreign.map(|(_, other)| other.index).max().unwrap_or(0);
+        let Some(first) =
+            installs.iter().find(|install| (since..=entry.index).contains(&install.index))
+        else {
+            return Some(format!(
+                "{group} acknowledged the write before the data of shard {shard} was in its log. A group must \
+                 reject requests for a shard until it has installed the data."
+            ));
+        };
+        findings.add(first.at, evidence.describe_entry(first, &format!("a copy of shard {shard}")));
+        Some(format!(
+            "the write is gone after {group} committed another, older copy of shard {shard}. A transfer may be \
+             installed only once, and only in the configuration that it belongs to."
+        ))
+    }
+
+    /// Checks whether the write was rejected at first, and then acknowledged without an effect.
+    fn rejected_first(&self, findings: &mut Findings) -> Option<String> {
+        let (evidence, write) = (self.evidence, self.write);
+        let contents = &evidence.contents;
+        let reads =
+            evidence.calls.iter().filter(|call| call.key == write.key && call.at > write.at);
+        let is_seen = reads
+            .filter_map(|call| call.answer.as_ref())
+            .any(|answer| answer.output.contains(&self.marker))
+            || contents
+                .snapshots
+                .iter()
+                .any(|snapshot| snapshot.at > write.at && self.has_write(&snapshot.bytes))
+            || contents
+                .transfers
+                .iter()
+                .any(|transfer| transfer.at > write.at && self.has_write(&transfer.bytes));
+        if is_seen {
+            return None;
+        }
+        findings.add(self.reader.1, "no snapshot, transfer or read has ever had it".to_owned());
+        let entries = evidence.entries_of(write);
+        let first = entries.iter().find(|entry| entry.committed.is_some())?;
+        let rejection = write.attempts.iter().find(|attempt| {
+            attempt.to == first.server
+                && attempt.replied > Some(first.at)
+                && write.is_retried(attempt)
+        })?;
+        rejection.returned().map(|_| format!(
+            "the write was committed and rejected with {}, and its retry was acknowledged but had no effect. \
+             A rejected request must not be recorded in the session table.",
+            shown(rejection.reply)
+        ))
+    }
+
+    /// Returns whether a snapshot must reflect this entry.
+    fn covers(&self, snapshot: &Snapshot<'_>, entry: &Entry<'_>) -> bool {
+        if let Some(index) = snapshot.index {
+            return index >= entry.index;
+        }
+        // Without an index, rely on the server's own acknowledgement before its previous snapshot.
+        let previous =
+            self.evidence.snapshots_of(snapshot.server).rfind(|other| other.at < snapshot.at);
+        previous.is_some_and(|previous| {
+            previous.at > entry.at
+                && (self.has_write(&previous.bytes)
+                    || self.write.answered_by() == Some(snapshot.server)
+                        && Some(previous.at) > self.write.answered_at())
+        })
+    }
+
+    /// Returns the group's first snapshot that must have the write and does not.
+    fn first_lacking(&self, entry: &Entry<'_>, until: Moment) -> Option<&'e Snapshot<'e>> {
+        let until = self.departure(entry).map_or(until, |(_, left)| left.at.min(until));
+        self.evidence.contents.snapshots.iter().find(|snapshot| {
+            group_of(snapshot.server) == group_of(entry.server)
+                && (entry.at..until).contains(&snapshot.at)
+                && self.covers(snapshot, entry)
+                && !self.has_write(&snapshot.bytes)
+        })
+    }
+
+    /// Diagnoses a write that is lost by the snapshots of the group that has committed `entry`.
+    fn lost_in_group(
+        &self,
+        entry: &Entry<'_>,
+        observer: (&'e str, Moment),
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let Some(snapshot) = self.first_lacking(entry, observer.1) else {
+            return self.not_restored(entry, observer, findings);
+        };
+        let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
+        findings.add(snapshot.at, format!("{server} has saved a {name} without it"));
+        if let Some(cause) = self.not_restored(entry, (snapshot.server, snapshot.at), findings) {
+            return Some(cause);
+        }
+        let restores = self.evidence.restores(observer.0);
+        let restore =
+            restores.iter().rfind(|restore| (snapshot.at..observer.1).contains(&restore.at))?;
+        let is_lacking = !self.has_write(&restore.snapshot.bytes);
+        findings.add(
+            restore.at,
+            format!(
+                "{}, which {} it",
+                restore.describe(),
+                if is_lacking { "lacks" } else { "has" }
+            ),
+        );
+        let writes = self
+            .evidence
+            .calls
+            .iter()
+            .filter(|call| call.is_write() && call.value.len() >= DISTINCT);
+        let values: Vec<&[u8]> = writes.map(|call| call.value.as_bytes()).collect();
+        let mut snapshots = self
+            .evidence
+            .contents
+            .snapshots
+            .iter()
+            .filter(|other| group_of(other.server) == group_of(entry.server));
+        if !values.is_empty()
+            && !snapshots.any(|other| values.iter().any(|value| contains(&other.bytes, value)))
+        {
+            return Some(
+                "no snapshot has any value that a client wrote. A snapshot must contain the key/value data."
+                    .to_owned(),
+            );
+        }
+        (snapshot.index == Some(entry.index)).then(|| format!(
+            "{server} gave Raft a {name} that lacks the effect of that very entry. A snapshot must be taken \
+             after the entry with its index has been applied."
+        ))
+    }
+
+    /// Checks whether a server lost the write when it had to restore a snapshot.
+    fn not_restored(
+        &self,
+        entry: &Entry<'_>,
+        (server, until): (&str, Moment),
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (restores, name) = (self.evidence.restores(server), server_name(server));
+        let restore =
+            restores.iter().rfind(|restore| restore.at > entry.at && restore.at < until)?;
+        let snapshot = restore.snapshot;
+        if snapshot.at > entry.at
+            && snapshot.index.is_none_or(|index| index >= entry.index)
+            && self.has_write(&snapshot.bytes)
+        {
+            findings.add(restore.at, format!("{}, which has it", restore.describe()));
+            return Some(if restore.is_restart {
+                format!(
+                    "{name} restarted from a snapshot that has the write, and lacks the write afterwards. The \
+                     service must restore its whole state from the persister's snapshot when it starts."
+                )
+            } else {
+                format!(
+                    "{name} got a snapshot that has the write, and lacks the write afterwards. The service must \
+                     replace its state with a snapshot that arrives on the apply channel."
+                )
+            });
+        }
+        let previous = self.evidence.snapshots_of(server).rfind(|other| other.at < snapshot.at);
+        let had_it = previous
+            .is_some_and(|previous| previous.at > entry.at && self.has_write(&previous.bytes))
+            || self.write.answered_by() == Some(server)
+                && self.write.answered_at() < Some(restore.at);
+        if restore.is_restart || !had_it || snapshot.index.is_none_or(|index| index >= entry.index)
+        {
+            return None;
+        }
+        findings.add(restore.at, format!("{}, which is older than the write", restore.describe()));
+        Some(format!(
+            "{name} installed a snapshot that is older than the entries that it had applied. A stale snapshot \
+             must be ignored."
+        ))
     }
 }

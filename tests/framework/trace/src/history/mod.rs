@@ -6,31 +6,44 @@
 //! | `calls` | reconstructs the clients' calls and who answered them |
 //! | `shards` | tracks each shard's owner, who knows of it, and where its data is |
 //! | `concerned` | finds the key that a failure is about |
-//! | `verdict` | says in a sentence what is wrong |
-//! | `doubled`, `lost` | diagnoses a write that was applied twice or is missing |
-//! | `silence` | diagnoses a call that gets no answer |
+//! | `contents` | decodes log entries, snapshots and the messages between groups |
+//! | `evidence` | answers the questions that all diagnoses ask |
+//! | `diagnosis` | chooses the diagnosis that fits a failure |
+//! | `wrong_read` | finds the write that a value lacks or repeats |
+//! | `lost`, `doubled` | follows that write to the place where it goes wrong |
+//! | `hang` | follows who waits for whom |
+//! | `storage` | explains a log or a snapshot that is too large |
 //!
-//! It needs no events from the solution, because the test framework sees all of this in the
-//! messages. This module must not depend on its callers. Start reading at [`way`].
+//! It needs no events from the solution and knows none of its types, because keys, values and
+//! client IDs can be found in any encoded message. A diagnosis names a cause only if its evidence
+//! shows it. Start reading at [`diagnose`].
 
 mod calls;
 pub mod concerned;
+mod contents;
+mod diagnosis;
 mod doubled;
+mod evidence;
+mod hang;
 mod lost;
 mod shards;
-mod silence;
+mod storage;
 #[cfg(test)]
 mod tests;
-mod verdict;
+mod wrong_read;
 
 use calls::Call;
+pub use diagnosis::{Diagnosis, diagnose};
 use shards::Shards;
 
-use crate::{
-    Event, Name, Trace, What, gid_of,
-    invariants::suspect::{self, Finding},
-};
-pub use verdict::Read;
+use crate::{Event, Name, Trace, What, gid_of, invariants::suspect};
+
+/// A point in a run: the index of an event, and its time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Moment {
+    event: usize,
+    micros: u64,
+}
 
 /// What a history is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -59,6 +72,10 @@ pub struct Line {
 }
 
 impl Line {
+    fn at(Moment { event, micros }: Moment, text: String) -> Line {
+        Line { micros, event, text, is_step: false }
+    }
+
     /// Formats the line for printing.
     pub fn printed(&self) -> String {
         format!("{:>10.6}  {}\n", self.micros as f64 / 1e6, self.text)
@@ -98,7 +115,7 @@ impl<'a> History<'a> {
 
     /// Returns whether the servers are divided into groups that own shards.
     pub fn has_shards(&self) -> bool {
-        self.shards.are_there()
+        self.shards.exist()
     }
 
     /// Returns all lines about the subject, in time order.
@@ -119,6 +136,14 @@ impl<'a> History<'a> {
         };
         lines.sort();
         lines
+    }
+
+    /// Returns whether a diagnosis concerns this key, or a key of this shard.
+    pub fn is_about(&self, diagnosis: &Diagnosis, subject: &Subject) -> bool {
+        match (&diagnosis.subject, subject) {
+            (Some(Subject::Key(key)), Subject::Shard(shard)) => self.shards.of_key(key) == *shard,
+            (own, _) => own.as_ref() == Some(subject),
+        }
     }
 
     /// Returns the heading above the lines, which says which shard a key is in.
@@ -156,7 +181,7 @@ impl<'a> History<'a> {
         let of_shard = self.calls.iter().filter(|call| self.shards.of_key(call.key) == shard);
         let mut answers: Vec<_> =
             of_shard.filter_map(|call| Some((call, call.answer.as_ref()?))).collect();
-        answers.sort_by_key(|(_, answer)| answer.event);
+        answers.sort_by_key(|(_, answer)| answer.at);
         let mut last = None;
         answers.retain(|(call, _)| {
             let group = call.answered_by().and_then(gid_of);
@@ -187,14 +212,9 @@ pub fn way(trace: &Trace, most: usize) -> Option<Way> {
     is_there.then(|| Way { heading: history.heading(&subject).trim_end().to_owned(), lines })
 }
 
-/// Explains in a sentence or two what is wrong with the failure's key or shard. Returns an empty
-/// string if the events do not show it.
+/// Returns the text of the failure's [`Diagnosis`], or an empty string if there is none.
 pub fn cause(trace: &Trace) -> String {
-    let found = suspect::first_bad(trace).and_then(|Finding { event, .. }| {
-        let subject = concerned::by(trace, event)?;
-        Some(History::new(trace).verdict(&subject, concerned::read(trace, event)))
-    });
-    found.unwrap_or_default()
+    diagnose(trace).map(|diagnosis| diagnosis.to_string()).unwrap_or_default()
 }
 
 /// Returns whether this is a solution's event about this shard. Events for served requests are

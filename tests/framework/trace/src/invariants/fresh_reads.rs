@@ -122,7 +122,7 @@ impl Key {
         if self.replaced == output && !output.is_empty() {
             let found = shown(output);
             return Some(format!(
-                "has returned an old value, {found:?}, which was replaced before it began: the read is stale, or that write was carried out again"
+                "has returned an old value, {found:?}, which was replaced before it began"
             ));
         }
         self.has_strangers = true;

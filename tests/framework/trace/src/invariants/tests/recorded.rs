@@ -13,7 +13,12 @@ fn found(events: &[Value]) -> Option<(usize, String)> {
 fn found_by(clock: Clock, events: &[Value]) -> Option<(usize, String)> {
     let (part, test) = ("2C".into(), "TestMine".into());
     let header = Header { trace: VERSION, part, test, seed: 7, clock, schedule: Vec::new() };
-    let trace = Trace { header, events: events.iter().map(event).collect(), broken: Vec::new() };
+    let trace = Trace {
+        header,
+        events: events.iter().map(event).collect(),
+        payloads: Vec::new(),
+        broken: Vec::new(),
+    };
     first_bad(&trace).map(|found| (found.event, found.why))
 }
 

@@ -1,0 +1,162 @@
+//! Adds a group's log entries and snapshots to the trace. Runs without a trace do not use this.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
+
+use labgob::fields::Contents;
+use labrpc::Listener;
+use raft::Persister;
+use referee::Replicated;
+use simulator::{Lock, Payload, Sim};
+
+use crate::watched::Referee;
+
+/// Records the payloads of one group. Clones share the same state.
+#[derive(Clone)]
+pub(crate) struct Payloads {
+    sim: Sim,
+    referee: Referee,
+    prefix: String,
+    recorded: Arc<Lock<Recorded>>,
+}
+
+/// What the trace already has. The collections are ordered because one more hash map would change
+/// the seeds of those in the code under test.
+#[derive(Default)]
+struct Recorded {
+    /// The index and the term of every entry.
+    entries: BTreeSet<(u64, u64)>,
+    /// The commit index and the last entry of each term's leader.
+    logs: BTreeMap<u64, (u64, (u64, u64))>,
+    /// What to add to the solution's indexes, so that the first entry has index 1.
+    index_offset: i64,
+    storages: BTreeMap<usize, Storage>,
+}
+
+struct Storage {
+    persister: Persister,
+    snapshot: Vec<u8>,
+    /// Whether the snapshot was recorded at a crash, when its index is not known.
+    lacks_index: bool,
+}
+
+impl Payloads {
+    /// Returns `None` if the run does not record payloads. Reading a simulated disk would change
+    /// the run, so runs with disks record none either.
+    pub(crate) fn new(sim: &Sim, referee: &Referee, prefix: &str) -> Option<Self> {
+        (sim.records_payloads() && !cfg!(feature = "disk")).then(|| Payloads {
+            sim: sim.clone(),
+            referee: referee.clone(),
+            prefix: prefix.to_owned(),
+            recorded: Arc::default(),
+        })
+    }
+
+    /// Wraps the listener for the requests of server `from` to server `to`.
+    pub(crate) fn wrap(
+        &self,
+        inner: Arc<dyn Listener>,
+        from: usize,
+        to: usize,
+    ) -> Arc<dyn Listener> {
+        Arc::new(Link { payloads: self.clone(), inner, from, to })
+    }
+
+    /// Registers the storage from which `server` will start next, and records its snapshot.
+    pub(crate) fn set_storage(&self, server: usize, persister: Persister) {
+        let snapshot = persister.read_snapshot().to_vec();
+        let mut recorded = self.recorded.lock();
+        let old = recorded.storages.remove(&server);
+        let lacks_index = match old {
+            Some(old) if old.snapshot == snapshot => old.lacks_index,
+            None if snapshot.is_empty() => false,
+            _ => {
+                let server = &self.name(server);
+                self.sim.record_payload(Payload::Snapshot { server, index: None }, &snapshot);
+                true
+            }
+        };
+        recorded.storages.insert(server, Storage { persister, snapshot, lacks_index });
+    }
+
+    fn name(&self, server: usize) -> String {
+        format!("{}{server}", self.prefix)
+    }
+
+    /// Records the server's snapshot if it has changed.
+    fn poll_snapshot(&self, server: usize) {
+        let mut recorded = self.recorded.lock();
+        let Some(storage) = recorded.storages.get_mut(&server) else { return };
+        let snapshot = storage.persister.read_snapshot();
+        if storage.snapshot[..] != snapshot[..] || storage.lacks_index {
+            (storage.snapshot, storage.lacks_index) = (snapshot.to_vec(), false);
+            let (index, server) = (self.referee.snapshot_index(server), &self.name(server));
+            self.sim.record_payload(Payload::Snapshot { server, index }, &snapshot);
+        }
+    }
+
+    /// Records what is new in a leader's request.
+    fn record_entries(&self, leader: usize, request: Replicated) {
+        let (server, mut recorded) = (&self.name(leader), self.recorded.lock());
+        if request.prev.0 < 0 {
+            recorded.index_offset = 1;
+        }
+        let offset = recorded.index_offset;
+        let from_one = |index: i64| u64::try_from(index + offset).unwrap_or(0);
+        let mut last = (from_one(request.prev.0), request.prev.1);
+        for (term, command) in request.entries {
+            let (index, prev_term) = (last.0 + 1, last.1);
+            last = (index, term);
+            if recorded.entries.insert(last) {
+                let entry = Payload::Entry { server, index, term, prev_term };
+                self.sim.record_payload(entry, &command);
+            }
+        }
+        let term = request.term;
+        let known = recorded.logs.get(&term).copied();
+        let (commit, known_last) = known.unwrap_or_default();
+        let (commit, last) = (commit.max(from_one(request.commit)), known_last.max(last));
+        if known != Some((commit, last)) {
+            recorded.logs.insert(term, (commit, last));
+            self.sim.record_payload(Payload::Log { server, term, commit, last }, &[]);
+        }
+    }
+}
+
+/// Listens to one direction between two servers.
+struct Link {
+    payloads: Payloads,
+    inner: Arc<dyn Listener>,
+    from: usize,
+    to: usize,
+}
+
+impl Listener for Link {
+    fn asks(&self, call: u64, request: &dyn Contents) {
+        self.inner.asks(call, request);
+        if let Some(request) = Replicated::read(request) {
+            self.payloads.record_entries(self.from, request);
+        }
+    }
+
+    fn arrives(&self, call: u64) {
+        self.inner.arrives(call);
+        self.payloads.poll_snapshot(self.to);
+    }
+
+    fn answers(&self, call: u64, reply: &dyn Contents, is_heard: bool) {
+        self.inner.answers(call, reply, is_heard);
+        self.payloads.poll_snapshot(self.to);
+    }
+
+    fn returns(&self, call: u64) {
+        self.inner.returns(call);
+        self.payloads.poll_snapshot(self.from);
+    }
+
+    fn discards(&self, call: u64) {
+        self.inner.discards(call);
+    }
+}

@@ -1,0 +1,139 @@
+//! The result of a diagnosis, and the choice of which diagnosis fits a failure.
+
+use std::fmt;
+
+use protocol::Failure;
+
+use super::{
+    Line, Moment, Subject,
+    calls::Call,
+    evidence::{Evidence, Findings, server_name},
+    wrong_read::{self, Fault},
+};
+use crate::{Trace, What, invariants::suspect, seconds};
+
+/// The maximum number of lines of evidence.
+const EVIDENCE_MAX: usize = 11;
+
+/// What a trace shows about a failure of Lab 3 or Lab 4.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Diagnosis {
+    /// What went wrong, in one sentence.
+    pub summary: String,
+    /// The events that prove it, in time order.
+    pub evidence: Vec<Line>,
+    /// The cause and the rule that it breaks, if the evidence shows them.
+    pub cause: Option<String>,
+    /// The servers that a hanging call waits for. It is empty for other failures.
+    pub blocked: Vec<String>,
+    /// The key whose history has more detail.
+    pub subject: Option<Subject>,
+}
+
+impl fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "{}:", self.summary)?;
+        for line in &self.evidence {
+            writeln!(f, "{:>11}  {}", seconds(line.micros), line.text)?;
+        }
+        writeln!(f, "cause: {}", self.cause.as_deref().unwrap_or(Self::UNKNOWN))
+    }
+}
+
+impl Diagnosis {
+    /// The text that stands in for a cause that is not known.
+    pub const UNKNOWN: &str = "not known; the events above do not prove one";
+
+    pub(super) fn new(summary: String, findings: Findings, cause: Option<String>) -> Self {
+        let Findings { mut lines, blocked } = findings;
+        lines.sort_by_key(|line| (line.event, line.micros));
+        lines.dedup();
+        // The first line has the call, and the last lines are closest to the fault.
+        if lines.len() > EVIDENCE_MAX {
+            lines.drain(1..=lines.len() - EVIDENCE_MAX);
+        }
+        Diagnosis { summary, evidence: lines, cause, blocked, subject: None }
+    }
+
+    pub(super) fn about(self, call: &Call<'_>) -> Self {
+        Diagnosis { subject: (!call.key.is_empty()).then(|| Subject::Key(call.key.into())), ..self }
+    }
+}
+
+/// Diagnoses the failure of a run. Returns `None` unless it is a wrong read, a call that hangs, or
+/// storage that has grown too large.
+pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
+    let (event, why, file) =
+        trace.events.iter().enumerate().find_map(|(at, event)| match event.what() {
+            What::Fails { why, file, .. } => Some((at, why, file)),
+            _ => None,
+        })?;
+    let end = Moment { event, micros: trace.events[event].micros() };
+    let evidence = Evidence::new(trace, end);
+    let says = |parts: &[&str]| {
+        parts.iter().any(|part| why.lines().next().is_some_and(|line| line.contains(part)))
+    };
+    let is_stuck = says(&["test took longer than", "no event is left"]);
+    // A panic of the solution is its own cause.
+    if evidence.calls.is_empty() || !(is_stuck || file.is_empty() || file.starts_with("tests/")) {
+        return None;
+    }
+    if says(&["logs were not trimmed", "but maxraftstate"]) {
+        return evidence.long_log();
+    }
+    if says(&["are too big"]) {
+        return evidence.kept_shards();
+    }
+    if says(&["in minority completed"]) {
+        return evidence.answered_alone(if says(&["Get"]) { "Get" } else { "Put" });
+    }
+    let misfit = suspect::misfit(trace).map(|found| found.event);
+    let reads = evidence.calls.iter().filter(|call| {
+        let is_checked = |at: Moment| misfit.map_or(at.micros == end.micros, |bad| bad == at.event);
+        call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
+    });
+    let reads: Vec<&Call<'_>> = reads.collect();
+    let mut diagnosis = match reads.iter().rev().find_map(|read| evidence.wrong_read(read)) {
+        None if is_stuck || (reads.is_empty() && !file.is_empty()) => evidence.hang()?,
+        found => found?,
+    };
+    // The rules for a service assume a correct Raft.
+    diagnosis.cause.take_if(|_| why.lines().any(|line| line.starts_with(Failure::EARLIER)));
+    Some(diagnosis)
+}
+
+impl Evidence<'_> {
+    fn wrong_read(&self, read: &Call<'_>) -> Option<Diagnosis> {
+        let diagnosis = match wrong_read::fault(&self.calls, read)? {
+            Fault::Lost { write, base } => self.lost(write, base, read),
+            Fault::Doubled(write) => self.doubled(write, read),
+            Fault::Foreign(write) => {
+                let mut findings = Findings::default();
+                self.describe_call(read, &mut findings);
+                let cause = self.unconfirmed_read(read, &mut findings);
+                let summary = format!(
+                    "{} returned text that only {} wrote",
+                    read.operation(),
+                    write.operation()
+                );
+                Diagnosis::new(summary, findings, cause)
+            }
+        };
+        Some(diagnosis.about(read))
+    }
+
+    /// Diagnoses the latest call of this kind, which has returned although it must not.
+    fn answered_alone(&self, op: &str) -> Option<Diagnosis> {
+        let call = self.calls.iter().rfind(|call| call.op == op && call.answer.is_some())?;
+        let server = call.answered_by().map_or("no server".to_owned(), server_name);
+        let mut findings = Findings::default();
+        self.describe_call(call, &mut findings);
+        let cause = if call.is_write() {
+            self.uncommitted_write(call, &mut findings)
+        } else {
+            self.unconfirmed_read(call, &mut findings)
+        };
+        let summary = format!("{} returned after a reply from {server}", call.operation());
+        Some(Diagnosis::new(summary, findings, cause).about(call))
+    }
+}

@@ -1,0 +1,337 @@
+//! The queries that all diagnoses share: which entries hold a call, when a server restored a
+//! snapshot, and which configurations a group has committed.
+
+use std::ops::{Deref, Range};
+
+use super::{
+    History, Line, Moment,
+    calls::{Attempt, Call},
+    contents::{Contents, Entry, Snapshot, contains, contains_string, encoded_number, group_of},
+};
+use crate::{Message, Messages, Trace, What, cut, gid_of};
+
+/// How much larger than a client's request its log entry may be.
+const ENTRY_OVERHEAD_MAX: usize = 64;
+
+/// How many characters of a message a report shows.
+const SHOWN: usize = 48;
+
+/// A trace's history together with its decoded payloads.
+pub(super) struct Evidence<'a> {
+    history: History<'a>,
+    pub(super) contents: Contents<'a>,
+    pub(super) messages: Messages<'a>,
+    /// When the run failed.
+    pub(super) end: Moment,
+}
+
+impl<'a> Deref for Evidence<'a> {
+    type Target = History<'a>;
+
+    fn deref(&self) -> &History<'a> {
+        &self.history
+    }
+}
+
+/// The facts that a diagnosis has collected.
+#[derive(Default)]
+pub(super) struct Findings {
+    pub(super) lines: Vec<Line>,
+    /// See [`Diagnosis::blocked`](super::Diagnosis::blocked).
+    pub(super) blocked: Vec<String>,
+}
+
+impl Findings {
+    pub(super) fn add(&mut self, at: Moment, text: String) {
+        self.lines.push(Line::at(at, text));
+    }
+}
+
+/// A moment at which a service has to replace its state with a snapshot.
+pub(super) struct Restore<'e> {
+    pub(super) at: Moment,
+    /// Whether the server restarted. Otherwise it received the snapshot from its leader.
+    pub(super) is_restart: bool,
+    pub(super) snapshot: &'e Snapshot<'e>,
+}
+
+impl Restore<'_> {
+    /// Describes the event. The caller adds what the snapshot contains.
+    pub(super) fn describe(&self) -> String {
+        let verb = if self.is_restart { "restarts from its" } else { "gets the leader's" };
+        format!("{} {verb} {}", server_name(self.snapshot.server), snapshot_name(self.snapshot))
+    }
+}
+
+impl<'a> Evidence<'a> {
+    pub(super) fn new(trace: &'a Trace, end: Moment) -> Self {
+        let (history, contents) = (History::new(trace), Contents::new(trace));
+        Evidence { history, contents, messages: Messages::new(&trace.events), end }
+    }
+
+    pub(super) fn moment(&self, event: usize) -> Moment {
+        Moment { event, micros: self.trace.events[event].micros() }
+    }
+
+    /// Returns whether writes can be recognized in the logs. Only then does it mean something that
+    /// a call has no entry.
+    pub(super) fn sees_entries(&self) -> bool {
+        let writes = self.calls.iter().filter(|call| call.is_write());
+        writes.take(20).any(|write| !self.entries_of(write).is_empty())
+    }
+
+    /// Returns the log entries that hold this call, in the order in which they were sent.
+    pub(super) fn entries_of(&self, call: &Call<'_>) -> Vec<&Entry<'a>> {
+        // The calls of other state machines have no key by which to recognize them.
+        if call.key.is_empty() {
+            return Vec::new();
+        }
+        // Without a value, a call cannot be told from the client's next call on the same key.
+        let is_alike = |other: &&Call<'_>| {
+            other.at > call.at
+                && (other.client, other.key) == (call.client, call.key)
+                && (call.value.is_empty() || other.value == call.value)
+        };
+        let until = self.calls.iter().find(is_alike).map_or(usize::MAX, |next| next.at.event);
+        // Other clients may use the same key and value, but they have other IDs.
+        let id = self.id_of(call);
+        let is_other_write = |entry: &Entry<'_>| {
+            let mut writes =
+                self.calls.iter().filter(|other| other.key == call.key && !other.value.is_empty());
+            writes.any(|other| contains_string(&entry.bytes, &other.value))
+        };
+        let mut entries: Vec<&Entry<'a>> = Vec::new();
+        for attempt in &call.attempts {
+            let (Some(delivered), Some(log)) = (attempt.delivered, self.contents.log(attempt.to))
+            else {
+                continue;
+            };
+            let until = attempt
+                .replied
+                .filter(|_| !call.is_write())
+                .map_or(until, |at| at.event.min(until));
+            let later = &log.entries[log.entries.partition_point(|entry| entry.at < delivered)..];
+            let matching =
+                later.iter().take_while(|entry| entry.at.event < until).filter(|entry| {
+                    entry.server == attempt.to
+                        && entry.bytes.len() <= attempt.bytes + ENTRY_OVERHEAD_MAX
+                        && contains_string(&entry.bytes, call.key)
+                        && contains_string(
+                            &entry.bytes,
+                            if call.value.is_empty() { call.key } else { &call.value },
+                        )
+                        && id.as_ref().map_or_else(
+                            || !call.value.is_empty() || !is_other_write(entry),
+                            |id| id.is_in(&entry.bytes),
+                        )
+                        && !entries.iter().any(|known| std::ptr::eq(*known, *entry))
+                });
+            let matching: Vec<&Entry<'a>> = matching.take(attempt.deliveries()).collect();
+            entries.extend(matching);
+        }
+        entries.sort_by_key(|entry| (entry.at, entry.index));
+        entries
+    }
+
+    /// Returns the large number or the long string by which the call's requests identify their
+    /// client, if it also appears in a log.
+    pub(super) fn id_of(&self, call: &Call<'_>) -> Option<Id> {
+        let fields = call.identity(call.attempts.first()?);
+        let mut ids = fields.into_iter().flat_map(|(_, text)| Id::encodings(text));
+        let entries = || self.contents.logs.values().flat_map(|log| &log.entries);
+        let id = ids.find(|id| entries().any(|entry| id.is_in(&entry.bytes)))?;
+        call.attempts.iter().all(|attempt| attempt.request.contains(&id.text)).then_some(id)
+    }
+
+    /// Adds the call's start, its lost requests and replies, its entries and its answer.
+    pub(super) fn describe_call(&self, call: &Call<'_>, findings: &mut Findings) {
+        findings.add(call.at, format!("{} calls {}", call.client, call.operation()));
+        let entries = self.entries_of(call);
+        let hidden = entries.len().saturating_sub(3);
+        for (position, entry) in entries.iter().enumerate() {
+            if position != 0 && position <= hidden {
+                continue;
+            }
+            findings.add(entry.at, self.describe_entry(entry, "it"));
+            let is_source = |attempt: &&Attempt<'_>| {
+                attempt.to == entry.server && attempt.delivered.is_some_and(|at| at <= entry.at)
+            };
+            let attempt = call.attempts.iter().rfind(is_source);
+            let is_retried = |attempt: &&Attempt<'_>| call.is_retried(attempt) && position < 2;
+            if let Some(attempt) = attempt.filter(is_retried) {
+                let (server, at) = (server_name(attempt.to), attempt.ended.unwrap_or(entry.at));
+                let outcome = match attempt.returned() {
+                    Some(_) => format!("{server} replies {}", shown(attempt.reply)),
+                    None => format!("no reply arrives from {server}"),
+                };
+                findings.add(at, format!("{outcome}, and the clerk tries again"));
+            }
+        }
+        let Some(answer) = &call.answer else { return };
+        let reply = match call.last_reply() {
+            Some(attempt) => {
+                format!("after {} replied {}", server_name(attempt.to), shown(attempt.reply))
+            }
+            None => "although its last request got no reply".to_owned(),
+        };
+        findings.add(answer.at, format!("the call returns {reply}"));
+    }
+
+    /// Describes an entry that holds `what`, and whether it was committed.
+    pub(super) fn describe_entry(&self, entry: &Entry<'_>, what: &str) -> String {
+        let replacement = self.contents.log(entry.server).and_then(|log| log.replacement(entry));
+        let fate = match (entry.committed, replacement) {
+            (Some(_), _) => "it is committed".to_owned(),
+            (None, Some(other)) => format!("an entry of term {} replaces it", other.term),
+            (None, None) => "no leader announces its commit".to_owned(),
+        };
+        let (server, index, term) = (server_name(entry.server), entry.index, entry.term);
+        format!("{server} sends {what} as log entry {index} of term {term}; {fate}")
+    }
+
+    /// Returns whether `server` completed a round trip to a server of its group during `events`.
+    pub(super) fn has_round_trip(&self, server: &str, events: Range<usize>) -> bool {
+        self.sent_since(events.start).iter().take_while(|message| message.sent < events.end).any(
+            |message| {
+                message.from == server
+                    && group_of(message.to) == group_of(server)
+                    && message.returned.is_some_and(|at| at < events.end)
+            },
+        )
+    }
+
+    /// Returns the messages that were sent from this event on.
+    pub(super) fn sent_since(&self, event: usize) -> &[Message<'a>] {
+        &self.messages.list[self.messages.list.partition_point(|message| message.sent < event)..]
+    }
+
+    /// Returns the snapshots of one server.
+    pub(super) fn snapshots_of(
+        &self,
+        server: &str,
+    ) -> impl DoubleEndedIterator<Item = &Snapshot<'a>> {
+        self.contents.snapshots.iter().filter(move |snapshot| snapshot.server == server)
+    }
+
+    /// Returns the server's restarts from a snapshot and the snapshots that it got from a leader.
+    pub(super) fn restores(&self, server: &str) -> Vec<Restore<'_>> {
+        let mut restores = Vec::new();
+        for (event, fields) in self.trace.events.iter().enumerate() {
+            if fields.topic() == "CRASH"
+                && fields.server() == server
+                && fields.what() == What::Starts
+            {
+                let snapshot =
+                    self.snapshots_of(server).rfind(|snapshot| snapshot.at.event < event);
+                let at = self.moment(event);
+                restores.extend(snapshot.map(|snapshot| Restore {
+                    at,
+                    is_restart: true,
+                    snapshot,
+                }));
+            }
+        }
+        let installs = self.messages.list.iter().filter(|message| {
+            message.to == server && message.method.to_lowercase().contains("snapshot")
+        });
+        for message in installs {
+            let Some(delivered) = message.delivered else { continue };
+            let saved = self.snapshots_of(server).find(|snapshot| snapshot.at.event > delivered);
+            let is_leaders = |saved: &&Snapshot<'_>| {
+                self.snapshots_of(message.from)
+                    .any(|sent| sent.at < saved.at && sent.bytes == saved.bytes)
+            };
+            let snapshot = saved.filter(is_leaders);
+            restores.extend(snapshot.map(|snapshot| Restore {
+                at: snapshot.at,
+                is_restart: false,
+                snapshot,
+            }));
+        }
+        restores.sort_by_key(|restore| restore.at);
+        restores.dedup_by_key(|restore| restore.at);
+        restores
+    }
+
+    /// Returns the committed entries of this server's group that hold a configuration, each with
+    /// the configuration's number.
+    pub(super) fn logged_configurations(&self, server: &str) -> Vec<(u64, &Entry<'a>)> {
+        let encoded = |(num, owners): (u64, &[u64])| {
+            let numbers = std::iter::once(num).chain(owners.iter().copied());
+            (num, numbers.flat_map(encoded_number).collect::<Vec<u8>>())
+        };
+        let patterns: Vec<_> = self.shards.configurations().map(encoded).collect();
+        let entries = self.contents.log(server).into_iter().flat_map(|log| log.committed());
+        let configurations = entries.filter_map(|entry| {
+            Some((patterns.iter().rfind(|(_, pattern)| contains(&entry.bytes, pattern))?.0, entry))
+        });
+        configurations.collect()
+    }
+
+    /// Describes how a group skipped a configuration that changes its shards, if it did so before
+    /// the moment `until`.
+    pub(super) fn skipped(
+        &self,
+        gid: u64,
+        until: Moment,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let (missed, received, at) = self.shards.skipped(gid).filter(|(.., at)| *at < until)?;
+        let text = format!("group {gid} gets configuration {received}, but never gets {missed}");
+        findings.add(at, text);
+        Some(format!(
+            "group {gid} skipped configuration {missed}, which moves some of its shards. A group must \
+             query and apply the configurations one at a time, in order."
+        ))
+    }
+}
+
+/// A value in a request that identifies its client.
+pub(super) struct Id {
+    /// The value as the trace shows it.
+    pub(super) text: String,
+    bytes: Vec<u8>,
+}
+
+impl Id {
+    /// Returns the possible encodings of a field, or none if it is too short to be recognized.
+    fn encodings(text: &str) -> Vec<Id> {
+        let encodings = match text.parse::<i128>() {
+            Ok(number) if number.unsigned_abs() < 1 << 20 => Vec::new(),
+            Ok(number) => {
+                let zigzag = if number < 0 { -2 * number - 1 } else { 2 * number };
+                let numbers = [number, zigzag].into_iter().filter_map(|n| u64::try_from(n).ok());
+                numbers.map(encoded_number).collect()
+            }
+            Err(_) => vec![text.as_bytes().to_vec()],
+        };
+        encodings.into_iter().map(|bytes| Id { text: text.to_owned(), bytes }).collect()
+    }
+
+    pub(super) fn is_in(&self, bytes: &[u8]) -> bool {
+        contains(bytes, &self.bytes)
+    }
+}
+
+/// Returns a server's name for a sentence. In Labs 3 and 4A, servers have only numbers.
+pub(super) fn server_name(server: &str) -> String {
+    if group_of(server).is_empty() { format!("server {server}") } else { server.to_owned() }
+}
+
+/// Returns the name of a server's group for a sentence.
+pub(super) fn group_name(server: &str) -> String {
+    match gid_of(server) {
+        Some(gid) => format!("group {gid}"),
+        None if group_of(server).is_empty() => "the cluster".to_owned(),
+        None => "the controller".to_owned(),
+    }
+}
+
+pub(super) fn snapshot_name(snapshot: &Snapshot<'_>) -> String {
+    snapshot.index.map_or("snapshot".to_owned(), |index| format!("snapshot up to entry {index}"))
+}
+
+/// Shortens the text of a message and puts it in backticks.
+pub(super) fn shown(text: &str) -> String {
+    format!("`{}`", cut(text, SHOWN))
+}

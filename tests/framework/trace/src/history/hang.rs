@@ -1,0 +1,769 @@
+//! Diagnoses a call that never returns, by following who waits for whom: the client for a server,
+//! a group for another group or the controller, and any of them for Raft.
+
+use std::collections::BTreeSet;
+
+use super::{
+    Diagnosis, Line, Moment,
+    calls::{Attempt, Call},
+    contents::{Leader, Transfer, contains, contains_string, group_of},
+    evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
+    shards::Move,
+};
+use crate::{Message, Name, What, gid_of, seconds};
+
+/// A call that has been pending for this many microseconds counts as stuck.
+const LONG: u64 = 1_000_000;
+
+/// How many stuck calls are examined.
+const CALLS_MAX: usize = 10;
+
+/// The investigation of one stuck call.
+struct Hang<'e> {
+    evidence: &'e Evidence<'e>,
+    call: &'e Call<'e>,
+    /// The middle of the call's wait. What happens after it counts as the steady state.
+    recently: Moment,
+    findings: Findings,
+}
+
+/// Where a chain of waiting ends. The cause is `None` if the events do not show it.
+struct End(Option<String>);
+
+/// How one group waits for another.
+struct Wait {
+    gid: u64,
+    /// Whether a request to that group has arrived and is never answered.
+    is_blocked: bool,
+    /// The shard whose data is missing, and the configuration that moves it.
+    shard: Option<(u64, u64)>,
+    /// The reply that the waiting group keeps getting.
+    reply: Option<String>,
+}
+
+impl Evidence<'_> {
+    /// Diagnoses one of the calls that have been pending longest. A test may expect some of them to
+    /// wait, so one whose cause is known is preferred.
+    pub(super) fn hang(&self) -> Option<Diagnosis> {
+        let is_open = |call: &&Call<'_>| {
+            !call.has_ended(self.end.event) && call.at.micros + LONG <= self.end.micros
+        };
+        let mut diagnoses =
+            self.calls.iter().filter(is_open).take(CALLS_MAX).map(|call| self.hang_of(call));
+        let first = diagnoses.next()?;
+        let explained =
+            first.cause.is_none().then(|| diagnoses.find(|other| other.cause.is_some()));
+        Some(explained.flatten().unwrap_or(first))
+    }
+
+    fn hang_of(&self, call: &Call<'_>) -> Diagnosis {
+        let middle = call.at.micros.midpoint(self.end.micros);
+        let event = self.trace.events.partition_point(|event| event.micros() < middle);
+        let recently = Moment { event, micros: middle };
+        let mut hang = Hang { evidence: self, call, recently, findings: Findings::default() };
+        hang.findings.add(call.at, format!("{} calls {}", call.client, call.operation()));
+        let End(cause) = hang.follow_client();
+        let summary = format!("{}'s {} has not returned", call.client, call.operation());
+        Diagnosis::new(summary, hang.findings, cause).about(call)
+    }
+}
+
+/// Returns the name of a group's first server, by which queries find the group.
+fn member(gid: u64) -> String {
+    format!("server-{gid}-0")
+}
+
+impl<'e> Hang<'e> {
+    /// Adds a fact about the end of the run.
+    fn state(&mut self, text: String) {
+        self.findings.add(self.evidence.end, text);
+    }
+
+    fn recent(&self) -> impl DoubleEndedIterator<Item = &'e Message<'e>> + use<'e> {
+        self.evidence.sent_since(self.recently.event).iter()
+    }
+
+    fn is_controller(&self, server: &str) -> bool {
+        self.evidence.has_shards() && server != "nobody" && gid_of(server).is_none()
+    }
+
+    fn leader(&self, server: &str) -> Option<Leader<'e>> {
+        self.evidence.contents.log(server)?.leader
+    }
+
+    fn follow_client(&mut self) -> End {
+        let (evidence, call) = (self.evidence, self.call);
+        let is_pending = |attempt: &&Attempt<'_>| {
+            attempt.ended.is_none()
+                && attempt.delivered.is_some_and(|at| at.micros + LONG <= evidence.end.micros)
+        };
+        if let Some(attempt) = call.attempts.last().filter(is_pending) {
+            return self.follow_handler(attempt);
+        }
+        let attempts: Vec<&Attempt<'_>> =
+            call.attempts.iter().filter(|attempt| attempt.at > self.recently).collect();
+        let mut queries = self
+            .recent()
+            .filter(|message| message.from == call.client && self.is_controller(message.to));
+        let query = queries.next_back();
+        let Some(last) = attempts.last() else { return self.follow_silent_client(query) };
+        let group = group_name(last.to);
+        let leader = self.leader(last.to).map(|leader| leader.server);
+        let replied = || attempts.iter().filter(|attempt| attempt.returned().is_some());
+        let reply =
+            replied().rfind(|attempt| Some(attempt.to) == leader).or_else(|| replied().next_back());
+        self.state(match reply {
+            Some(reply) => format!(
+                "the clerk keeps retrying; {} replies {}",
+                server_name(reply.to),
+                shown(reply.reply)
+            ),
+            None => format!(
+                "the clerk keeps retrying, and has got no reply since {}",
+                seconds(self.recently.micros)
+            ),
+        });
+        let shard = evidence.shards.of_key(call.key);
+        let owner = evidence.shards.owner(u64::MAX, shard);
+        if evidence.has_shards() {
+            let num = evidence.shards.owned_since(shard);
+            let name = if owner == 0 { "no group".to_owned() } else { format!("group {owner}") };
+            let made = evidence.shards.made(num).unwrap_or(evidence.end);
+            self.findings
+                .add(made, format!("configuration {num} gives the key's shard {shard} to {name}"));
+            if owner == 0 {
+                return End(None);
+            }
+            let is_astray =
+                attempts.iter().all(|attempt| gid_of(attempt.to).is_some_and(|gid| gid != owner));
+            if is_astray && made < self.recently {
+                return match query {
+                    Some(query) => self.follow_raft(query.to).unwrap_or(End(None)),
+                    None => End(Some(format!(
+                        "the clerk keeps asking {group}, which does not own shard {shard}, and does not ask the \
+                         controller. After a rejection it must query the newest configuration."
+                    ))),
+                };
+            }
+        }
+        let asked: BTreeSet<&str> = attempts.iter().map(|attempt| attempt.to).collect();
+        if let Some(leader) = leader.filter(|leader| {
+            asked.len() == 1 && attempts.len() > 3 && last.to != "nobody" && last.to != *leader
+        }) {
+            return End(Some(format!(
+                "the clerk asks only {}, but the leader is {}. After a failure it must try the next server.",
+                server_name(last.to),
+                server_name(leader)
+            )));
+        }
+        if evidence.has_shards() {
+            return self.follow_groups(owner);
+        }
+        self.follow_raft("0").unwrap_or_else(|| self.follow_commits())
+    }
+
+    /// Follows a client that no longer sends its request to any server.
+    fn follow_silent_client(&mut self, query: Option<&Message<'_>>) -> End {
+        if let Some(query) = query {
+            self.state(format!(
+                "the clerk sends requests only to the controller, the last one {}",
+                self.request(query)
+            ));
+            return self.follow_raft(query.to).unwrap_or(End(None));
+        }
+        let mut sent =
+            self.evidence.messages.list.iter().filter(|message| message.from == self.call.client);
+        if let Some(last) = sent.next_back() {
+            let text = format!(
+                "the clerk sends its last request, to {}; {}",
+                server_name(last.to),
+                self.outcome(last)
+            );
+            self.findings.add(self.evidence.moment(last.sent), text);
+            self.findings.blocked.extend([self.call.client, last.to].map(str::to_owned));
+        }
+        End(None)
+    }
+
+    fn request(&self, message: &Message<'_>) -> String {
+        let says = self.evidence.trace.events[message.sent].text(Name::Says).unwrap_or_default();
+        shown(&format!("{} {says}", message.method))
+    }
+
+    fn reply(&self, message: &Message<'_>) -> Option<String> {
+        let event = message.returned.and(message.replied)?;
+        Some(shown(self.evidence.trace.events[event].text(Name::Says).unwrap_or_default()))
+    }
+
+    fn outcome(&self, message: &Message<'_>) -> String {
+        self.reply(message)
+            .map_or("it gets no reply".to_owned(), |reply| format!("the reply is {reply}"))
+    }
+
+    /// Follows a request that has arrived at a server and is never answered.
+    fn follow_handler(&mut self, attempt: &Attempt<'_>) -> End {
+        let (evidence, server) = (self.evidence, server_name(attempt.to));
+        let delivered = attempt.delivered.unwrap_or(attempt.at);
+        self.findings.add(delivered, format!("the request reaches {server}, which never replies"));
+        self.findings.blocked.push(attempt.to.to_owned());
+        let entries = evidence.entries_of(self.call);
+        let Some(entry) =
+            entries.iter().find(|entry| entry.at >= delivered && entry.server == attempt.to)
+        else {
+            if evidence.sees_entries() && !self.call.key.is_empty() {
+                self.state(format!("{server} has not sent a log entry for this request"));
+            }
+            let is_calling = |gid: &u64| self.unanswered(*gid).is_some();
+            return match gid_of(attempt.to).filter(is_calling) {
+                Some(gid) => self.follow_groups(gid),
+                None => self.follow_raft(attempt.to).unwrap_or(End(None)),
+            };
+        };
+        self.findings.add(entry.at, evidence.describe_entry(entry, "it"));
+        let rule = "A handler must give up after a timeout or a change of term, so that the clerk can retry.";
+        let leader = self.leader(attempt.to).filter(|leader| leader.term > entry.term);
+        if let Some(leader) = leader {
+            let text =
+                format!("{} is the leader of term {}", server_name(leader.server), leader.term);
+            self.findings.add(leader.since, text);
+        }
+        if entry.committed.is_none() {
+            let Some(_) = leader else { return self.follow_raft(attempt.to).unwrap_or(End(None)) };
+            return End(Some(format!(
+                "the handler on {server} still waits for entry {}, which was not committed before the leader \
+                 changed. {rule}",
+                entry.index
+            )));
+        }
+        if let Some(gid) = gid_of(attempt.to).filter(|gid| self.unanswered(*gid).is_some()) {
+            return self.follow_groups(gid);
+        }
+        End(Some(format!(
+            "entry {} is committed, but the handler on {server} never replies. It must be woken when its index is \
+             applied or covered by a snapshot, and the task that applies entries must never block.",
+            entry.index
+        )))
+    }
+
+    /// Follows a call that is committed again and again.
+    fn follow_commits(&mut self) -> End {
+        let mut entries = self.evidence.entries_of(self.call);
+        entries.retain(|entry| entry.committed.is_some());
+        let ([first, .., last], false) = (&entries[..], self.call.key.is_empty()) else {
+            return End(None);
+        };
+        self.findings.add(first.at, self.evidence.describe_entry(first, "it"));
+        self.findings.blocked.push(last.server.to_owned());
+        End((last.at > self.recently).then(|| format!(
+            "Raft has committed the request {} times, but {} never reports success. The task that applies entries \
+             must keep running, and must notify the handler even if the entry is a duplicate.",
+            entries.len(),
+            server_name(last.server)
+        )))
+    }
+
+    /// Checks whether the Raft of this server's group has stopped committing.
+    fn follow_raft(&mut self, server: &str) -> Option<End> {
+        let (group, log) = (group_name(server), self.evidence.contents.log(server)?);
+        let leader = log.leader?;
+        let (name, Leader { term, commit, last_index, last_term, .. }) =
+            (server_name(leader.server), leader);
+        let sent = self.recent().filter(|message| message.from == leader.server);
+        let answering = sent.filter(|message| {
+            group_of(message.to) == group_of(server) && message.returned.is_some()
+        });
+        let answering: BTreeSet<&str> = answering.map(|message| message.to).collect();
+        let servers = self.evidence.trace.servers();
+        let size = servers.iter().filter(|other| group_of(other) == group_of(server)).count();
+        if 2 * (answering.len() + 1) <= size {
+            self.state(format!(
+                "{group} cannot commit: its last leader, {name}, gets replies from {} of {} other servers",
+                answering.len(),
+                size - 1
+            ));
+            return Some(End(None));
+        }
+        let is_stuck = commit < last_index
+            && log.committed().all(|entry| entry.committed < Some(self.recently));
+        if !is_stuck || leader.since > self.recently {
+            return None;
+        }
+        self.findings.add(leader.since, format!("{name} is the leader of term {term}"));
+        self.state(format!("its log ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
+        Some(End((last_term < term).then(|| format!(
+            "the leader of {group} has uncommitted entries from an older term, and none from its own. Raft commits \
+             older entries only together with a new one (§5.4.2), so the service must append an empty entry."
+        ))))
+    }
+
+    /// Follows the groups that wait for each other, beginning with `first`.
+    fn follow_groups(&mut self, first: u64) -> End {
+        let (mut chain, mut waits) = (vec![first], Vec::<Wait>::new());
+        loop {
+            let gid = chain[chain.len() - 1];
+            if self.is_down(gid) {
+                self.state(format!("the test has shut down group {gid}"));
+                return self.blocked_by_other_shard(&chain);
+            }
+            let evidence = self.evidence;
+            if let Some(cause) = evidence.skipped(gid, evidence.end, &mut self.findings) {
+                return End(Some(cause));
+            }
+            if let Some(end) =
+                self.follow_raft(&member(gid)).or_else(|| self.forgot_configuration(gid))
+            {
+                return end;
+            }
+            let wait = match self.wait_of(gid) {
+                Ok(Some(wait)) => wait,
+                Ok(None) => return self.follow_last_group(&chain, waits.last()),
+                Err(end) => return end,
+            };
+            let cycle = chain.iter().position(|earlier| *earlier == wait.gid);
+            chain.push(wait.gid);
+            waits.push(wait);
+            if let Some(start) = cycle {
+                let names: Vec<String> =
+                    chain[start..].iter().map(|gid| format!("group {gid}")).collect();
+                let rule = if waits[start..].iter().all(|wait| wait.is_blocked) {
+                    "A server must not hold a lock, or stop applying entries, while it waits for an RPC."
+                } else {
+                    "A group must answer requests for a shard even while it waits for other shards."
+                };
+                let cycle = names[1..].join(", which waits for ");
+                return End(Some(format!("deadlock: {} waits for {cycle}. {rule}", names[0])));
+            }
+        }
+    }
+
+    fn is_down(&self, gid: u64) -> bool {
+        let mut running = BTreeSet::new();
+        for event in self.evidence.trace.events[..self.evidence.end.event]
+            .iter()
+            .filter(|event| event.topic() == "CRASH")
+        {
+            match event.what() {
+                What::Starts if gid_of(event.server()) == Some(gid) => {
+                    running.insert(event.server())
+                }
+                What::Crashes => running.remove(event.server()),
+                _ => false,
+            };
+        }
+        running.is_empty()
+    }
+
+    /// Returns the newest configuration in a group's log. If no group's log shows configurations,
+    /// returns the newest that the group has received.
+    fn configuration(&self, gid: u64) -> u64 {
+        let evidence = self.evidence;
+        let logged =
+            |server: &str| evidence.logged_configurations(server).iter().map(|(num, _)| *num).max();
+        let is_visible = || {
+            evidence
+                .contents
+                .logs
+                .keys()
+                .any(|group| gid_of(&format!("{group}0")).is_some() && logged(group).is_some())
+        };
+        logged(&member(gid))
+            .or_else(|| evidence.shards.newest_heard(gid).filter(|_| !is_visible()))
+            .unwrap_or(0)
+    }
+
+    /// Checks whether a group fell back to an older configuration when it restarted.
+    fn forgot_configuration(&mut self, gid: u64) -> Option<End> {
+        let (evidence, newest) = (self.evidence, self.configuration(gid));
+        let logged = evidence.logged_configurations(&member(gid));
+        let (num, entry) = *logged.last().filter(|(num, _)| num + 1 < newest)?;
+        let restores = evidence.restores(entry.server);
+        let restore = restores.iter().rfind(|restore| restore.at < entry.at)?;
+        self.findings.add(restore.at, restore.describe());
+        let what = format!("configuration {num}, after {newest},");
+        self.findings.add(entry.at, evidence.describe_entry(entry, &what));
+        Some(End(Some(format!(
+            "group {gid} went back to an old configuration after it had to restore a snapshot. The configuration \
+             and the state of each shard must be saved in the snapshot and restored from it."
+        ))))
+    }
+
+    /// Returns the group's latest request to another group that arrived long ago and has no reply.
+    fn unanswered(&self, gid: u64) -> Option<&'e Message<'e>> {
+        let evidence = self.evidence;
+        let mut calls = evidence.messages.list.iter().filter(|message| Self::leaves(gid, message));
+        let last_reply = calls.clone().filter_map(|message| message.returned).max();
+        calls.rfind(|message| {
+            message.replied.or(message.dropped).is_none()
+                && message
+                    .delivered
+                    .is_some_and(|at| evidence.moment(at).micros + LONG <= evidence.end.micros)
+                && (last_reply < Some(self.recently.event) || message.sent > self.recently.event)
+        })
+    }
+
+    fn leaves(gid: u64, message: &Message<'_>) -> bool {
+        gid_of(message.from) == Some(gid) && gid_of(message.to).is_some_and(|to| to != gid)
+    }
+
+    /// Returns the group that `gid` waits for, if any, or else the end of the chain.
+    fn wait_of(&mut self, gid: u64) -> Result<Option<Wait>, End> {
+        let (evidence, num) = (self.evidence, self.configuration(gid));
+        let awaited = self.awaited(gid, num);
+        let shard = |from: u64| {
+            awaited
+                .iter()
+                .find(|(.., source)| *source == from)
+                .map(|(shard, num, _)| (*shard, *num))
+        };
+        if let Some(message) = self.unanswered(gid) {
+            let text = format!(
+                "{} sends {} to {}; it arrives, and gets no reply",
+                message.from,
+                self.request(message),
+                message.to
+            );
+            self.findings.add(evidence.moment(message.sent), text);
+            self.findings.blocked.extend([message.from, message.to].map(str::to_owned));
+            let to = gid_of(message.to).unwrap_or(0);
+            return Ok(Some(Wait { gid: to, is_blocked: true, shard: shard(to), reply: None }));
+        }
+        if let Some(&(shard, moved, from)) = awaited.first()
+            && let Some(end) = self.ignored_transfer(gid, shard, moved, from)
+        {
+            return Err(end);
+        }
+        let calls: Vec<&Message<'_>> =
+            self.recent().filter(|message| Self::leaves(gid, message)).collect();
+        let targets: BTreeSet<u64> =
+            calls.iter().filter_map(|message| gid_of(message.to)).collect();
+        if let Some(to) =
+            targets.into_iter().min_by_key(|to| (shard(*to).is_none(), self.configuration(*to)))
+        {
+            let calls: Vec<_> =
+                calls.into_iter().filter(|message| gid_of(message.to) == Some(to)).collect();
+            let leader = self.leader(&member(to)).map(|leader| leader.server);
+            let answered = calls
+                .iter()
+                .rfind(|message| Some(message.to) == leader && message.returned.is_some());
+            let message = answered.unwrap_or(&calls[calls.len() - 1]);
+            self.state(format!(
+                "group {gid}, in configuration {num}, keeps sending {} to {}; {}",
+                self.request(message),
+                message.to,
+                self.outcome(message)
+            ));
+            if let Some(leader) = leader.filter(|leader| {
+                calls.len() > 3
+                    && calls.iter().all(|other| other.to == message.to && other.to != *leader)
+            }) {
+                return Err(End(Some(format!(
+                    "group {gid} calls only {}, but the leader of that group is {leader}. It must try every server \
+                     of the other group.",
+                    message.to
+                ))));
+            }
+            return Ok(Some(Wait {
+                gid: to,
+                is_blocked: false,
+                shard: shard(to),
+                reply: self.reply(message),
+            }));
+        }
+        if let Some(&(shard, moved, from)) = awaited.first() {
+            self.state(format!("group {gid} lacks shard {shard}, which configuration {moved} moves to it from group {from}"));
+            return Ok(Some(Wait {
+                gid: from,
+                is_blocked: false,
+                shard: Some((shard, moved)),
+                reply: None,
+            }));
+        }
+        // A shard without data cannot be seen in messages, but it cannot have moved yet if the
+        // other group has not reached the configuration.
+        let moves = evidence.shards.all().flat_map(|shard| {
+            evidence.shards.moves(shard).into_iter().map(move |step| (shard, step))
+        });
+        let mut partners =
+            moves.filter(|(_, step)| step.num == num && (step.from == gid || step.to == gid));
+        let partner = |step: &Move| if step.to == gid { step.from } else { step.to };
+        let Some((shard, step)) =
+            partners.find(|(_, step)| self.configuration(partner(step)) < num)
+        else {
+            return Ok(None);
+        };
+        let to = partner(&step);
+        self.state(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
+        Ok(Some(Wait { gid: to, is_blocked: false, shard: None, reply: None }))
+    }
+
+    /// Returns whether a payload has a value that was written to this shard before `until`.
+    fn has_data(&self, bytes: &[u8], shard: u64, until: Moment) -> Option<bool> {
+        let evidence = self.evidence;
+        let writes = evidence
+            .calls
+            .iter()
+            .filter(|call| call.is_write() && evidence.shards.of_key(call.key) == shard);
+        let writes: Vec<&Call<'_>> = writes.filter(|call| !call.value.is_empty()).collect();
+        writes.iter().any(|call| call.has_ended(until.event)).then(|| {
+            writes.iter().any(|call| {
+                contains_string(bytes, call.key) && contains(bytes, call.value.as_bytes())
+            })
+        })
+    }
+
+    /// Returns the shards whose data the group should have in configuration `num` but has never
+    /// committed, each with the configuration that moves it and its previous owner.
+    fn awaited(&self, gid: u64, num: u64) -> Vec<(u64, u64, u64)> {
+        let evidence = self.evidence;
+        let Some(log) = evidence.contents.log(&member(gid)) else { return Vec::new() };
+        let logged = evidence.logged_configurations(&member(gid));
+        let awaited = evidence.shards.all().filter_map(|shard| {
+            let step = evidence
+                .shards
+                .moves(shard)
+                .into_iter()
+                .rfind(|step| step.num <= num)
+                .filter(|step| step.to == gid)?;
+            let made = evidence.shards.made(step.num)?;
+            if self.has_data(&[], shard, made).is_none() {
+                // A shard without data cannot be recognized, but it needs some message.
+                let mut messages = evidence
+                    .contents
+                    .transfers
+                    .iter()
+                    .filter(|message| gid_of(message.to) == Some(gid));
+                let before = evidence.shards.made(step.num - 1).unwrap_or(made);
+                let is_sent = messages
+                    .any(|message| message.at > before && gid_of(message.from) == Some(step.from));
+                return (!is_sent).then_some((shard, step.num, step.from));
+            }
+            let since = logged
+                .iter()
+                .find(|(num, _)| *num + 1 == step.num)
+                .map_or(0, |(_, entry)| entry.index);
+            let arrival = self.arrivals(gid, shard, step.num).next().map(|transfer| transfer.at);
+            let is_installed = log.committed().any(|entry| {
+                entry.index > since
+                    && arrival.is_some_and(|at| entry.at >= at)
+                    && self.has_data(&entry.bytes, shard, made) == Some(true)
+                    && !self.is_request(entry.at)
+            });
+            (!is_installed && evidence.sees_entries()).then_some((shard, step.num, step.from))
+        });
+        let mut awaited: Vec<_> = awaited.collect();
+        awaited.sort_by_key(|(shard, ..)| *shard != evidence.shards.of_key(self.call.key));
+        awaited
+    }
+
+    /// Returns whether the entry sent at this moment is the request of a call that is still pending.
+    fn is_request(&self, at: Moment) -> bool {
+        let pending = self
+            .evidence
+            .calls
+            .iter()
+            .filter(|call| call.is_write() && call.at < at && !call.has_ended(at.event));
+        pending.flat_map(|call| self.evidence.entries_of(call)).any(|entry| entry.at == at)
+    }
+
+    /// Returns the messages that brought the shard's data to the group for configuration `num`.
+    fn arrivals(
+        &self,
+        gid: u64,
+        shard: u64,
+        num: u64,
+    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
+        let made = self.evidence.shards.made(num).unwrap_or(self.evidence.end);
+        let before = self.evidence.shards.made(num - 1).unwrap_or(made);
+        self.evidence.contents.transfers.iter().filter(move |transfer| {
+            transfer.at > before
+                && gid_of(transfer.to) == Some(gid)
+                && self.has_data(&transfer.bytes, shard, made) == Some(true)
+        })
+    }
+
+    /// Checks whether a shard's data reached the group, which never committed it.
+    fn ignored_transfer(&mut self, gid: u64, shard: u64, num: u64, source: u64) -> Option<End> {
+        let made = self.evidence.shards.made(num)?;
+        let Transfer { at, from, to, .. } = self
+            .arrivals(gid, shard, num)
+            .next_back()
+            .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
+        let leader = self.leader(to)?.server;
+        let is_misdirected = self
+            .arrivals(gid, shard, num)
+            .all(|transfer| transfer.at < self.recently || transfer.to != leader);
+        if *at > self.recently && is_misdirected {
+            // The sender's own requests show this better.
+            return None;
+        }
+        self.findings.add(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
+        let logged = self.evidence.logged_configurations(to);
+        if let Some((_, entry)) = logged.iter().find(|(logged, _)| *logged == num) {
+            self.findings.add(
+                entry.at,
+                self.evidence.describe_entry(entry, &format!("configuration {num}")),
+            );
+        }
+        Some(End(Some(if *at > self.recently {
+            format!(
+                "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
+            )
+        } else {
+            format!(
+                "the data of shard {shard} reached group {gid} but was never committed there, and it is not sent \
+                 again. A transfer is complete only when the new owner has committed and installed it."
+            )
+        })))
+    }
+
+    /// Checks whether the first group has the call's shard, and only waits for other shards.
+    fn blocked_by_other_shard(&self, chain: &[u64]) -> End {
+        let (shards, owner) = (&self.evidence.shards, chain[0]);
+        let (shard, num) = (shards.of_key(self.call.key), self.configuration(owner));
+        let is_ready = chain.len() > 1
+            && num >= shards.owned_since(shard)
+            && shards.moves(shard).last().is_none_or(|step| {
+                !self.is_down(step.from) || self.arrivals(owner, shard, step.num).next().is_some()
+            })
+            && self.awaited(owner, num).iter().all(|(other, ..)| *other != shard);
+        End(is_ready.then(|| format!(
+            "group {owner} has shard {shard}, but does not serve it while it waits for a group that is down. It \
+             must serve each shard as soon as it has it, even if others are missing."
+        )))
+    }
+
+    /// Diagnoses the group at the end of the chain, which waits for no other group.
+    fn follow_last_group(&mut self, chain: &[u64], wait: Option<&Wait>) -> End {
+        let (evidence, gid) = (self.evidence, chain[chain.len() - 1]);
+        let num = self.configuration(gid);
+        let Some(wait) = wait else {
+            let needed = evidence.shards.owned_since(evidence.shards.of_key(self.call.key));
+            return if num < needed {
+                self.follow_polling(gid, num, needed)
+            } else {
+                self.follow_owner(gid, num)
+            };
+        };
+        let waiter = chain[chain.len() - 2];
+        let needed = self.configuration(waiter);
+        if num < wait.shard.map_or(needed, |(_, moved)| moved) {
+            return self.follow_polling(gid, num, needed);
+        }
+        self.state(format!(
+            "group {gid} is in configuration {num}, and sends no requests to other groups"
+        ));
+        if wait.is_blocked {
+            return End(None);
+        }
+        let Some((shard, moved)) = wait.shard else {
+            return End(wait.reply.as_ref().filter(|_| num > needed).map(|reply| format!(
+                "group {waiter} repeats a request of configuration {needed} for ever, and group {gid}, which is \
+                 already in configuration {num}, replies {reply}. A request from an older configuration must \
+                 get a reply that lets the sender finish."
+            )));
+        };
+        let made = evidence.shards.made(moved).unwrap_or(evidence.end);
+        let leader = self.leader(&member(gid)).map(|leader| leader.server);
+        let snapshots: Vec<_> =
+            leader.into_iter().flat_map(|leader| evidence.snapshots_of(leader)).collect();
+        let has_data = |bytes: &[u8]| self.has_data(bytes, shard, made) == Some(true);
+        let kept = snapshots.iter().rposition(|snapshot| has_data(&snapshot.bytes));
+        if let Some(lacking) = kept.and_then(|kept| snapshots.get(kept + 1)) {
+            let text = format!(
+                "{} has saved a {}, its first without shard {shard}",
+                lacking.server,
+                snapshot_name(lacking)
+            );
+            self.findings.add(lacking.at, text);
+            let restores = evidence.restores(lacking.server);
+            if let Some(restore) =
+                restores.iter().rfind(|restore| restore.is_restart && restore.at > made)
+            {
+                self.findings.add(restore.at, restore.describe());
+            }
+            return End(Some(format!(
+                "group {gid} no longer stores shard {shard}, which group {waiter} has never received. A group must \
+                 keep a shard, also in its snapshots, until the new owner has committed it."
+            )));
+        }
+        End(Some(format!(
+            "group {gid} has taken configuration {moved}, but never hands shard {shard} over to group {waiter}. It \
+             must keep the shard and offer it until the new owner has it, also in later configurations."
+        )))
+    }
+
+    /// Diagnoses a group that stays in configuration `num` although `needed` exists.
+    fn follow_polling(&mut self, gid: u64, num: u64, needed: u64) -> End {
+        let (evidence, next) = (self.evidence, num + 1);
+        self.state(format!("group {gid} has never taken configuration {next}, and needs {needed}"));
+        let mut queries =
+            evidence.messages.list.iter().filter(|message| {
+                gid_of(message.from) == Some(gid) && self.is_controller(message.to)
+            });
+        let last = queries.next_back();
+        let Some(last) = last.filter(|last| last.sent > self.recently.event) else {
+            let Some(last) = last else {
+                return End(Some(format!(
+                    "group {gid} has never taken configuration {next}: none of its requests has reached the \
+                     controller. The polling task must keep running on every server, because any may become the leader."
+                )));
+            };
+            let at = evidence.moment(last.sent);
+            self.findings.add(
+                at,
+                format!(
+                    "{} sends the group's last request to the controller; {}",
+                    last.from,
+                    self.outcome(last)
+                ),
+            );
+            if last.returned.or(last.dropped).is_none() {
+                self.findings.blocked.extend([last.from, last.to].map(str::to_owned));
+                return self.follow_raft(last.to).unwrap_or(End(None));
+            }
+            self.findings
+                .blocked
+                .extend(self.leader(last.from).map(|leader| leader.server.to_owned()));
+            if let Some(leader) = self.leader(last.from).filter(|leader| leader.since > at) {
+                self.findings.add(
+                    leader.since,
+                    format!("{} is the leader of term {}", leader.server, leader.term),
+                );
+            }
+            return End(Some(format!(
+                "group {gid} has stopped asking the controller for configuration {next}, and calls no other group \
+                 either. Its leader must poll again as soon as the transfers of configuration {num} are done."
+            )));
+        };
+        self.state(format!("{} keeps sending {} to the controller", last.from, self.request(last)));
+        if let Some(end) = self.follow_raft(last.to) {
+            return end;
+        }
+        End(evidence.shards.newest_heard(gid).filter(|heard| *heard >= next).map(|heard| format!(
+            "group {gid} has received configuration {heard} from the controller, but never commits configuration \
+             {next} in its log."
+        )))
+    }
+
+    /// Diagnoses a group that has the shard and its configuration, but does not serve it.
+    fn follow_owner(&mut self, gid: u64, num: u64) -> End {
+        let evidence = self.evidence;
+        self.state(format!(
+            "group {gid} is in configuration {num}, and sends no requests to other groups"
+        ));
+        let served =
+            evidence.calls.iter().filter(|call| call.answered_by().and_then(gid_of) == Some(gid));
+        let last = served.filter_map(|call| Some((call.answered_at()?, call.answered_by()?))).max();
+        if let Some((at, server)) = last {
+            self.findings.add(at, format!("{server} is the last of its group to serve a call"));
+        }
+        if let Some(leader) = self.leader(&member(gid)) {
+            let restores = evidence.restores(leader.server);
+            self.findings
+                .lines
+                .extend(restores.last().map(|restore| Line::at(restore.at, restore.describe())));
+            self.findings.blocked.push(leader.server.to_owned());
+        }
+        End(None)
+    }
+}

@@ -1,0 +1,125 @@
+//! Diagnoses logs and snapshots that have grown too large.
+
+use super::{
+    Diagnosis,
+    contents::{contains, group_of},
+    evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
+    lost::DISTINCT,
+};
+use crate::gid_of;
+
+impl Evidence<'_> {
+    /// Diagnoses the server that has the most bytes of committed entries after its last snapshot.
+    pub(super) fn long_log(&self) -> Option<Diagnosis> {
+        let servers = self.trace.servers();
+        // The controller takes no snapshots.
+        let services =
+            servers.iter().filter(|server| !self.has_shards() || gid_of(server).is_some());
+        let backlogs = services.filter_map(|server| {
+            let snapshot = self.snapshots_of(server).next_back();
+            let entries = self.contents.log(server)?.committed();
+            let later = entries.filter(|entry| {
+                snapshot.is_none_or(|last| {
+                    last.index.map_or(entry.at > last.at, |index| entry.index > index)
+                })
+            });
+            Some((server, snapshot, later.collect::<Vec<_>>()))
+        });
+        let (server, snapshot, entries) = backlogs.max_by_key(|(.., entries)| {
+            entries.iter().map(|entry| entry.bytes.len()).sum::<usize>()
+        })?;
+        let (first, last) = (entries.first()?, entries.last()?);
+        let (name, group, count) = (server_name(server), group_name(server), entries.len());
+        let mut findings = Findings::default();
+        if let Some(snapshot) = snapshot {
+            findings
+                .add(snapshot.at, format!("{name} has saved its last {}", snapshot_name(snapshot)));
+        }
+        let bytes: usize = entries.iter().map(|entry| entry.bytes.len()).sum();
+        let text = format!(
+            "{group} has committed entries {} to {}, with {bytes} bytes of commands",
+            first.index, last.index
+        );
+        findings.add(last.at, text);
+        // The newer half of the entries is certainly past the limit.
+        let since = entries[count / 2].at;
+        let calls = self
+            .calls
+            .iter()
+            .flat_map(|call| call.attempts.iter().map(move |attempt| (call, attempt)));
+        let replies = calls.filter(|(_, attempt)| {
+            attempt.to == last.server
+                && attempt.returned().is_some()
+                && (Some(since)..Some(last.at)).contains(&attempt.replied)
+        });
+        let (rejected, served): (Vec<_>, Vec<_>) =
+            replies.partition(|(call, attempt)| call.is_retried(attempt));
+        let mut snapshots = self
+            .contents
+            .snapshots
+            .iter()
+            .filter(|other| group_of(other.server) == group_of(server));
+        let cause = match (rejected.last(), snapshots.next_back()) {
+            (Some((_, attempt)), newest)
+                if served.is_empty() && newest.is_none_or(|newest| newest.at < since) =>
+            {
+                let text = format!(
+                    "from here on, {} rejects all {} requests, the last with {}",
+                    server_name(last.server),
+                    rejected.len(),
+                    shown(attempt.reply)
+                );
+                findings.add(since, text);
+                Some(format!(
+                    "{group} took no snapshot while its log grew by requests that it rejected. The size of the \
+                     Raft state must be checked after every entry, including a rejected one."
+                ))
+            }
+            (_, None) => Some(format!(
+                "no server of {group} has ever saved a snapshot. The service must call Raft's snapshot() when the \
+                 Raft state reaches maxraftstate."
+            )),
+            (_, Some(newest)) if newest.at > since && newest.server != server => {
+                findings.add(
+                    newest.at,
+                    format!("{} has saved a {}", server_name(newest.server), snapshot_name(newest)),
+                );
+                None
+            }
+            _ => None,
+        };
+        let summary = format!("{name} has no snapshot of the last {count} committed entries");
+        Some(Diagnosis::new(summary, findings, cause))
+    }
+
+    /// Diagnoses snapshots that still have the values of shards that belong to other groups.
+    pub(super) fn kept_shards(&self) -> Option<Diagnosis> {
+        let (mut findings, mut groups) = (Findings::default(), Vec::new());
+        for server in self.trace.servers() {
+            let (Some(gid), Some(snapshot)) =
+                (gid_of(&server), self.snapshots_of(&server).next_back())
+            else {
+                continue;
+            };
+            let foreign = self.calls.iter().filter(|call| {
+                call.op == "Put"
+                    && call.value.len() >= DISTINCT
+                    && self.shards.owner(u64::MAX, self.shards.of_key(call.key)) != gid
+                    && contains(&snapshot.bytes, call.value.as_bytes())
+            });
+            let keys: Vec<&str> = foreign.map(|call| call.key).collect();
+            if let Some(key) = keys.first().filter(|_| !groups.contains(&gid)) {
+                let (name, count) = (snapshot_name(snapshot), keys.len());
+                let text = format!(
+                    "{server} has saved its last {name}, with {count} such values, one of key '{key}'"
+                );
+                findings.add(snapshot.at, text);
+                groups.push(gid);
+            }
+        }
+        let summary = "snapshots have values of shards that belong to other groups".to_owned();
+        let cause = "a group still stores values of shards that it has given away. It must delete a shard once the \
+                     new owner has it, keep no copies in saved replies, and then take a snapshot.";
+        (!groups.is_empty()).then(|| Diagnosis::new(summary, findings, Some(cause.to_owned())))
+    }
+}

@@ -1,0 +1,358 @@
+//! Tests the diagnoses on small scripted runs, each with one usual bug.
+
+use std::collections::BTreeMap;
+
+use super::*;
+use crate::{history::contents::encoded_number, payload};
+
+const A: &str = "server-100-0";
+const B: &str = "server-101-0";
+const ID: u64 = 7_000_000_000;
+
+/// Builds a trace step by step. All calls are those of one client on key `0`.
+#[derive(Default)]
+struct Script {
+    events: Vec<Value>,
+    millis: u64,
+    messages: u64,
+    sequence: u64,
+    /// The current call's operation and value.
+    call: (&'static str, &'static str),
+    /// The last index of each server's log.
+    indexes: BTreeMap<&'static str, u64>,
+}
+
+fn string(text: &str) -> Vec<u8> {
+    [&encoded_number(text.len() as u64), text.as_bytes()].concat()
+}
+
+/// Returns the bytes of a snapshot or a shard with this value, and perhaps the session table.
+fn state(value: &str, has_sessions: bool) -> Vec<u8> {
+    [string("0"), string(value), if has_sessions { encoded_number(ID) } else { Vec::new() }]
+        .concat()
+}
+
+impl Script {
+    fn add(&mut self, mut event: Value) -> &mut Self {
+        self.millis += 1;
+        event["t"] = json!(self.millis);
+        self.events.push(event);
+        self
+    }
+
+    fn payload(&mut self, name: &str, stream: &str, bytes: &[u8], mut event: Value) -> &mut Self {
+        for (field, text) in [
+            ("topic", "DATA"),
+            ("event", name),
+            ("stream", stream),
+            ("data", &payload::encode(&[], bytes)),
+        ] {
+            event[field] = json!(text);
+        }
+        // A payload follows an event of its own moment.
+        self.add(json!({"topic": "NOTE", "event": "tick"})).add(event)
+    }
+
+    fn call(&mut self, op: &'static str, value: &'static str) -> &mut Self {
+        (self.call, self.sequence) = ((op, value), self.sequence + 1);
+        self.add(call(0, "client 0", op, value))
+    }
+
+    /// Sends a request and delivers it. Returns its number.
+    fn send(&mut self, from: &str, to: &str, says: &str) -> u64 {
+        self.messages += 1;
+        let call = self.messages;
+        self.add(json!({"topic": "NET", "event": "send", "call": call, "from": from, "to": to, "method": "S.append", "bytes": 30, "says": says}));
+        self.add(json!({"topic": "NET", "event": "deliver", "call": call}));
+        call
+    }
+
+    fn reply(&mut self, call: u64, says: Option<&str>) -> &mut Self {
+        let Some(says) = says else {
+            return self
+                .add(json!({"topic": "NET", "event": "drop", "call": call, "why": "reply lost"}));
+        };
+        self.add(json!({"topic": "NET", "event": "reply", "call": call, "says": says}));
+        self.add(json!({"topic": "NET", "event": "return", "call": call, "bytes": 1}))
+    }
+
+    /// A round trip from `server` to server 1 of its group.
+    fn heartbeat(&mut self, server: &str) -> &mut Self {
+        let call = self.send(server, &format!("{}1", &server[..server.len() - 1]), "");
+        self.reply(call, Some("true"))
+    }
+
+    /// `server` sends an entry of term 1, and commits it if `is_committed` is true.
+    fn entry(&mut self, server: &'static str, bytes: &[u8], is_committed: bool) -> &mut Self {
+        let index = *self.indexes.entry(server).and_modify(|index| *index += 1).or_insert(1);
+        self.payload("entry", server, bytes, json!({"index": index, "term": 1, "prev_term": 1}));
+        self.heartbeat(server).log(server, 1, index - u64::from(!is_committed), (index, 1))
+    }
+
+    fn log(&mut self, server: &str, term: u64, commit: u64, last: (u64, u64)) -> &mut Self {
+        self.payload(
+            "log",
+            server,
+            &[],
+            json!({"term": term, "commit": commit, "last_index": last.0, "last_term": last.1}),
+        )
+    }
+
+    fn request(&mut self, server: &str) -> u64 {
+        self.send("client 0", server, &format!("client={ID} seq={} key=\"0\"", self.sequence))
+    }
+
+    fn command(&self) -> Vec<u8> {
+        state(self.call.1, true)
+    }
+
+    /// An attempt of the current call that `server` commits.
+    fn attempt(&mut self, server: &'static str, reply: Option<&str>) -> &mut Self {
+        let (call, command) = (self.request(server), self.command());
+        self.entry(server, &command, true).reply(call, reply)
+    }
+
+    fn returns(&mut self, output: &str) -> &mut Self {
+        self.add(answer(0, "client 0", self.call.0, output))
+    }
+
+    fn write(&mut self, server: &'static str, op: &'static str, value: &'static str) -> &mut Self {
+        self.call(op, value).attempt(server, Some("Ok")).returns("")
+    }
+
+    fn snapshot(&mut self, server: &str, index: u64, bytes: &[u8]) -> &mut Self {
+        self.payload("snapshot", server, bytes, json!({"index": index}))
+    }
+
+    fn start(&mut self, server: &str) -> &mut Self {
+        self.add(json!({"topic": "CRASH", "event": "start", "server": server}))
+    }
+
+    /// Creates a configuration that gives all shards to `owner`, and lets these groups commit it.
+    fn configure(&mut self, num: u64, owner: u64, leaders: &[&'static str]) -> &mut Self {
+        self.add(configuration(0, num, owner));
+        let bytes: Vec<u8> =
+            [num].into_iter().chain([owner; 10]).flat_map(encoded_number).collect();
+        for leader in leaders {
+            self.add(hears(0, leader, num)).entry(leader, &bytes, true);
+        }
+        self
+    }
+
+    fn transfer(&mut self, bytes: &[u8]) -> &mut Self {
+        self.payload("message", A, bytes, json!({"to": B})).entry(B, bytes, true)
+    }
+
+    fn fail(&mut self, why: &str) -> Diagnosis {
+        self.events.push(json!({"t": self.millis, "topic": "TEST", "event": "failure", "why": why, "file": "tests/a.rs"}));
+        diagnose(&trace(&self.events)).expect("the failure is diagnosed")
+    }
+
+    /// Ends the run with a Get that returns a wrong value.
+    fn read(&mut self, server: &'static str, output: &str) -> Diagnosis {
+        self.call("Get", "").attempt(server, Some("Ok")).returns(output).fail("Get(0): expected:")
+    }
+
+    /// Ends the run after 100 s in which `server` rejects a Get and both leaders send heartbeats.
+    fn hang(&mut self, server: &str) -> Diagnosis {
+        self.call("Get", "").millis += 100_000;
+        let call = self.request(server);
+        self.reply(call, Some("WrongGroup"))
+            .heartbeat(A)
+            .heartbeat(B)
+            .fail("test took longer than 120 seconds")
+    }
+}
+
+/// Returns a run of Lab 3 that has written `first`.
+fn single() -> Script {
+    let mut script = Script::default();
+    script.write("0", "Put", "first");
+    script
+}
+
+/// Returns a run of Lab 4B in which group 100 has written `first`.
+fn sharded() -> Script {
+    let mut script = Script::default();
+    script.start(A).start(B).configure(1, 100, &[A, B]).write(A, "Put", "first");
+    script
+}
+
+#[track_caller]
+fn names(diagnosis: &Diagnosis, cause: &str) {
+    assert!(
+        diagnosis.cause.as_ref().is_some_and(|text| text.contains(cause)),
+        "{cause}:\n{diagnosis}"
+    );
+}
+
+#[test]
+fn without_evidence_the_facts_are_given_and_no_cause() {
+    let diagnosis = single().write("0", "Append", "second").read("0", "first");
+    assert_eq!(diagnosis.cause, None);
+    contains(
+        &diagnosis.to_string(),
+        &["append('0', 'second') was acknowledged", "log entry 2 of term 1", "cause: not known"],
+    );
+}
+
+#[test]
+fn the_doubled_write_is_found_among_equal_ones() {
+    let mut script = single();
+    script.write("0", "Append", "s").write("0", "Append", "t");
+    script.call("Append", "s").attempt("0", None).attempt("0", Some("Ok")).returns("");
+    names(&script.write("0", "Append", "u").read("0", "firststssu"), "entries 4 and 5");
+}
+
+#[test]
+fn a_clerk_that_renumbers_a_retry_is_named() {
+    let mut script = single();
+    script.call("Append", "second").attempt("0", None).sequence += 1;
+    names(
+        &script.attempt("0", Some("Ok")).returns("").read("0", "firstsecondsecond"),
+        "the clerk changed",
+    );
+}
+
+#[test]
+fn a_session_table_is_looked_for_in_the_snapshot() {
+    for (has_sessions, cause) in
+        [(false, "must be part of the snapshot"), (true, "must be restored from")]
+    {
+        let mut script = single();
+        script.call("Append", "second").attempt("0", None);
+        script.snapshot("0", 2, &state("firstsecond", has_sessions)).start("0");
+        names(&script.attempt("0", Some("Ok")).returns("").read("0", "firstsecondsecond"), cause);
+    }
+}
+
+#[test]
+fn a_session_table_is_looked_for_in_the_transfer() {
+    for (has_sessions, cause) in [(false, "must move with the shard"), (true, "must merge")] {
+        let mut script = sharded();
+        script.call("Append", "second").attempt(A, None).configure(2, 101, &[A, B]);
+        script.transfer(&state("firstsecond", has_sessions)).attempt(B, Some("Ok")).returns("");
+        names(&script.read(B, "firstsecondsecond"), cause);
+    }
+}
+
+#[test]
+fn a_wrong_snapshot_is_told_from_one_that_is_not_restored() {
+    for (index, saved, read, cause) in [
+        (2, "firstsecond", "", "must restore its whole state"),
+        (2, "first", "first", "lacks the effect of that very entry"),
+        (1, "firstsecond", "firstsecondsecond", "already has the effect of entry 2"),
+        (2, "", "", "must contain the key/value data"),
+    ] {
+        let mut script = single();
+        script.write("0", "Append", "second").snapshot("0", index, &state(saved, true));
+        names(&script.start("0").read("0", read), cause);
+    }
+}
+
+#[test]
+fn a_success_for_a_replaced_entry_is_named() {
+    let mut script = single();
+    let (call, command) = (script.call("Append", "second").request("0"), script.command());
+    script.entry("0", &command, false);
+    script.payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
+    script.log("1", 2, 2, (2, 2)).reply(call, Some("Ok")).returns("").indexes.insert("1", 2);
+    names(&script.read("1", "first"), "another command took that index");
+}
+
+#[test]
+fn a_read_without_the_log_is_named() {
+    let mut script = single();
+    let call = script.write("0", "Append", "second").call("Get", "").request("1");
+    names(
+        &script.reply(call, Some("Ok")).returns("first").fail("Get(0): expected:"),
+        "from its local state",
+    );
+}
+
+#[test]
+fn a_write_after_the_shard_has_left_is_named() {
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]).write(A, "Append", "second").transfer(&state("first", true));
+    names(&script.read(B, "first"), "Ownership must be checked when the entry is applied");
+}
+
+#[test]
+fn a_shard_that_is_served_early_is_told_from_one_that_is_installed_twice() {
+    names(&sharded().configure(2, 101, &[A, B]).read(B, ""), "no message had brought it");
+    for (is_installed, cause) in [(false, "until it has installed"), (true, "installed only once")]
+    {
+        let (mut script, shard) = (sharded(), state("first", true));
+        script.configure(2, 101, &[A, B]);
+        if is_installed {
+            script.transfer(&shard);
+        }
+        names(&script.write(B, "Append", "second").transfer(&shard).read(B, "first"), cause);
+    }
+}
+
+#[test]
+fn a_rejection_that_counts_as_done_is_named() {
+    let mut script = sharded();
+    script
+        .call("Append", "second")
+        .attempt(A, Some("WrongGroup"))
+        .attempt(A, Some("Ok"))
+        .returns("");
+    names(&script.read(A, "first"), "A rejected request must not be recorded");
+}
+
+#[test]
+fn a_hang_is_followed_to_the_group_that_does_not_poll() {
+    let diagnosis = sharded().configure(2, 101, &[B]).hang(B);
+    names(&diagnosis, "group 100 has never taken configuration 2");
+    contains(&diagnosis.to_string(), &["group 101 lacks shard 8"]);
+}
+
+#[test]
+fn an_uncommitted_tail_from_an_older_term_is_named() {
+    let mut script = sharded();
+    script.configure(2, 101, &[B]).entry(A, b"tail", false).log(A, 2, 2, (3, 1));
+    names(&script.hang(B), "uncommitted entries from an older term");
+}
+
+#[test]
+fn groups_that_wait_for_each_other_are_a_deadlock() {
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]).send(A, B, "push");
+    script.send(B, A, "pull");
+    let diagnosis = script.hang(B);
+    names(&diagnosis, "deadlock: group 101 waits for group 100, which waits for group 101");
+    assert!(diagnosis.blocked.contains(&A.to_owned()), "{:?}", diagnosis.blocked);
+}
+
+#[test]
+fn a_shard_that_is_deleted_before_it_has_arrived_is_named() {
+    let mut script = sharded();
+    script
+        .snapshot(A, 2, &state("first", true))
+        .configure(2, 101, &[A, B])
+        .snapshot(A, 3, b"empty");
+    names(&script.hang(B), "group 100 no longer stores shard 8");
+}
+
+#[test]
+fn a_log_of_rejected_requests_is_named() {
+    let mut script = sharded();
+    script.snapshot(A, 2, &state("first", true)).call("Get", "");
+    for _ in 0..8 {
+        script.attempt(A, Some("WrongGroup"));
+    }
+    names(&script.fail("logs were not trimmed"), "including a rejected one");
+}
+
+#[test]
+fn a_write_that_a_concurrent_put_may_have_replaced_is_not_lost() {
+    let mut script = single();
+    script.add(call(0, "client 1", "Put", "other")).write("0", "Append", "second");
+    script.call("Get", "").attempt("0", Some("Ok")).returns("other");
+    script
+        .events
+        .push(json!({"t": script.millis, "topic": "TEST", "event": "failure", "why": "Get("}));
+    assert_eq!(diagnose(&trace(&script.events)), None);
+}
