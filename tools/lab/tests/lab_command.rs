@@ -270,7 +270,7 @@ fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
     if Path::new("/dev/full").exists() {
         let output = lab.run(&["test", "TestCarelessCode", "--trace", "/dev/full"]);
         assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
-        contains(&text(&output.stdout), &["note: the trace is not whole", "runs: 1 passed"]);
+        contains(&text(&output.stdout), &["note: the trace is incomplete", "runs: 1 passed"]);
     }
 }
 

@@ -157,7 +157,7 @@ fn an_old_election_is_left_out() {
     assert_eq!(
         run.answer(2000),
         "server 2 is not the leader at 2.000 s: it follows server 0, heard from last at 0.101 s; it has not stood for election since\n  \
-         since then it has refused 1 vote, last at 0.201 s; a refusal does not put off its own election (Followers 2; §5.2)\n"
+         since then it has refused 1 vote, last at 0.201 s; refusing a vote must not reset its election timer (Followers 2; §5.2)\n"
     );
 }
 

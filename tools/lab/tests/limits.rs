@@ -44,7 +44,7 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
         ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
         ("TestFixtureYield", "time stands still at 0.000 s: a loop whose awaits never wait"),
         ("TestFixtureDeadlock", "time stands still at 0.000 s: a blocking call that never returns"),
-        ("TestFixtureSpawn", "somebody spawns tasks in a loop that never waits"),
+        ("TestFixtureSpawn", "a loop spawns tasks without ever waiting"),
     ] {
         contains(&expect(1, &["test", fixture, "--timeout", "1"]), &[why, "kind: hang"]);
     }
@@ -81,7 +81,7 @@ fn slow_code_is_not_endless() {
         &printed,
         &[
             // The exact count and time depend on the machine.
-            "too slow: 1 s of processor time for ",
+            "too slow: 1 s of CPU time for ",
             " operations, in 0.",
             " s of its clock",
             "    most often it was at tests/suites/ground-suite/src/sim/fixtures.rs:",

@@ -97,7 +97,7 @@ fn a_task_is_found_however_it_was_started() {
 fn what_never_wakes_anybody_is_called_that() {
     contains(
         &expect(1, &["test", "TestFixtureHang"]),
-        &["    the test waits for something that never wakes anybody\n"],
+        &["    the test waits for something that can never wake it\n"],
     );
 }
 

@@ -136,7 +136,7 @@ fn a_wait_for_what_never_comes() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureHang",
-        first: &["every task waits for something that never comes", "kind: deadlock"],
+        first: &["every task is waiting, and nothing can wake any of them", "kind: deadlock"],
         cause: &[
             "waiting for an event that never comes at tests/suites/ground-suite/src/sim/fixtures.rs:",
         ],
@@ -210,7 +210,7 @@ fn code_that_is_too_slow() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureWork",
-        first: &["too slow: 4 s of processor time for ", "kind: too slow"],
+        first: &["too slow: 4 s of CPU time for ", "kind: too slow"],
         cause: &["most often it was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
     });
 }

@@ -6,7 +6,7 @@ use crate::{
     Broken, Call, Rule,
     group::Group,
     messages::{Command, Reply},
-    server::{Before, Moment},
+    server::{Moment, StateBeforeRequest},
     stale,
     timers::{self, Reason},
 };
@@ -21,7 +21,7 @@ pub(crate) fn answers(
     group: &mut Group,
     call: &Call,
     asked: u64,
-    (before, reply): (Before, Reply),
+    (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
 ) {
     let Some(term) = reply.term else { return };
@@ -152,7 +152,7 @@ pub(crate) fn other_command(
         return None;
     }
     let why = format!(
-        "server {} has accepted the leader's log up to entry {entry} of term {term}, and applies another command there: it has ignored the term of the entry before, or kept a conflicting one",
+        "server {} has accepted the leader's log up to entry {entry} of term {term}, and applies another command there: it did not check the previous entry's term, or it kept a conflicting entry",
         server.name
     );
     Some(Broken::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))

@@ -5,9 +5,9 @@ use std::time::Duration;
 use crate::{
     Broken, Call, Rule, all_servers,
     group::Group,
-    messages::{Entry, Place, Reply},
+    messages::{Entry, LogPosition, Reply},
     request_vote::entry,
-    server::{Before, Moment},
+    server::{Moment, StateBeforeRequest},
     stale::{self, StaleRequest},
 };
 
@@ -15,7 +15,7 @@ use crate::{
 #[derive(Clone, Copy)]
 pub(crate) struct Append<'a> {
     pub(crate) term: u64,
-    pub(crate) prev: Option<Place>,
+    pub(crate) prev: Option<LogPosition>,
     pub(crate) entries: Option<&'a [Entry]>,
     pub(crate) count: Option<usize>,
     pub(crate) commit: Option<i64>,
@@ -23,7 +23,7 @@ pub(crate) struct Append<'a> {
 
 impl<'a> Append<'a> {
     /// Returns the previous entry's position and the new entries, if both are readable.
-    fn read(self) -> Option<(Place, &'a [Entry])> {
+    fn read(self) -> Option<(LogPosition, &'a [Entry])> {
         Some((self.prev?, self.entries?))
     }
 
@@ -41,7 +41,7 @@ pub(crate) fn arrived(
     call: &Call,
     append: Append<'_>,
     at: Duration,
-) -> Option<Place> {
+) -> Option<LogPosition> {
     let before_first = group.indices.before_first();
     let server = &mut group.servers[call.to];
     server.appends += 1;
@@ -88,7 +88,8 @@ pub(crate) fn arrived(
             group.kept.note(Rule::Conflict);
         }
     }
-    let is_short = end_max.filter(|end| *end < prev.index).map(|index| Place { term: 0, index });
+    let is_short =
+        end_max.filter(|end| *end < prev.index).map(|index| LogPosition { term: 0, index });
     conflict.filter(|place| place.index == prev.index).or(is_short)
 }
 
@@ -98,7 +99,7 @@ pub(crate) fn answered(
     number: u64,
     call: &Call,
     append: Append<'_>,
-    (before, reply): (Before, Reply),
+    (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
 ) -> Option<Broken> {
     let Append { term, .. } = append;
@@ -159,7 +160,7 @@ fn old_leader(
     group: &Group,
     call: &Call,
     term: u64,
-    (before, reply): (Before, Reply),
+    (before, reply): (StateBeforeRequest, Reply),
 ) -> Option<Broken> {
     let Moment { term: known, at, .. } = before.term;
     if term >= known {
@@ -181,7 +182,7 @@ fn without_entry_before(
     group: &mut Group,
     call: &Call,
     append: Append<'_>,
-    before: Before,
+    before: StateBeforeRequest,
     at: Duration,
 ) -> Option<Broken> {
     let (prev, entries) = append.read()?;
@@ -189,11 +190,11 @@ fn without_entry_before(
     if before.appends != group.servers[call.to].appends {
         return None;
     }
-    let Place { term, index } = call.conflict?;
+    let LogPosition { term, index } = call.conflict?;
     let (follower, prev) = (group.name(call.to).to_owned(), entry(prev));
     let instead = match term {
         0 => format!("no valid request has given it entries past index {index}"),
-        _ => format!("it was last seen with {} there", entry(Place { term, index })),
+        _ => format!("it was last seen with {} there", entry(LogPosition { term, index })),
     };
     if entries.is_empty() {
         // Accepting a heartbeat may only mean that the follower recognizes the leader.

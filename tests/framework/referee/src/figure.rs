@@ -41,33 +41,33 @@ macro_rules! rules {
 
 rules! {
     RisingTerm = 2 "State, current_term", "§5.1", "a server's term never decreases";
-    StoredTerm = 2 "Persistent state", "§5.1", "a server remembers its term and its vote when it starts again";
-    StoredLog = 2 "Persistent state", "§5.3", "a server still has the entries that it has accepted when it starts again";
-    Apply = 2 "All Servers 1", "§5.3", "what is committed is applied";
+    StoredTerm = 2 "Persistent state", "§5.1", "a server remembers its term and its vote after a restart";
+    StoredLog = 2 "Persistent state", "§5.3", "a server still has its accepted entries after a restart";
+    Apply = 2 "All Servers 1", "§5.3", "every committed entry is applied";
     AdoptTerm = 2 "All Servers 2", "§5.1", "a higher term is adopted";
-    StepDown = 2 "All Servers 2", "§5.1", "a higher term in an answer ends a leadership";
-    AnswerTerm = 2 "RequestVote 1, AppendEntries 1", "§5.1", "an answer has the server's own term, so that the other one learns of it";
-    OldCandidate = 2 "RequestVote 1", "§5.1", "no vote in an older term";
-    VoteOnce = 2 "RequestVote 2", "§5.2", "one vote a term";
-    FreeVote = 2 "RequestVote 2", "§5.2", "a server that has not voted in a term votes for the first whose log is not behind";
-    UpToDate = 2 "RequestVote 2", "§5.4.1", "no vote for a log that is behind one's own";
-    OldLeader = 2 "AppendEntries 1", "§5.1", "nothing is accepted from an older term";
-    EntryBefore = 2 "AppendEntries 2", "§5.3", "new entries are accepted only behind one that the leader has there too";
-    Conflict = 2 "AppendEntries 3", "§5.3", "an entry that conflicts with the leader's goes, with all behind it";
-    KeepEntries = 2 "AppendEntries 3 and 4", "§5.3", "entries that do not conflict stay, however late and short a request is";
+    StepDown = 2 "All Servers 2", "§5.1", "a leader steps down when a reply has a higher term";
+    AnswerTerm = 2 "RequestVote 1, AppendEntries 1", "§5.1", "a reply contains the server's current term, so that the caller can update its own";
+    OldCandidate = 2 "RequestVote 1", "§5.1", "a server rejects a vote request from an older term";
+    VoteOnce = 2 "RequestVote 2", "§5.2", "a server votes at most once per term";
+    FreeVote = 2 "RequestVote 2", "§5.2", "a server that has not voted in a term votes for the first candidate whose log is up to date";
+    UpToDate = 2 "RequestVote 2", "§5.4.1", "a server does not vote for a candidate whose log is behind its own";
+    OldLeader = 2 "AppendEntries 1", "§5.1", "a server rejects entries from a leader of an older term";
+    EntryBefore = 2 "AppendEntries 2", "§5.3", "new entries are accepted only if the previous entry matches the leader's";
+    Conflict = 2 "AppendEntries 3", "§5.3", "an entry that conflicts with the leader's is deleted, with all entries after it";
+    KeepEntries = 2 "AppendEntries 3 and 4", "§5.3", "entries that do not conflict are kept, even if a request is late or short";
     FollowerCommit = 2 "AppendEntries 5", "§5.3", "a follower commits no further than the last entry that the leader has confirmed";
-    PutOff = 2 "Followers 2", "§5.2", "a leader's message, or a vote that is given, puts the own candidacy off";
+    PutOff = 2 "Followers 2", "§5.2", "hearing from the leader or granting a vote resets the election timer";
     Timeout = 2 "Followers 2", "§5.2", "a server that hears from no leader stands for election";
     Random = 2 "Followers 2, Candidates", "§5.2", "election timeouts are random";
-    AskAll = 2 "Candidates", "§5.2", "a candidate asks all others at once";
+    AskAll = 2 "Candidates", "§5.2", "a candidate requests all votes in parallel";
     Majority = 2 "Candidates", "§5.2", "a candidate leads when a majority has voted for it in this term";
-    AppendOnly = 2 "Leaders", "§5.3", "an entry has one command, wherever it is";
+    AppendOnly = 2 "Leaders", "§5.3", "entries with the same index and term have the same command";
     BackUp = 2 "Leaders 3", "§5.3", "after a refusal the leader goes back in its log and tries again";
     Replicated = 2 "Leaders, match_index", "§5.3", "a leader commits what a majority has accepted";
     OwnTerm = 2 "Leaders, last sentence", "§5.4.2", "a leader counts replicas of an entry of its own term only";
     OldSnapshot = 13 "InstallSnapshot 1", "§5.1", "a snapshot from a leader of an older term is ignored";
     Ahead = 13 "InstallSnapshot 5 and 8", "§7", "a snapshot never sets the service back";
-    KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "entries behind a snapshot that agrees with the log stay";
+    KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "entries after a snapshot that matches the log are kept";
     DiscardLog = 13 "InstallSnapshot 7", "§7", "a log that conflicts with a snapshot is discarded";
 }
 

@@ -3,7 +3,7 @@
 use rustc_hash::FxHashMap;
 
 use crate::{
-    figure::Kept, messages::Place, server::Server, suspicions::Suspicions, timers::Candidacy,
+    figure::Kept, messages::LogPosition, server::Server, suspicions::Suspicions, timers::Candidacy,
 };
 
 /// All servers of a group, and the conventions that their solution uses.
@@ -46,19 +46,19 @@ pub(crate) struct Indices {
 
 impl Indices {
     /// Learns from the position at which a candidate's log ends.
-    pub(crate) fn ends(&mut self, last: Option<Place>) {
-        if let Some(Place { term: 0, index }) = last {
+    pub(crate) fn ends(&mut self, last: Option<LogPosition>) {
+        if let Some(LogPosition { term: 0, index }) = last {
             self.vote.get_or_insert(index);
         }
     }
 
     /// Learns from an AppendEntries request. The very first request is sent before anything can be
     /// committed.
-    pub(crate) fn follow(&mut self, prev: Option<Place>, commit: Option<i64>) {
+    pub(crate) fn follow(&mut self, prev: Option<LogPosition>, commit: Option<i64>) {
         if self.commit.is_none() {
             self.commit = commit;
         }
-        if let Some(Place { term: 0, index }) = prev {
+        if let Some(LogPosition { term: 0, index }) = prev {
             self.append.get_or_insert(index);
         }
     }

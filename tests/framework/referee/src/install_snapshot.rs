@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use crate::{
-    Broken, Call, Rule, group::Group, messages::Place, request_vote::entry, stale::StaleRequest,
+    Broken, Call, Rule, group::Group, messages::LogPosition, request_vote::entry,
+    stale::StaleRequest,
 };
 
 /// Records that a leader's snapshot up to `last` has reached a follower.
@@ -11,13 +12,13 @@ pub(crate) fn arrived(
     group: &mut Group,
     number: u64,
     call: &Call,
-    (term, last): (u64, Option<Place>),
+    (term, last): (u64, Option<LogPosition>),
     at: Duration,
 ) {
     let server = &mut group.servers[call.to];
     server.appends += 1;
     if term < server.term.term {
-        let stale = |last: Place| StaleRequest {
+        let stale = |last: LogPosition| StaleRequest {
             rule: Rule::OldSnapshot,
             leader: call.from,
             term,
@@ -34,7 +35,7 @@ pub(crate) fn arrived(
     server.confirmed.arrives(number, term, end, end);
     server.commit_max = server.commit_max.max(end);
     match last {
-        Some(Place { term, index }) if server.log.term(index) == Some(term) => {
+        Some(LogPosition { term, index }) if server.log.term(index) == Some(term) => {
             server.log.has_snapshot = true;
             if server.log.last().is_some_and(|known| known.index > index) {
                 group.kept.note(Rule::KeepBehindSnapshot);
@@ -49,7 +50,13 @@ pub(crate) fn arrived(
 
 /// Checks that the snapshot that the leader of `term` sends has the term that entry `last` has in
 /// its log.
-pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Place>, at: Duration) {
+pub(crate) fn sent(
+    group: &mut Group,
+    leader: usize,
+    term: u64,
+    last: Option<LogPosition>,
+    at: Duration,
+) {
     let Some(last) = last else { return };
     let log = &group.servers[leader].log;
     // The index may refer to the first entry after the snapshot.
@@ -61,7 +68,7 @@ pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Pla
     let (name, last) = (group.name(leader).to_owned(), entry(last));
     let why = || {
         format!(
-            "server {name} sends a snapshot up to {last}, and that entry is of term {known}: it keeps its term when it is in a snapshot"
+            "server {name} sends a snapshot up to {last}, and that entry is of term {known}: an entry keeps its term when it is in a snapshot"
         )
     };
     group.suspicions.note(leader, at, Rule::EntryBefore, why);
@@ -69,7 +76,7 @@ pub(crate) fn sent(group: &mut Group, leader: usize, term: u64, last: Option<Pla
 
 /// Checks whether a candidate whose log ends with `last` has kept entries that conflict with a
 /// snapshot it received.
-pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: Place, at: Duration) {
+pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: LogPosition, at: Duration) {
     let Some(snapshot) = group.servers[candidate].conflicting_snapshot else { return };
     if last.term >= snapshot.term || last.index <= snapshot.index {
         return group.kept.note(Rule::DiscardLog);

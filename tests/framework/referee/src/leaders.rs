@@ -6,7 +6,7 @@ use crate::{
     Broken, Call, Rule, all_servers,
     append_entries::Append,
     group::Group,
-    messages::{Entry, Place, Request},
+    messages::{Entry, LogPosition, Request},
     request_vote::entry,
     stale,
 };
@@ -100,13 +100,13 @@ pub(crate) fn sends(
 }
 
 /// Notes a suspicion if the leader resent entries that it knew the follower had rejected.
-fn refused_again(group: &mut Group, call: &Call, prev: Place, at: Duration) {
+fn refused_again(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
     let refused = group.servers[call.from].campaign.refused[call.to];
     if refused.is_some_and(|(refused, when)| refused == prev.index && when + AGAIN < call.sent) {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
-                "server {leader} sends entries behind {} to server {follower} again, which has refused them",
+                "server {leader} sends entries after {} to server {follower} again, which has refused them",
                 entry(prev)
             )
         };
@@ -116,7 +116,7 @@ fn refused_again(group: &mut Group, call: &Call, prev: Place, at: Duration) {
 
 /// Records that the entries after `prev` were rejected. Backing up one entry at a time is correct,
 /// but too slow for long logs.
-fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
+fn goes_back(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
     let lowest = &mut group.servers[call.from].campaign.lowest[call.to];
     let steps = match *lowest {
         Some((index, _)) if index <= prev.index => return,
@@ -137,7 +137,12 @@ fn goes_back(group: &mut Group, call: &Call, prev: Place, at: Duration) {
 
 /// Notes a suspicion if a leader resends a snapshot up to `last` that the follower has already
 /// acknowledged.
-pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>, at: Duration) {
+pub(crate) fn sends_snapshot(
+    group: &mut Group,
+    call: &Call,
+    last: Option<LogPosition>,
+    at: Duration,
+) {
     let installed = group.servers[call.from].campaign.installed[call.to];
     if let Some((place, when)) =
         installed.filter(|(place, when)| Some(*place) == last && *when + AGAIN < at)
@@ -155,9 +160,15 @@ pub(crate) fn sends_snapshot(group: &mut Group, call: &Call, last: Option<Place>
 
 /// Builds the finding for a leader that sends a different entry where it had `known`, which it had
 /// accepted from a leader or sent as one.
-fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepted: bool) -> Broken {
+fn replaced(
+    group: &Group,
+    leader: usize,
+    known: LogPosition,
+    prev: LogPosition,
+    was_accepted: bool,
+) -> Broken {
     let (name, had) = (group.name(leader), entry(known));
-    if prev == (Place { term: 0, index: known.index }) {
+    if prev == (LogPosition { term: 0, index: known.index }) {
         let why = format!(
             "server {name} had {had}, and now gives its term as 0: an entry keeps its term when it is in a snapshot"
         );
@@ -185,7 +196,7 @@ fn replaced(group: &Group, leader: usize, known: Place, prev: Place, was_accepte
 fn other_command(
     group: &mut Group,
     leader: usize,
-    prev: Place,
+    prev: LogPosition,
     entries: &[Entry],
 ) -> Option<Broken> {
     let first = prev.index - group.indices.before_first()?;
@@ -198,11 +209,13 @@ fn other_command(
         let (term, known) = std::mem::replace(&mut group.commands[place], (sent.term, command));
         if term == sent.term && known != command {
             let index = prev.index + 1 + (place as i64 - first);
-            found.get_or_insert(Place { term, index });
+            found.get_or_insert(LogPosition { term, index });
         }
     }
     let (name, found) = (group.name(leader), entry(found?));
-    let why = format!("server {name} sends {found} with another command than it has elsewhere");
+    let why = format!(
+        "server {name} sends {found} with a different command than other servers have for it"
+    );
     Some(Broken::new(Rule::AppendOnly, why))
 }
 

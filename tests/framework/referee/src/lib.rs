@@ -45,11 +45,11 @@ use rustc_hash::FxHashMap;
 use append_entries::Append;
 pub use figure::Rule;
 use group::Group;
-use messages::{Place, Reply, Request};
+use messages::{LogPosition, Reply, Request};
 use names::Names;
 pub use replicated::Replicated;
 pub use said::Said;
-use server::Before;
+use server::StateBeforeRequest;
 pub use spread::{Replication, Spread};
 pub use standing::{Ballot, Standing};
 use timers::Reason;
@@ -167,9 +167,9 @@ struct Call {
     /// cannot be a snapshot.
     may_lead: bool,
     /// What was known about the receiver when the request first arrived.
-    before: Option<Before>,
+    before: Option<StateBeforeRequest>,
     /// For AppendEntries: the receiver's entry that conflicts with the request's previous entry.
-    conflict: Option<Place>,
+    conflict: Option<LogPosition>,
     /// Its reply, once there is one.
     reply: Option<Reply>,
     /// The highest index that the reply may report as accepted.

@@ -1,6 +1,6 @@
 //! The entries that a server's log is certain to contain, judging by what it has accepted and sent.
 
-use crate::messages::{Entry, Place};
+use crate::messages::{Entry, LogPosition};
 
 /// The known part of a log, as the terms of consecutive entries. Anything that may have changed is
 /// forgotten, so the contents are always true.
@@ -24,9 +24,9 @@ pub(crate) struct Log {
 
 impl Log {
     /// Returns the last entry that the log certainly contains.
-    pub(crate) fn last(&self) -> Option<Place> {
+    pub(crate) fn last(&self) -> Option<LogPosition> {
         let term = *self.terms.last()?;
-        Some(Place { term, index: self.end() - 1 })
+        Some(LogPosition { term, index: self.end() - 1 })
     }
 
     /// Returns the index after the last known entry.
@@ -40,19 +40,19 @@ impl Log {
     }
 
     /// Returns the index and term of the first known entry that conflicts with `prev` or `entries`.
-    pub(crate) fn conflict(&self, prev: Place, entries: &[Entry]) -> Option<Place> {
+    pub(crate) fn conflict(&self, prev: LogPosition, entries: &[Entry]) -> Option<LogPosition> {
         let terms = std::iter::once(prev.term).chain(entries.iter().map(|entry| entry.term));
         let skipped = (self.first - prev.index).max(0);
         let mut both = (prev.index..self.end()).zip(terms).skip(skipped as usize);
         both.find_map(|(index, theirs)| {
             let term = self.term(index)?;
-            (term != theirs).then_some(Place { term, index })
+            (term != theirs).then_some(LogPosition { term, index })
         })
     }
 
     /// Returns whether these entries end before the known part. If so, it is impossible to tell
     /// whether one of them conflicts and truncates the whole known part.
-    pub(crate) fn is_beyond(&self, prev: Place, entries: &[Entry]) -> bool {
+    pub(crate) fn is_beyond(&self, prev: LogPosition, entries: &[Entry]) -> bool {
         prev.index + (entries.len() as i64) < self.first
     }
 
@@ -67,7 +67,7 @@ impl Log {
 
     /// Records that the log contains these entries. The caller has already cut any conflicting
     /// entries.
-    pub(crate) fn has(&mut self, prev: Place, entries: &[Entry]) {
+    pub(crate) fn has(&mut self, prev: LogPosition, entries: &[Entry]) {
         if self.terms.is_empty() || !(self.first..=self.end()).contains(&prev.index) {
             (self.first, self.stored) = (prev.index, prev.index - 1);
             self.terms.clear();
@@ -91,7 +91,7 @@ impl Log {
     }
 
     /// Records that the log ends with `last`.
-    pub(crate) fn ends(&mut self, last: Place) {
+    pub(crate) fn ends(&mut self, last: LogPosition) {
         let from = self.conflict(last, &[]).map_or(last.index + 1, |conflict| conflict.index);
         self.cut(from);
         self.has(last, &[]);

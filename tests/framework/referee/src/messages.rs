@@ -6,7 +6,7 @@ use labgob::fields::{Contents, Reader, Value};
 
 /// The position of an entry. Positions are ordered by term and then by index, as logs are (§5.4.1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+pub(crate) struct LogPosition {
     pub(crate) term: u64,
     /// The index in the solution's own numbering. The index before the first entry may be 0 or -1.
     pub(crate) index: i64,
@@ -26,17 +26,17 @@ pub(crate) struct Entry {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Request {
     /// A candidate asks for a vote. `last` is the end of its log.
-    Vote { term: u64, last: Option<Place> },
+    Vote { term: u64, last: Option<LogPosition> },
     /// A leader sends zero or more entries. `count` is known even if a trace omits some of them.
     Append {
         term: u64,
-        prev: Option<Place>,
+        prev: Option<LogPosition>,
         entries: Option<Vec<Entry>>,
         count: Option<usize>,
         commit: Option<i64>,
     },
     /// A leader sends a snapshot up to `last`.
-    Install { term: u64, last: Option<Place> },
+    Install { term: u64, last: Option<LogPosition> },
     /// A request that resembles RequestVote but may not ask for a real vote, such as a pre-vote.
     Question,
 }
@@ -56,9 +56,10 @@ pub(crate) struct Reply {
 
 /// Reads a request. Returns `None` if it resembles none in the paper.
 pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Request> {
-    let read = Reading::of(contents, names);
+    let read = MessageReader::of(contents, names);
     let term = read.number(Field::Term).filter(|_| !read.is_reply())?;
-    let place = |index, term| Some(Place { index: read.index(index)?, term: read.number(term)? });
+    let place =
+        |index, term| Some(LogPosition { index: read.index(index)?, term: read.number(term)? });
     let last = place(Field::LastLogIndex, Field::LastLogTerm);
     let prev = place(Field::PrevLogIndex, Field::PrevLogTerm);
     let included = read.index(Field::LastIncludedIndex);
@@ -81,7 +82,7 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
 }
 
 /// What is in a message besides the fields that were recognised.
-pub(crate) struct Rest {
+pub(crate) struct Unrecognized {
     /// The name of the message.
     pub(crate) method: &'static str,
     /// The number of integers, flags and lists with unrecognized names. The sender's ID counts as
@@ -111,12 +112,12 @@ const POSITIONS: [Field; 6] = [
 ];
 
 /// Reads a message again to describe the parts that were not recognised.
-pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Rest {
-    let read = Reading::of(contents, names);
+pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Unrecognized {
+    let read = MessageReader::of(contents, names);
     let is_reply = read.is_reply();
     let has_position = POSITIONS.iter().any(|field| read.known(*field).is_some());
-    let Reading { method, unknown, has_conflict, has_other_list, count, entries, .. } = read;
-    Rest {
+    let MessageReader { method, unknown, has_conflict, has_other_list, count, entries, .. } = read;
+    Unrecognized {
         method,
         unknown,
         lacks_entry_terms: count.is_some() && entries.is_none(),
@@ -129,20 +130,20 @@ pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Rest {
 
 /// Reads a reply.
 pub(crate) fn reply(contents: &dyn Contents, names: &mut Names) -> Reply {
-    let read = Reading::of(contents, names);
+    let read = MessageReader::of(contents, names);
     Reply {
         term: read.number(Field::Term),
         vote: read.flag(Field::VoteGranted),
         success: read.flag(Field::Success),
         is_free_of_conflict: matches!(
             read.values[Field::Conflict as usize],
-            Some((_, Known::Nothing))
+            Some((_, FieldValue::Nothing))
         ),
     }
 }
 
 #[derive(Clone, Copy, Debug)]
-enum Known {
+enum FieldValue {
     Nothing,
     Flag(bool),
     Number(i128),
@@ -153,18 +154,18 @@ enum Known {
 pub(crate) const LEFT_OUT: &str = "…";
 
 /// A message that is being read.
-struct Reading<'n> {
+struct MessageReader<'n> {
     names: &'n mut Names,
     /// The name of the outermost struct or variant.
     method: &'static str,
     depth: usize,
     /// The recognised values with their nesting depths. The outermost value wins, because deeper
     /// ones belong to a part of the message.
-    values: [Option<(usize, Known)>; Field::COUNT],
+    values: [Option<(usize, FieldValue)>; Field::COUNT],
     /// Whether the message has a marker that the paper does not define, such as a true pre-vote
     /// flag.
     is_marked: bool,
-    /// See [`Rest`].
+    /// See [`Unrecognized`].
     unknown: usize,
     has_conflict: bool,
     has_other_list: bool,
@@ -178,11 +179,11 @@ struct Reading<'n> {
     left_out: usize,
     /// While the list of entries is being read, its depth.
     list: Option<usize>,
-    entry: EntryReading,
+    entry: EntryReader,
 }
 
 #[derive(Default)]
-struct EntryReading {
+struct EntryReader {
     term: Option<u64>,
     command: Command,
     /// While the entry's command is being read, its depth.
@@ -191,9 +192,9 @@ struct EntryReading {
     has_command_field: bool,
 }
 
-impl<'n> Reading<'n> {
+impl<'n> MessageReader<'n> {
     fn of(contents: &dyn Contents, names: &'n mut Names) -> Self {
-        let mut reading = Reading {
+        let mut reading = MessageReader {
             names,
             method: "",
             depth: 0,
@@ -207,7 +208,7 @@ impl<'n> Reading<'n> {
             count: None,
             left_out: 0,
             list: None,
-            entry: EntryReading::default(),
+            entry: EntryReader::default(),
         };
         contents.read(&mut reading);
         reading
@@ -225,32 +226,32 @@ impl<'n> Reading<'n> {
         has_verdict || ["reply", "response", "resp", "result", "ack"].iter().any(ends_with)
     }
 
-    fn known(&self, field: Field) -> Option<Known> {
+    fn known(&self, field: Field) -> Option<FieldValue> {
         self.values[field as usize].map(|(_, value)| value)
     }
 
     fn number(&self, field: Field) -> Option<u64> {
         match self.known(field)? {
-            Known::Number(number) => number.try_into().ok(),
+            FieldValue::Number(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
     fn index(&self, field: Field) -> Option<i64> {
         match self.known(field)? {
-            Known::Number(number) => number.try_into().ok(),
+            FieldValue::Number(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
     fn flag(&self, field: Field) -> Option<bool> {
         match self.known(field)? {
-            Known::Flag(flag) => Some(flag),
+            FieldValue::Flag(flag) => Some(flag),
             _ => None,
         }
     }
 
-    fn keep(&mut self, field: Field, value: Known) {
+    fn keep(&mut self, field: Field, value: FieldValue) {
         let kept = &mut self.values[field as usize];
         if kept.is_none_or(|(depth, _)| depth > self.depth) {
             *kept = Some((self.depth, value));
@@ -276,7 +277,7 @@ impl<'n> Reading<'n> {
     }
 
     fn end_entry(&mut self) {
-        let EntryReading { term, command, has_command, has_command_field, .. } =
+        let EntryReader { term, command, has_command, has_command_field, .. } =
             std::mem::take(&mut self.entry);
         self.count = self.count.map(|count| count + 1);
         match (&mut self.entries, term) {
@@ -337,7 +338,7 @@ impl Command {
     }
 }
 
-impl Reader for Reading<'_> {
+impl Reader for MessageReader<'_> {
     fn value(&mut self, name: &'static str, value: Value<'_>) {
         match self.list {
             Some(list) if self.depth == list && name == LEFT_OUT => {
@@ -354,17 +355,17 @@ impl Reader for Reading<'_> {
                 }
                 self.has_conflict |= field == Some(Field::Conflict);
                 let known = match value {
-                    Value::Nothing => Known::Nothing,
-                    Value::Flag(flag) => Known::Flag(flag),
-                    Value::Number(number) => Known::Number(number.into()),
-                    Value::Negative(number) => Known::Number(number.into()),
+                    Value::Nothing => FieldValue::Nothing,
+                    Value::Flag(flag) => FieldValue::Flag(flag),
+                    Value::Number(number) => FieldValue::Number(number.into()),
+                    Value::Negative(number) => FieldValue::Number(number.into()),
                     Value::Text(_) if field.is_none() => {
                         self.is_marked = true;
                         return;
                     }
                     _ => return,
                 };
-                self.is_marked |= matches!(known, Known::Flag(true))
+                self.is_marked |= matches!(known, FieldValue::Flag(true))
                     && matches!(field, None | Some(Field::PreVote));
                 match field {
                     Some(field) => self.keep(field, known),

@@ -7,8 +7,8 @@ use crate::{
     Broken, Call, Rule,
     group::Group,
     install_snapshot,
-    messages::{Place, Reply, Request},
-    server::{Before, Campaign, Moment, Server},
+    messages::{LogPosition, Reply, Request},
+    server::{Campaign, Moment, Server, StateBeforeRequest},
     stale,
     timers::{self, Reason},
 };
@@ -18,7 +18,7 @@ use crate::{
 pub(crate) fn asked(
     group: &mut Group,
     call: &Call,
-    (term, last): (u64, Option<Place>),
+    (term, last): (u64, Option<LogPosition>),
     at: Duration,
 ) -> Option<Broken> {
     group.indices.ends(last);
@@ -78,7 +78,12 @@ fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> 
 
 /// Checks that a candidate's log does not end before an entry that it has accepted and that no
 /// later leader can have removed.
-fn forgotten_entries(group: &Group, candidate: usize, term: u64, last: Place) -> Option<Broken> {
+fn forgotten_entries(
+    group: &Group,
+    candidate: usize,
+    term: u64,
+    last: LogPosition,
+) -> Option<Broken> {
     let server = &group.servers[candidate];
     let known = server.log.last()?;
     if !group.indices.of_votes_agree() || term <= server.log.by || last >= known {
@@ -115,8 +120,8 @@ fn lost(server: &Server) -> Option<(Rule, &'static str)> {
 pub(crate) fn answered(
     group: &mut Group,
     call: &Call,
-    (term, last): (u64, Option<Place>),
-    (before, reply): (Before, Reply),
+    (term, last): (u64, Option<LogPosition>),
+    (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
 ) -> Option<Broken> {
     group.has_readable_votes |= reply.vote.is_some();
@@ -140,8 +145,8 @@ pub(crate) fn answered(
 fn refused(
     group: &mut Group,
     call: &Call,
-    (term, last): (u64, Place),
-    (before, reply): (Before, Reply),
+    (term, last): (u64, LogPosition),
+    (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
 ) {
     let voter = &group.servers[call.to];
@@ -209,7 +214,7 @@ pub(crate) fn look(group: &mut Group) {
 
 /// Returns whether a voter's log may be ahead of `last` by entries that no message has shown. A
 /// leader appends entries before it sends them.
-fn may_hide_entries(voter: &Server, last: Place) -> bool {
+fn may_hide_entries(voter: &Server, last: LogPosition) -> bool {
     let Some(end) = voter.end_max else { return voter.log.by > 0 };
     voter.log.by > last.term && voter.log.last().is_none_or(|known| known.index < end)
 }
@@ -274,7 +279,7 @@ fn old_candidate(
     group: &Group,
     call: &Call,
     term: u64,
-    (before, reply): (Before, Reply),
+    (before, reply): (StateBeforeRequest, Reply),
 ) -> Option<Broken> {
     let Moment { term: known, at, .. } = before.term;
     if term >= known {
@@ -292,7 +297,12 @@ fn old_candidate(
 
 /// Detects a vote for a candidate whose log ends before an entry that the voter had throughout the
 /// call.
-fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Broken> {
+fn behind(
+    group: &Group,
+    call: &Call,
+    last: LogPosition,
+    before: StateBeforeRequest,
+) -> Option<Broken> {
     let known = before.last?;
     let is_certain =
         group.indices.of_votes_agree() && before.cuts == group.servers[call.to].log.cuts;
@@ -316,10 +326,10 @@ fn behind(group: &Group, call: &Call, last: Place, before: Before) -> Option<Bro
     Some(stale::mention(group, call.to, Broken::new(rule, why).or(Some(alternative))))
 }
 
-fn end(last: Place) -> String {
+fn end(last: LogPosition) -> String {
     if last.term == 0 { "is empty".to_owned() } else { format!("ends with {}", entry(last)) }
 }
 
-pub(crate) fn entry(Place { term, index }: Place) -> String {
+pub(crate) fn entry(LogPosition { term, index }: LogPosition) -> String {
     format!("entry {index} of term {term}")
 }

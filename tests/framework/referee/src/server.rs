@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
-use crate::{Rule, log::Log, messages::Place, stale::StaleRequest, timers::Reason};
+use crate::{Rule, log::Log, messages::LogPosition, stale::StaleRequest, timers::Reason};
 
 /// The maximum number of pending requests to one server that are tracked individually.
 const PENDING_MAX: usize = 64;
@@ -32,7 +32,7 @@ pub(crate) struct Server {
     pub(crate) log: Log,
     /// The last entry of a snapshot that arrived in this incarnation and is not known to match its
     /// log.
-    pub(crate) conflicting_snapshot: Option<Place>,
+    pub(crate) conflicting_snapshot: Option<LogPosition>,
     /// The last request of an older term that would have changed its log, until the log is seen
     /// again.
     pub(crate) stale: Option<StaleRequest>,
@@ -90,7 +90,7 @@ pub(crate) struct Campaign {
     pub(crate) lowest: Vec<Option<(i64, u32)>>,
     /// For each server whose last reply acknowledged a snapshot, the snapshot's last entry and the
     /// time of the reply.
-    pub(crate) installed: Vec<Option<(Place, Duration)>>,
+    pub(crate) installed: Vec<Option<(LogPosition, Duration)>>,
     /// Whether it has received a reply that cannot be read.
     pub(crate) is_unread: bool,
     /// Whether it has been found to be the legitimate leader.
@@ -294,9 +294,15 @@ impl Server {
     }
 
     /// Returns a copy of what is currently known about the server.
-    pub(crate) fn before(&self) -> Before {
+    pub(crate) fn before(&self) -> StateBeforeRequest {
         let Server { incarnation, term, appends, .. } = *self;
-        Before { incarnation, term, last: self.log.last(), cuts: self.log.cuts, appends }
+        StateBeforeRequest {
+            incarnation,
+            term,
+            last: self.log.last(),
+            cuts: self.log.cuts,
+            appends,
+        }
     }
 
     /// Records a crash. The server keeps only what it has stored, which before Lab 2C is nothing.
@@ -321,11 +327,11 @@ impl Server {
 
 /// What was known about a server when a request arrived. Its reply must be consistent with this.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Before {
+pub(crate) struct StateBeforeRequest {
     pub(crate) incarnation: u64,
     pub(crate) term: Moment,
     /// The last entry that it certainly had.
-    pub(crate) last: Option<Place>,
+    pub(crate) last: Option<LogPosition>,
     pub(crate) cuts: u64,
     pub(crate) appends: u64,
 }

@@ -86,7 +86,7 @@ fn too_soon(group: &mut Group, candidate: usize, before: Option<(Reason, Duratio
         Reason::Leader(leader) => {
             format!("it has heard from server {}, its leader", group.name(leader))
         }
-        Reason::Voted => "it has given its vote to another one".to_owned(),
+        Reason::Voted => "it has voted for another server".to_owned(),
         Reason::Started | Reason::Itself => return,
     };
     let (name, ms) = (group.name(candidate).to_owned(), (at - when).as_millis());
@@ -140,7 +140,7 @@ fn split(group: &mut Group, at: Duration) {
     for term in terms {
         let why = || {
             format!(
-                "several servers stand for election at the same time, in term {term} and again and again after it: are their timeouts random?"
+                "several servers stand for election at the same time, in term {term} and repeatedly after it: are their timeouts random?"
             )
         };
         group.suspicions.note(last.candidate, at, Rule::Random, why);

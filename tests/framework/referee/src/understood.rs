@@ -13,7 +13,7 @@ use crate::{
 /// The phrase by which a report says that some or all of a solution's messages were unreadable.
 pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
 
-const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, if only by #[serde(rename = \"prev_log_index\")]";
+const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, or rename them with #[serde(rename = \"prev_log_index\")]";
 
 const ONE_WAY: &str =
     "The checks need each answer to be the return value of its RPC, with the fields of the figure";

@@ -22,7 +22,7 @@ use crate::{
     places, record,
     scheduler::Scheduler,
     system::cpu,
-    waits::Standing,
+    waits::StallReport,
     wire::Wire,
 };
 
@@ -372,8 +372,8 @@ impl Sim {
 
     /// Fails the run because it makes no progress. The failure's location is the test's current
     /// line.
-    pub(crate) fn note_standing(&self, kind: FailureKind, message: String, standing: Standing) {
-        let Standing { test, places } = standing;
+    pub(crate) fn note_stall(&self, kind: FailureKind, message: String, standing: StallReport) {
+        let StallReport { test, places } = standing;
         let (file, line) = test.map_or_else(Default::default, |test| (test.file, test.line));
         self.note_failure_with(kind, message, &file, line, places);
     }

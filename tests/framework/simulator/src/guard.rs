@@ -18,11 +18,11 @@ use tokio::runtime::Handle;
 
 use crate::{
     context::Sim,
-    progress::{Look, Objection, Progress, Used},
+    progress::{Look, Progress, Stall, Used},
     record::report,
     recorder::{self, Recorder},
     system::{asleep, cpu},
-    waits::{self, Standing},
+    waits::{self, StallReport},
 };
 
 /// The time between two samples.
@@ -60,7 +60,7 @@ pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()
         };
         if let Some((kind, message)) = found {
             let standing = standing(&sim, kind);
-            sim.note_standing(kind, message, standing);
+            sim.note_stall(kind, message, standing);
         }
         report(&sim, recorder.as_ref());
         std::process::exit(0);
@@ -92,10 +92,10 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
         let tasks = runtime.metrics().num_alive_tasks();
         if tasks > TASKS_MAX {
             let now = look.now.as_secs_f64();
-            let cause = "somebody spawns tasks in a loop that never waits";
+            let cause = "a loop spawns tasks without ever waiting";
             return Some((
                 FailureKind::Hang,
-                format!("{tasks} tasks are under way at {now:.3} s: {cause}"),
+                format!("{tasks} tasks are running at {now:.3} s: {cause}"),
             ));
         }
         if number.is_multiple_of(LOOKS_PER_SIGN) {
@@ -124,42 +124,36 @@ fn take_turns(sim: &Sim, runtime: &Handle) -> bool {
 }
 
 /// Finds where the test's thread is stuck, or where it spends most of its time.
-fn standing(sim: &Sim, kind: FailureKind) -> Standing {
+fn standing(sim: &Sim, kind: FailureKind) -> StallReport {
     let look = || {
         sim.wire().send(&Message::Alive);
-        waits::place_of_the_thread()
+        waits::current_source_line()
     };
     match kind {
-        FailureKind::Slow => waits::most_often((0..PLACES).filter_map(|_| look())),
+        FailureKind::Slow => waits::most_sampled_line((0..PLACES).filter_map(|_| look())),
         _ => {
             sim.wire().send(&Message::Alive);
-            waits::of_the_thread()
+            waits::thread_location()
         }
     }
 }
 
-fn describe(
-    objection: Objection,
-    sim: &Sim,
-    look: Look,
-    runtime: &Handle,
-) -> (FailureKind, String) {
+fn describe(objection: Stall, sim: &Sim, look: Look, runtime: &Handle) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
     let still = |why: &str| (FailureKind::Hang, format!("time stands still at {now:.3} s: {why}"));
     match objection {
-        Objection::Blocks => {
+        Stall::Blocks => {
             still("a blocking call that never returns, such as a lock that its own thread holds")
         }
-        Objection::Loops if take_turns(sim, runtime) => still(
-            "a loop whose awaits never wait; others get their turns, but time passes only when all wait",
+        Stall::Loops if take_turns(sim, runtime) => still(
+            "a loop whose awaits never wait; other tasks still run, but virtual time passes only when all tasks wait",
         ),
-        Objection::Loops => still("a loop that never waits"),
-        Objection::TooSlow => {
+        Stall::Loops => still("a loop that never waits"),
+        Stall::TooSlow => {
             let done = sim.done();
             let for_what = if done.is_empty() { String::new() } else { format!(" for {done}") };
-            let message = format!(
-                "too slow: {cpu:.0} s of processor time{for_what}, in {now:.1} s of its clock"
-            );
+            let message =
+                format!("too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of its clock");
             (FailureKind::Slow, message)
         }
     }
@@ -180,6 +174,6 @@ fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
     let done = sim.done();
     let colon = if done.is_empty() { "" } else { ": " };
     let message =
-        format!("no end after {limit} s of wall time, {cpu:.1} s of processor time{colon}{done}");
+        format!("no end after {limit} s of wall time, {cpu:.1} s of CPU time{colon}{done}");
     (FailureKind::Hang, message)
 }

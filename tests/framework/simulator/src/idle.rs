@@ -16,9 +16,9 @@ const STOPS_MAX: usize = 3;
 
 /// The latest instants at which the clock jumped because no task could run. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct Jumps(Arc<Lock<VecDeque<Instant>>>);
+pub(super) struct ClockJumps(Arc<Lock<VecDeque<Instant>>>);
 
-impl Jumps {
+impl ClockJumps {
     /// Must be called whenever no task can run, before the clock jumps to the next timer.
     pub(super) fn note(&self) {
         let mut jumps = self.0.lock();
@@ -48,7 +48,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_few_jumps_in_five_seconds_are_a_standstill() {
         for (recent, is_still) in [(0, true), (STOPS_MAX, true), (STOPS_MAX + 1, false)] {
-            let jumps = Jumps::default();
+            let jumps = ClockJumps::default();
             jumps.note();
             let last = Instant::now();
             tokio::time::advance(STANDSTILL).await;

@@ -16,21 +16,21 @@ const FRAMEWORK: &str = "tests/framework/";
 
 /// A stack frame: a function and its current line.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct SourceLine {
     pub(crate) function: String,
     /// Relative to the workspace.
     pub(crate) file: String,
     pub(crate) line: u32,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for SourceLine {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)?;
         if self.function.is_empty() { Ok(()) } else { write!(f, " in {}", self.function) }
     }
 }
 
-impl Place {
+impl SourceLine {
     /// Returns whether the frame is at this line.
     pub(crate) fn is_at(&self, file: &str, line: u32) -> bool {
         self.file == file && self.line == line
@@ -58,9 +58,9 @@ impl Place {
 pub(crate) struct Seen {
     /// The labs' frames or, if there are none, the tests' frames, innermost first. Empty in a build
     /// without line tables.
-    pub(crate) places: Vec<Place>,
+    pub(crate) places: Vec<SourceLine>,
     /// The outermost frame that belongs to a test, if there is one.
-    pub(crate) test: Option<Place>,
+    pub(crate) test: Option<SourceLine>,
 }
 
 /// Returns the relevant part of a backtrace.
@@ -69,11 +69,12 @@ pub(crate) fn of(stack: &Backtrace) -> Seen {
 }
 
 /// Selects the relevant frames from a list that is ordered innermost first.
-fn seen(all: Vec<Place>) -> Seen {
-    let all: Vec<Place> = all.into_iter().filter(|place| !place.is_generated()).collect();
+fn seen(all: Vec<SourceLine>) -> Seen {
+    let all: Vec<SourceLine> = all.into_iter().filter(|place| !place.is_generated()).collect();
     let test = all.iter().rfind(|place| place.is_of_a_test()).cloned();
-    let has_labs = all.iter().any(Place::is_of_a_lab);
-    let shown = |place: &Place| if has_labs { place.is_of_a_lab() } else { place.is_of_a_test() };
+    let has_labs = all.iter().any(SourceLine::is_of_a_lab);
+    let shown =
+        |place: &SourceLine| if has_labs { place.is_of_a_lab() } else { place.is_of_a_test() };
     Seen { places: all.into_iter().filter(shown).take(SHOWN_MAX).collect(), test }
 }
 
@@ -98,7 +99,7 @@ pub(crate) fn whole_stack() -> Option<Backtrace> {
 
 /// Returns a hint for the report if `RUST_BACKTRACE` requests a backtrace but only the frames of
 /// labs and tests are shown.
-pub(crate) fn how_to_see_more() -> Option<String> {
+pub(crate) fn backtrace_hint() -> Option<String> {
     let is_asked =
         std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
     is_asked.then(|| "the whole stack: RUST_BACKTRACE=full".to_owned())
@@ -106,7 +107,7 @@ pub(crate) fn how_to_see_more() -> Option<String> {
 
 /// Parses a backtrace as the standard library prints it, with a function's name on one line and its
 /// location on the next. Frames outside the workspace are omitted.
-fn read(stack: &str, working_folder: &Path) -> Vec<Place> {
+fn read(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
     let (mut places, mut function) = (Vec::new(), "");
     for line in stack.lines().map(str::trim_start) {
         let Some(at) = line.strip_prefix("at ") else {
@@ -117,7 +118,7 @@ fn read(stack: &str, working_folder: &Path) -> Vec<Place> {
         let place =
             position(at).and_then(|(file, line)| Some((in_workspace(file, working_folder)?, line)));
         let Some((file, line)) = place else { continue };
-        let place = Place { function: short(function), file, line };
+        let place = SourceLine { function: short(function), file, line };
         if places.last() != Some(&place) {
             places.push(place);
         }
@@ -214,7 +215,7 @@ mod tests {
         );
         let all = read(&stack, root);
         let shown: Vec<String> =
-            all.iter().filter(|place| place.is_of_a_lab()).map(Place::to_string).collect();
+            all.iter().filter(|place| place.is_of_a_lab()).map(SourceLine::to_string).collect();
         assert_eq!(
             shown,
             [
@@ -236,8 +237,11 @@ mod tests {
         for (files, shown) in
             [(&[lab, helper, test, framework][..], &[lab][..]), (&[helper, test], &[helper, test])]
         {
-            let place =
-                |file: &&str| Place { function: String::new(), file: (*file).to_owned(), line: 1 };
+            let place = |file: &&str| SourceLine {
+                function: String::new(),
+                file: (*file).to_owned(),
+                line: 1,
+            };
             let seen = seen(files.iter().map(place).collect());
             assert_eq!(seen.test, Some(place(&test)));
             assert_eq!(seen.places, shown.iter().map(place).collect::<Vec<_>>());
@@ -248,7 +252,7 @@ mod tests {
     /// the framework's crates above the test's frame.
     #[test]
     fn no_line_of_the_framework_is_shown() {
-        let place = |file: String| Place { function: String::new(), file, line: 1 };
+        let place = |file: String| SourceLine { function: String::new(), file, line: 1 };
         let test = place("tests/suites/kvraft-suite/src/a_test.rs".into());
         let framework = root().expect("a workspace").join("tests/framework");
         let crates =

@@ -10,7 +10,7 @@
 //! An unlock is observable only if the mutex's owner had to wait for it (`system/futex.rs`). The
 //! second thread therefore locks the mutex in advance, and unlocks it when the call begins to wait.
 
-#![allow(clippy::disallowed_methods, reason = "a second thread is what this is about")]
+#![allow(clippy::disallowed_methods, reason = "this test needs a second thread")]
 
 use std::{
     cell::Cell,
@@ -72,12 +72,12 @@ impl Sim {
     /// such mutex, or if this run does not support preemption.
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preemption {
         if self.clock() == Clock::Real || processes::are_used() {
-            self.skip("it preempts a thread, which needs the virtual clock and all servers in one process");
+            self.skip("this test preempts a thread, which needs the virtual clock and all servers in one process");
         }
         let _own_work = self.own_work();
         let Some(mutex) = find_mutex(&locks) else {
             self.skip(
-                "it preempts a thread where that unlocks a std::sync::Mutex, and has found none",
+                "this test preempts a thread when it unlocks a std::sync::Mutex, and has found no such unlock",
             );
         };
         Preemption { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }

@@ -7,7 +7,7 @@ use protocol::{Clock, LIST_ARGUMENT, Listing, Play, RUN_ARGUMENT, RunSpec, Trace
 use crate::{
     careless,
     case::Case,
-    record::could_not_begin,
+    record::report_start_failure,
     run,
     system::{entropy, sealed::seal},
     wire::Wire,
@@ -67,7 +67,9 @@ fn one_run(cases: &[Case]) -> ExitCode {
     };
     match wire.end_with_parent() {
         Ok(()) => run::on_a_fresh_thread(*case, spec, wire),
-        Err(error) => could_not_begin(&wire, &spec, &format!("no thread can be started: {error}")),
+        Err(error) => {
+            report_start_failure(&wire, &spec, &format!("cannot start a thread: {error}"))
+        }
     }
     // Exit instead of returning, so that cleanup left by the code under test does not run.
     std::process::exit(0);
@@ -77,7 +79,7 @@ fn one_run(cases: &[Case]) -> ExitCode {
 /// and a name as in `4A/TestBasic`.
 fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
     let Ok(seed) = seed.parse() else {
-        return refuse(USAGE, &format!("`{seed}` is no seed: a number is"));
+        return refuse(USAGE, &format!("`{seed}` is not a seed, because it is not a number"));
     };
     let is_meant = |case: &&Case| {
         let about = case.about;

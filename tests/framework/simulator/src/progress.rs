@@ -53,7 +53,7 @@ impl Used {
 
 /// Why a run will not end, or not in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Objection {
+pub(crate) enum Stall {
     /// The clock is stopped, there are no events, and the run is using the CPU.
     Loops,
     /// The clock is stopped, there are no events, and the run is asleep.
@@ -77,19 +77,19 @@ impl Progress {
     }
 
     /// Records a sample, and returns the problem that it shows, if any.
-    pub(crate) fn see(&mut self, look: Look) -> Option<Objection> {
+    pub(crate) fn see(&mut self, look: Look) -> Option<Stall> {
         let got_on = look.now != self.last.now || look.events != self.last.events;
         if got_on {
             self.last = look;
         }
         let (used, asleep) = (look.cpu - self.last.cpu, look.asleep - self.last.asleep);
         if !got_on && used >= self.stuck {
-            Some(Objection::Loops)
+            Some(Stall::Loops)
         } else if !got_on && asleep >= self.stuck {
-            Some(Objection::Blocks)
+            Some(Stall::Blocks)
         } else {
             // A run that may be in an endless loop is watched a little longer.
-            (look.cpu >= self.limit && used < self.stuck / 2).then_some(Objection::TooSlow)
+            (look.cpu >= self.limit && used < self.stuck / 2).then_some(Stall::TooSlow)
         }
     }
 }
@@ -106,7 +106,7 @@ mod tests {
         Look { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
     }
 
-    fn judge(looks: &[Look]) -> Option<Objection> {
+    fn judge(looks: &[Look]) -> Option<Stall> {
         let mut progress = Progress::new(seconds(60.0));
         looks.iter().filter_map(|look| progress.see(*look)).next()
     }
@@ -126,13 +126,10 @@ mod tests {
 
     #[test]
     fn a_loop_uses_the_processor_and_a_block_does_not() {
-        assert_eq!(
-            judge(&[look(0.1, 0.1, 1.0, 5), look(10.2, 0.1, 1.0, 5)]),
-            Some(Objection::Loops)
-        );
+        assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(10.2, 0.1, 1.0, 5)]), Some(Stall::Loops));
         assert_eq!(
             judge(&[look(0.1, 0.1, 1.0, 5), look(0.101, 10.2, 1.0, 5)]),
-            Some(Objection::Blocks)
+            Some(Stall::Blocks)
         );
     }
 
@@ -142,7 +139,7 @@ mod tests {
         let looks: Vec<Look> = (1..=8).map(|n| look(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();
         let mut progress = Progress::new(seconds(1.0));
         let found: Vec<_> = looks.iter().filter_map(|look| progress.see(*look)).collect();
-        assert_eq!(found.first(), Some(&Objection::Loops));
+        assert_eq!(found.first(), Some(&Stall::Loops));
     }
 
     /// On a busy machine, a run may get no CPU time for minutes. It may also sleep, as long as it
@@ -161,9 +158,9 @@ mod tests {
         let getting_on = |second: u32| look(second.into(), 0.0, f64::from(second) / 9.0, 0);
         let looks: Vec<Look> = (1..=60).map(getting_on).collect();
         assert_eq!(judge(&looks[..59]), None);
-        assert_eq!(judge(&looks), Some(Objection::TooSlow));
+        assert_eq!(judge(&looks), Some(Stall::TooSlow));
         // No time passes, but entries are applied.
         let applying = |second: u32| look(second.into(), 0.0, 1.0, second.into());
-        assert_eq!(judge(&(1..=60).map(applying).collect::<Vec<_>>()), Some(Objection::TooSlow));
+        assert_eq!(judge(&(1..=60).map(applying).collect::<Vec<_>>()), Some(Stall::TooSlow));
     }
 }

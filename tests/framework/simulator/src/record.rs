@@ -56,7 +56,7 @@ pub(crate) fn failure(kind: FailureKind, message: String) -> Failure {
 }
 
 /// Sends the record of a run that could not start because the machine lacks a resource.
-pub(crate) fn could_not_begin(wire: &Wire, spec: &RunSpec, why: &str) {
+pub(crate) fn report_start_failure(wire: &Wire, spec: &RunSpec, why: &str) {
     let failure = failure(FailureKind::Machine, format!("the run could not begin: {why}"));
     wire.send(&Message::Done(Box::new(RunRecord {
         nonce: spec.nonce.clone(),

@@ -72,12 +72,12 @@ pub(crate) fn events() -> u64 {
 /// same state.
 #[derive(Clone)]
 pub(crate) struct Recorder {
-    tape: Option<Arc<Lock<Tape>>>,
+    tape: Option<Arc<Lock<TraceWriter>>>,
     checks: Checks,
     start: Instant,
 }
 
-struct Tape {
+struct TraceWriter {
     hash: DefaultHasher,
     events: u64,
     file: Option<BufWriter<File>>,
@@ -92,7 +92,7 @@ impl Recorder {
         checks: Checks,
     ) -> std::io::Result<Recorder> {
         let tape = |file| {
-            Arc::new(Lock::new(Tape {
+            Arc::new(Lock::new(TraceWriter {
                 hash: DefaultHasher::new(),
                 events: 0,
                 file,
@@ -116,12 +116,12 @@ impl Recorder {
     pub(crate) fn finish(&self) -> Option<(String, u64)> {
         let mut tape = self.tape.as_ref()?.lock();
         let flushed = tape.file.as_mut().map(BufWriter::flush);
-        tape.keep_up(flushed);
+        tape.stop_on_error(flushed);
         Some((format!("{:016x}", tape.hash.finish()), tape.events))
     }
 
     /// Returns whether all events are recorded, rather than only checked.
-    pub(crate) fn is_taping(&self) -> bool {
+    pub(crate) fn is_tracing(&self) -> bool {
         self.tape.is_some()
     }
 
@@ -162,7 +162,7 @@ impl Recorder {
         line
     }
 
-    fn write(&self, tape: &Lock<Tape>, row: &Row, target: &str) {
+    fn write(&self, tape: &Lock<TraceWriter>, row: &Row, target: &str) {
         let micros = self.start.elapsed().as_micros() as u64;
         let mut fields = vec![("t", Value::Number(micros)), ("target", Value::Text(target))];
         fields.extend(row.written());
@@ -171,10 +171,10 @@ impl Recorder {
     }
 }
 
-impl Tape {
+impl TraceWriter {
     /// Stops writing the trace after an error. A full disk does not fail the run, whose verdict is
     /// valid without the rest of the trace.
-    fn keep_up(&mut self, written: Option<std::io::Result<()>>) {
+    fn stop_on_error(&mut self, written: Option<std::io::Result<()>>) {
         if let Some(Err(error)) = written {
             eprintln!("{}{error}", trace::NOT_WHOLE);
             // Discard the buffer, because dropping the writer would retry the write and fail again.
@@ -194,7 +194,7 @@ impl Tape {
         self.events += 1;
         let line = &self.line;
         let written = self.file.as_mut().map(|file| file.write_all(line));
-        self.keep_up(written);
+        self.stop_on_error(written);
     }
 }
 
@@ -320,7 +320,8 @@ mod tests {
     /// Returns the hash and the number of the events that `emit` emits `ms` milliseconds into the
     /// run.
     async fn hash(emit: fn(), ms: u64) -> (String, u64) {
-        let tape = Tape { hash: DefaultHasher::new(), events: 0, file: None, line: Vec::new() };
+        let tape =
+            TraceWriter { hash: DefaultHasher::new(), events: 0, file: None, line: Vec::new() };
         let tape = Some(Arc::new(Lock::new(tape)));
         let recorder = Recorder { tape, checks: Checks::default(), start: Instant::now() };
         tokio::time::advance(std::time::Duration::from_millis(ms)).await;

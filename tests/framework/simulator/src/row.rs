@@ -99,8 +99,11 @@ impl Row {
         self.known = PLACES.with_borrow_mut(|places| {
             let place = event.metadata().callsite();
             *places.entry(place).or_insert_with(|| {
-                let names =
-                    event.metadata().fields().iter().map(|field| Name::of(on_tape(field.name())));
+                let names = event
+                    .metadata()
+                    .fields()
+                    .iter()
+                    .map(|field| Name::of(name_in_trace(field.name())));
                 Vec::leak(names.collect())
             })
         });
@@ -131,12 +134,12 @@ impl Row {
     }
 
     fn put(&mut self, field: &Field, cell: Cell) {
-        self.place(on_tape(field.name()), self.known[field.index()], cell);
+        self.place(name_in_trace(field.name()), self.known[field.index()], cell);
     }
 
     /// Adds a field.
     pub(crate) fn add(&mut self, name: &'static str, cell: Cell) {
-        let name = on_tape(name);
+        let name = name_in_trace(name);
         self.place(name, Name::of(name), cell);
     }
 
@@ -173,7 +176,7 @@ impl Row {
 }
 
 /// Returns a field's name in the trace, where `tracing`'s `message` is called `event`.
-fn on_tape(name: &'static str) -> &'static str {
+fn name_in_trace(name: &'static str) -> &'static str {
     if name == "message" { "event" } else { name }
 }
 

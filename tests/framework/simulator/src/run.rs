@@ -15,9 +15,9 @@ use crate::{
     checks::Checks,
     context::Sim,
     guard,
-    idle::Jumps,
+    idle::ClockJumps,
     places, processes,
-    record::{could_not_begin, report},
+    record::{report, report_start_failure},
     recorder::Recorder,
     scheduler::Scheduler,
     system::{entropy, stuck},
@@ -32,32 +32,36 @@ const LAB_1_TIME_LIMIT: Duration = Duration::from_secs(180);
 
 /// Runs one test on a new thread, because thread-local random generators keep their first seed.
 pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
-    until_it_begins(&wire, &spec);
+    report_early_panics(&wire, &spec);
     let (sender, order) = (wire.clone(), spec.clone());
     let run = std::thread::Builder::new().name("test".into()).spawn(move || run(case, spec, wire));
     match run {
         Ok(run) => run.join().expect("the run reports its own panics"),
         Err(error) => {
-            could_not_begin(&sender, &order, &format!("no thread can be started: {error}"))
+            report_start_failure(&sender, &order, &format!("cannot start a thread: {error}"))
         }
     }
 }
 
 /// Reports a panic before the body starts as a lack of resources. For example, tokio panics if it
 /// cannot start its threads.
-fn until_it_begins(wire: &Wire, spec: &RunSpec) {
+fn report_early_panics(wire: &Wire, spec: &RunSpec) {
     let (wire, spec) = (wire.clone(), spec.clone());
     std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
-        could_not_begin(&wire, &spec, info.payload_as_str().unwrap_or("panic without a message"));
+        report_start_failure(
+            &wire,
+            &spec,
+            info.payload_as_str().unwrap_or("panic without a message"),
+        );
         std::process::exit(0);
     }));
 }
 
 fn run(case: Case, spec: RunSpec, wire: Wire) {
-    let jumps = Jumps::default();
+    let jumps = ClockJumps::default();
     let runtime = match spec.clock {
         Clock::Virtual => {
-            entropy::seed_this_thread(stream_of(spec.seed));
+            entropy::seed_this_thread(entropy_seed(spec.seed));
             stuck::note_this_thread();
             let jumps = jumps.clone();
             tokio::runtime::Builder::new_current_thread()
@@ -80,20 +84,22 @@ fn run(case: Case, spec: RunSpec, wire: Wire) {
             // The test's tasks may still be running and may never finish, so do not wait for them.
             runtime.shutdown_background();
         }
-        Err(error) => could_not_begin(&wire, &spec, &format!("no runtime can be built: {error}")),
+        Err(error) => {
+            report_start_failure(&wire, &spec, &format!("cannot build a runtime: {error}"))
+        }
     }
 }
 
-fn stream_of(seed: u64) -> u64 {
+fn entropy_seed(seed: u64) -> u64 {
     seed ^ 0x6c61_6220_656e_7472
 }
 
-async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
+async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
     let checks = Checks::new(spec.strict);
     let scheduler = match Scheduler::for_run(&spec, case.schedule) {
         Ok(scheduler) => scheduler,
         Err(error) => {
-            return could_not_begin(
+            return report_start_failure(
                 &wire,
                 &spec,
                 &format!("its schedule cannot be played: {error}"),
@@ -123,10 +129,10 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
     let recorder = recorder.map_err(cannot).ok();
     processes::belong_to(&sim, recorder.as_ref());
     if is_watched && let Err(error) = guard::watch(&sim, recorder.clone()) {
-        return could_not_begin(
+        return report_start_failure(
             sim.wire(),
             &sim.shared.spec,
-            &format!("no thread can be started: {error}"),
+            &format!("cannot start a thread: {error}"),
         );
     }
     install_panic_hook(&sim);
@@ -151,13 +157,13 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &Jumps) {
 
 /// Records that the time limit has passed. The virtual clock may have jumped straight to the limit
 /// because no event was left, which is a deadlock.
-async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &Jumps, body: impl Future) {
+async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: impl Future) {
     let standstill = jumps.standstill_since();
     let standing = waits::ask(body).await;
     let (kind, message) = match standstill {
         Some(since) => {
             let seconds = (sim.now() - since.elapsed()).as_secs_f64();
-            let why = "every task waits for something that never comes";
+            let why = "every task is waiting, and nothing can wake any of them";
             (FailureKind::Deadlock, format!("no event is left after {seconds:.3} s: {why}"))
         }
         None => {
@@ -170,7 +176,7 @@ async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &Jumps, body: impl F
             )
         }
     };
-    sim.note_standing(kind, message, standing);
+    sim.note_stall(kind, message, standing);
 }
 
 /// A panic in any task fails the run. Without this, tokio would swallow it.
@@ -209,7 +215,7 @@ fn callers(file: &str, line: u32) -> Vec<String> {
     if let Some(sent_at) = tasks::sent_at() {
         all.extend(callers("the request was sent at", &sent_at).into_iter().take(1));
     }
-    all.extend(places::how_to_see_more());
+    all.extend(places::backtrace_hint());
     all
 }
 
@@ -258,7 +264,7 @@ mod tests {
     #[test]
     fn every_seed_has_a_stream_of_its_own() {
         let streams: std::collections::BTreeSet<u64> =
-            std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(stream_of).collect();
+            std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(entropy_seed).collect();
         assert_eq!(streams.len(), 65);
     }
 

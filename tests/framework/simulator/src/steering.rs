@@ -53,7 +53,7 @@ impl Sim {
         if is_so {
             scheduler.have_disks();
         } else if scheduler.needs_disks() {
-            self.skip("in its schedule a server gets a new disk: that needs DISK=1");
+            self.skip("the schedule gives a server a new disk, which needs DISK=1");
         }
     }
 

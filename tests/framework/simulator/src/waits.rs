@@ -5,16 +5,16 @@ use std::{backtrace::Backtrace, collections::BTreeMap, future::Future, iter};
 use labrpc::tasks::{self, Waiting};
 
 use crate::{
-    places::{self, Place, Seen},
+    places::{self, Seen, SourceLine},
     system::stuck,
 };
 
 /// Printed instead of a location for a task that nothing can wake.
-const NOWHERE: &str = "something that never wakes anybody";
+const NOWHERE: &str = "something that can never wake it";
 
 /// Printed below the locations of a thread that was sleeping.
-const SLEPT: &str = "it sleeps in std::thread::sleep: no other task of the thread goes on, and virtual time stands still; \
-                     tokio::time::sleep(…).await waits";
+const SLEPT: &str = "it sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
+                     use tokio::time::sleep(…).await instead";
 
 /// The maximum number of names on one line.
 const NAMES_MAX: usize = 5;
@@ -24,16 +24,16 @@ const LINES_MAX: usize = 16;
 
 /// A description of a run that makes no progress.
 #[derive(Default)]
-pub(crate) struct Standing {
+pub(crate) struct StallReport {
     /// The test's own current line, if it is known.
-    pub(crate) test: Option<Place>,
+    pub(crate) test: Option<SourceLine>,
     /// A sentence for each relevant source line.
     pub(crate) places: Vec<String>,
 }
 
 /// Asks all tracked tasks where they are waiting. `body`, the test itself, must be polled so that
 /// it can answer.
-pub(crate) async fn ask(body: impl Future) -> Standing {
+pub(crate) async fn ask(body: impl Future) -> StallReport {
     let waiting = tokio::select! {
         biased;
         waiting = tasks::waits() => waiting,
@@ -44,12 +44,12 @@ pub(crate) async fn ask(body: impl Future) -> Standing {
         .iter()
         .find(|task| task.owner.is_none() && !task.nested)
         .and_then(|task| task.stacks.first());
-    Standing { test: test.and_then(|stack| places::of(stack).test), places: sentences(&waiting) }
+    StallReport { test: test.and_then(|stack| places::of(stack).test), places: sentences(&waiting) }
 }
 
 /// Returns where the test's thread is running or blocked.
-pub(crate) fn of_the_thread() -> Standing {
-    let Some(stack) = stuck::stack() else { return Standing::default() };
+pub(crate) fn thread_location() -> StallReport {
+    let Some(stack) = stuck::stack() else { return StallReport::default() };
     let Seen { places, test } = places::of(&stack);
     let verbs = iter::once("the test's thread was at").chain(iter::repeat("called from"));
     let mut places: Vec<String> =
@@ -57,16 +57,16 @@ pub(crate) fn of_the_thread() -> Standing {
     if places::has_slept(&stack) {
         places.push(SLEPT.to_owned());
     }
-    Standing { test, places }
+    StallReport { test, places }
 }
 
 /// Returns the innermost line of a lab or a test that the test's thread is executing.
-pub(crate) fn place_of_the_thread() -> Option<Place> {
+pub(crate) fn current_source_line() -> Option<SourceLine> {
     places::of(&stuck::stack()?).places.into_iter().next()
 }
 
 /// Returns the location that occurs most often among the successful samples.
-pub(crate) fn most_often(looks: impl Iterator<Item = Place>) -> Standing {
+pub(crate) fn most_sampled_line(looks: impl Iterator<Item = SourceLine>) -> StallReport {
     let (mut by_place, mut count) = (BTreeMap::<String, usize>::new(), 0);
     for place in looks {
         *by_place.entry(place.to_string()).or_default() += 1;
@@ -74,8 +74,8 @@ pub(crate) fn most_often(looks: impl Iterator<Item = Place>) -> Standing {
     }
     let most = by_place.iter().max_by_key(|(_, times)| **times);
     let sentence = most
-        .map(|(place, times)| format!("most often it was at {place} ({times} of {count} looks)"));
-    Standing { test: None, places: sentence.into_iter().collect() }
+        .map(|(place, times)| format!("most often it was at {place} ({times} of {count} samples)"));
+    StallReport { test: None, places: sentence.into_iter().collect() }
 }
 
 /// Returns a sentence for each location, listing the tasks that wait there.
@@ -99,7 +99,7 @@ fn sentences(waiting: &[Waiting]) -> Vec<String> {
     // List the test first, although its folder sorts differently from the labs'.
     lines.sort_by_key(|line| !line.starts_with("the test"));
     if hidden > 0 {
-        lines.push(format!("and at {hidden} places more"));
+        lines.push(format!("and at {hidden} more places"));
     }
     lines
 }
@@ -145,13 +145,13 @@ mod tests {
     /// The report on slow code shows the line at which it spends most of its time.
     #[test]
     fn slow_code_is_where_it_was_seen_most_often() {
-        let looks = [1, 2, 2].map(|line| Place {
+        let looks = [1, 2, 2].map(|line| SourceLine {
             function: String::new(),
             file: "raft/src/log.rs".into(),
             line,
         });
-        let places = most_often(looks.into_iter()).places;
-        assert_eq!(places, ["most often it was at raft/src/log.rs:2 (2 of 3 looks)"]);
+        let places = most_sampled_line(looks.into_iter()).places;
+        assert_eq!(places, ["most often it was at raft/src/log.rs:2 (2 of 3 samples)"]);
     }
 
     #[test]

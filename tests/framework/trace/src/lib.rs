@@ -49,7 +49,7 @@ pub use words::{Sentence, cut, paper_name, seconds};
 pub const VERSION: u32 = 1;
 
 /// The prefix of a run's note that not all of its events could be written. The reason follows it.
-pub const NOT_WHOLE: &str = "note: the trace is not whole: ";
+pub const NOT_WHOLE: &str = "note: the trace is incomplete: ";
 
 /// The file name suffix of a trace that `lab shrink` produced. See [`shrunk`] and [`file_name`].
 pub const SHRUNK: &str = "-shrunk";

@@ -148,21 +148,21 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
             let near = around(value, last);
             return Err(format!(
                 "{client} missing element {wanted} in Append result {near}\n\
-                 client {client} has appended it, its clerk has been answered, and a later Get does not find it"
+                 client {client} has appended it and got a reply, but a later Get does not find it"
             ));
         };
         if value.rfind(&wanted) != Some(at) {
             let near = around(value, at);
             return Err(format!(
                 "duplicate element {wanted} in Append result\n\
-                 client {client} has appended it once, and it was carried out more often; the first: {near}"
+                 client {client} has appended it once, but it was applied more than once; the first copy: {near}"
             ));
         }
         if at < last {
             let (before, near) = (element(client, j - 1), around(value, at));
             return Err(format!(
                 "wrong order for element {wanted} in Append result\n\
-                 client {client} has appended it after {before} was answered, and it stands before it: {near}"
+                 client {client} has appended it after {before} was answered, but it comes first in the value: {near}"
             ));
         }
         last = at;
@@ -216,7 +216,7 @@ mod tests {
             (
                 appended(&[0, 1, 0]),
                 "duplicate element x 3 0 y in Append result\n",
-                "carried out more often",
+                "applied more than once",
             ),
             (
                 appended(&[1, 0]),

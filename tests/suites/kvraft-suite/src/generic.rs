@@ -237,14 +237,14 @@ fn check_work(sim: &Sim, work: Duration, operations: usize) {
     let at_best = each / u32::try_from(SPEED_SERVERS).unwrap_or(u32::MAX);
     if at_best > limit {
         let message = format!(
-            "Operations completed too slowly: after {operations}, {each:.1?} of processor time per operation; on \
+            "Operations completed too slowly: after {operations}, {each:.1?} of CPU time per operation; on \
              {SPEED_SERVERS} servers with a processor each, {at_best:.1?}/op > 33.333333ms/op"
         );
         sim.fail_at(FailureKind::Slow, message, std::panic::Location::caller());
     }
     if operations == SPEED_OPERATIONS && each > limit {
         println!(
-            "info: {each:.1?} of processor time per operation, which the virtual clock does not count: with \
+            "info: {each:.1?} of CPU time per operation, which the virtual clock does not count: with \
              CLOCK=real this may be too slow"
         );
     }

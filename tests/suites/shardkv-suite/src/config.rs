@@ -20,7 +20,7 @@ use simulator::{Lock, Sim};
 use super::{
     agreement::together,
     group::{Ends, Group, SERVERS},
-    sight::Sight,
+    sight::ShardObserver,
 };
 
 /// The number of groups in the course's tests. Their gids are 100, 101 and 102.
@@ -52,7 +52,7 @@ pub(super) struct Shared {
     workload: Lock<SmallRng>,
     faults: Lock<SmallRng>,
     log: Log,
-    pub(super) sight: Sight,
+    pub(super) sight: ShardObserver,
     clients: AtomicU64,
     baseline: Lock<Baseline>,
 }
@@ -126,7 +126,7 @@ impl Config {
             workload: Lock::new(sim.rng("workload")),
             faults: Lock::new(sim.rng("faults")),
             log: Log::default(),
-            sight: Sight::default(),
+            sight: ShardObserver::default(),
             clients: AtomicU64::new(0),
             baseline: Lock::default(),
         });

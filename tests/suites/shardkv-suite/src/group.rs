@@ -13,6 +13,7 @@ use labrpc::{End, Network};
 use shardctrler::Gid;
 use shardkv::{MakeEnd, Place, ShardKvServer};
 use simulator::{Lock, Sim};
+use trace::gid_of;
 
 use super::{interface::Server, views};
 
@@ -38,6 +39,10 @@ pub(super) struct Ends {
     /// The ends of each owner. This is an ordered map because one more hash map would change the
     /// seeds of those in the code under test.
     owners: Lock<BTreeMap<String, Owner>>,
+    /// The ends from a group's server to another group, each with the sender's group.
+    between_groups: Lock<Vec<(Gid, String)>>,
+    /// The group whose requests to other groups the network keeps.
+    delayed: Lock<Option<Gid>>,
 }
 
 /// A server or client that has ends.
@@ -49,7 +54,8 @@ struct Owner {
 
 impl Ends {
     pub(super) fn new(net: Network) -> Arc<Ends> {
-        Arc::new(Ends { net, count: AtomicU64::new(0), owners: Lock::default() })
+        let (owners, between_groups, delayed) = Default::default();
+        Arc::new(Ends { net, count: AtomicU64::new(0), owners, between_groups, delayed })
     }
 
     /// Creates an end from `owner` to `server`, which is enabled unless the owner is cut off.
@@ -59,11 +65,37 @@ impl Ends {
         let end = self.net.make_end(&name);
         self.net.connect(&name, server);
         self.net.set_owner(&name, owner);
+        if let Some(gid) = gid_of(owner).filter(|_| gid_of(server).is_some()) {
+            self.between_groups.lock().push((gid, name.clone()));
+            if *self.delayed.lock() == Some(gid) {
+                self.net.keep_requests(&name, 0);
+            }
+        }
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
         owner.ends.push(name.clone());
         self.net.enable(&name, !owner.is_cut_off);
         (name, end)
+    }
+
+    /// Makes the network keep this group's requests to other groups, and no other group's. The
+    /// calls fail, and [`Ends::deliver_delayed`] delivers the requests later.
+    pub(super) fn delay_requests_of(&self, delayed: Option<Gid>) {
+        *self.delayed.lock() = delayed;
+        for (gid, end) in self.between_groups.lock().iter() {
+            if delayed == Some(*gid) {
+                self.net.keep_requests(end, 0);
+            } else {
+                self.net.keep_no_requests(end);
+            }
+        }
+    }
+
+    /// Delivers one kept request from each of the first `count` ends that have any.
+    pub(super) fn deliver_delayed(&self, count: usize) {
+        let ends = self.between_groups.lock();
+        let waiting = ends.iter().filter(|(_, end)| self.net.kept(end) > 0);
+        waiting.take(count).for_each(|(_, end)| self.net.deliver_kept(end, 1));
     }
 
     /// Enables or disables all of an owner's ends, including those that it creates later.

@@ -25,7 +25,7 @@ const UNREAD_MAX: usize = 100;
 
 /// The observations so far. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct Sight(Arc<Lock<Seen>>);
+pub(super) struct ShardObserver(Arc<Lock<Seen>>);
 
 // The collections are ordered because one more hash map would change the seeds of those in the code
 // under test.
@@ -42,7 +42,7 @@ struct Seen {
     unread: Vec<(String, Vec<u8>)>,
 }
 
-impl Sight {
+impl ShardObserver {
     /// Starts inspecting the messages of this network, if the run is recorded.
     pub(super) fn watch(&self, sim: &Sim, net: &Network) {
         let (sight, sim) = (self.clone(), sim.clone());

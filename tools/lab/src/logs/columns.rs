@@ -16,7 +16,7 @@ const COLUMN_MIN: usize = 20;
 const WIDTH_PIPED: usize = 160;
 
 /// How events are laid out.
-pub(super) struct Sheet<'a> {
+pub(super) struct Layout<'a> {
     servers: Vec<String>,
     column: usize,
     list: bool,
@@ -25,7 +25,7 @@ pub(super) struct Sheet<'a> {
     messages: Messages<'a>,
 }
 
-impl<'a> Sheet<'a> {
+impl<'a> Layout<'a> {
     /// # Errors
     /// Fails if the columns do not fit.
     pub(super) fn new(
@@ -48,7 +48,7 @@ impl<'a> Sheet<'a> {
                 servers.len()
             ));
         }
-        Ok(Sheet {
+        Ok(Layout {
             servers: servers.to_vec(),
             column,
             list,

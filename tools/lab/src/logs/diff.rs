@@ -33,7 +33,7 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
     for (name, trace, sign) in
         [(question.file.display().to_string(), one, '<'), (other_name, other, '>')]
     {
-        writeln!(out, "{sign} {name} goes on with:")?;
+        writeln!(out, "{sign} {name} continues with:")?;
         let next: Vec<&Event> = trace.events.iter().skip(first).take(1 + AFTER).collect();
         if next.is_empty() {
             writeln!(out, "{sign} (it ends here)")?;

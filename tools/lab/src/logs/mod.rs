@@ -11,7 +11,7 @@ use std::{
     path::Path,
 };
 
-use columns::Sheet;
+use columns::Layout;
 use filter::Filter;
 use runner::{exit, output};
 use trace::{
@@ -48,7 +48,7 @@ pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
         Ok(filter) => filter,
         Err(message) => return Ok(usage(&message)),
     };
-    let sheet = match Sheet::new(&trace, &filter.servers(&trace), question) {
+    let sheet = match Layout::new(&trace, &filter.servers(&trace), question) {
         Ok(sheet) => sheet,
         Err(message) => return Ok(usage(&message)),
     };
@@ -104,16 +104,19 @@ fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
 fn first_bad(
     trace: &Trace,
     filter: &Filter,
-    sheet: &Sheet<'_>,
+    sheet: &Layout<'_>,
     out: &mut impl Write,
 ) -> io::Result<u8> {
     let Some(found) = suspect::first_bad(trace) else {
         writeln!(
             out,
-            "No event of this trace is wrong by itself, and none says that its test has failed."
+            "No event of this trace is wrong by itself, and the trace records no failure."
         )?;
         if !trace.broken.is_empty() {
-            writeln!(out, "But the trace is not whole: what is left out may say more.")?;
+            writeln!(
+                out,
+                "However, the trace is incomplete, and the missing events may show more."
+            )?;
         }
         return Ok(exit::PASSED);
     };

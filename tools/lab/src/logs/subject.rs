@@ -12,7 +12,7 @@ use trace::{
     invariants::suspect::Finding,
 };
 
-use super::{BEFORE, FOUND, columns::Sheet, usage};
+use super::{BEFORE, FOUND, columns::Layout, usage};
 use crate::cli;
 
 /// The maximum number of names that are suggested for an unknown name.
@@ -51,7 +51,7 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
 pub(super) fn first_bad(
     trace: &Trace,
     Finding { event: bad, why }: &Finding,
-    sheet: &Sheet<'_>,
+    sheet: &Layout<'_>,
     out: &mut impl Write,
 ) -> io::Result<Option<u8>> {
     let Some(subject) = concerned::by(trace, *bad) else { return Ok(None) };
@@ -94,7 +94,7 @@ fn unknown(trace: &Trace, subject: &Subject) -> String {
     match subject {
         _ if calls().next().is_none() => {
             format!(
-                "no client calls anything in this trace, which is of {}/{}",
+                "there are no client calls in this trace of {}/{}",
                 trace.header.part, trace.header.test
             )
         }
@@ -106,12 +106,12 @@ fn unknown(trace: &Trace, subject: &Subject) -> String {
         }
         Subject::Client(client) => {
             format!(
-                "nobody is called `{client}`; there are {}",
+                "no client is called `{client}`; there are {}",
                 names(calls().map(|(client, _)| client).collect())
             )
         }
         Subject::Shard(shard) => format!(
-            "this trace says nothing of a shard {shard}: only those of Lab 4B have shards, and they are numbered from 0 to 9"
+            "this trace says nothing of a shard {shard}: only traces of Lab 4B have shards, and they are numbered from 0 to 9"
         ),
     }
 }

@@ -54,7 +54,7 @@ fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let last = seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
     let votes = if later == 1 { "vote" } else { "votes" };
     Some(format!(
-        "  since then it has refused {later} {votes}, last at {last}; a refusal does not put off its own election (Followers 2; §5.2)"
+        "  since then it has refused {later} {votes}, last at {last}; refusing a vote must not reset its election timer (Followers 2; §5.2)"
     ))
 }
 
@@ -158,7 +158,7 @@ fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
             format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
         }
         Some(Outcome::Refused(at, None)) => {
-            format!("refused at {}: nothing shows why", seconds(*at))
+            format!("refused at {}: the messages do not show why", seconds(*at))
         }
         Some(Outcome::Open(Some((away, reach)))) if *away == replay.server => {
             format!("was not reached: server {} itself {}", replay.name(*away), apart(*reach))

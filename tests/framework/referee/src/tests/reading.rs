@@ -58,7 +58,7 @@ fn requests_are_known_by_their_fields() {
     else {
         panic!("{read:?}")
     };
-    assert_eq!(prev, Some(Place { term: 0, index: -1 }));
+    assert_eq!(prev, Some(LogPosition { term: 0, index: -1 }));
     assert_eq!(entries.iter().map(|entry| entry.term).collect::<Vec<_>>(), [2, 3]);
     assert!(
         entries[0].command.is_some() && entries[0].command == entries[1].command,

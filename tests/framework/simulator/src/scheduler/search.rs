@@ -234,7 +234,7 @@ impl Search {
                 }
                 Ok(Side::Parent(child)) => self.wait(child, &here, fault),
                 Err(error) => {
-                    eprintln!("error: the search cannot go on: {error}");
+                    eprintln!("error: the search cannot continue: {error}");
                     self.board.end();
                 }
             }
@@ -277,7 +277,7 @@ impl Search {
                 self.found(faults, died(signal));
             }
             Err(error) => {
-                eprintln!("error: the search cannot go on: {error}");
+                eprintln!("error: the search cannot continue: {error}");
                 self.board.end();
             }
         }
@@ -323,7 +323,7 @@ impl Search {
             let seconds = self.order.seconds;
             record::failure(
                 FailureKind::Machine,
-                format!("{seconds} s do not suffice for all schedules here"),
+                format!("{seconds} s are not enough to try all schedules"),
             )
         })
     }
@@ -344,7 +344,7 @@ impl Search {
             // The code under test may have removed the file.
             None => record::failure(
                 FailureKind::Check,
-                "a schedule breaks something, and its file is gone".to_owned(),
+                "a schedule causes a failure, but its file is missing".to_owned(),
             ),
         }
     }

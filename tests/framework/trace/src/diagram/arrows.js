@@ -1,4 +1,5 @@
-// Messages are long where they are slow: all are looked at, which takes a millisecond, and only visible ones are drawn.
+// A slow message can start far outside the view, so check them all (about a millisecond) and draw
+// only the visible ones.
 function visibleMessages(range) {
   const net = data.topics.indexOf("NET"), found = [];
   if (!topicShown[net]) return found;
@@ -17,7 +18,7 @@ function drawMessages(pen, visible, alpha) {
   arrowsDrawn = [];
   const latest = new Map();
   const pairs = Math.max(1, data.lanes.length * 3);
-  // One arrow per pair of lanes and so many pixels, if there are too many.
+  // If there are too many arrows, draw one per pair of lanes in each interval of this many pixels.
   const bucket = visible.length > ARROWS_MAX ? Math.max(4, (view.width * pairs) / ARROWS_MAX) : 0;
   let drawn = 0;
   for (const m of visible) {
@@ -40,7 +41,7 @@ function messageColour(m) {
 function drawMessage(pen, m, alpha) {
   const [deliver, reply, back, lost] = [messages.deliver[m], messages.reply[m], messages.back[m], messages.lost[m]];
   const to = middle(messages.to[m]);
-  // Nobody said who sent it: it comes from the edge of the lane.
+  // The sender is unknown, so the arrow starts at the edge of the lane.
   const from = messages.from[m] >= 0 ? middle(messages.from[m]) : laneTop[messages.to[m]];
   const colour = messageColour(m), chosen = view.selectedMessage === m;
   // A server that is down or cut off is called again and again.
@@ -60,7 +61,8 @@ function drawMessage(pen, m, alpha) {
 
 const replyColour = (m) => (strings[messages.method[m]].includes("vote") ? colours.vote : colours.reply);
 
-// What cannot be delivered is lost at once, even if its sender learns of it seconds later.
+// An undeliverable message is drawn as lost immediately, even if its sender learns that seconds
+// later.
 function drawLostRequest(draws, colour, m, sent, from, to) {
   const undeliverable = strings[messages.why[m]] === "undeliverable";
   const gone = undeliverable ? sent + 14 : Math.max(sent + 5, x(place(messages.lost[m])));

@@ -1,6 +1,6 @@
 const tip = element("tip");
 
-// --- Where the reader looks ---
+// --- Scrolling and zooming ---
 
 function clamp() {
   const visible = (view.width - GUTTER) / view.scale, margin = visible * 0.06;
@@ -11,14 +11,14 @@ function clamp() {
 function zoom(factor, at = GUTTER + (view.width - GUTTER) / 2) {
   const position = view.left + (at - GUTTER) / view.scale;
   const least = ((view.width - GUTTER) / last()) * 0.88;
-  // At most ten pixels for a microsecond.
+  // Limit the zoom to ten pixels per microsecond.
   view.scale = Math.min(10, Math.max(least, view.scale * factor));
   view.left = position - (at - GUTTER) / view.scale;
   clamp();
   redraw();
 }
 
-// Around the moment that was chosen, if it is in the picture: there one looks.
+// Zoom around the selected moment if it is visible.
 function zoomHere(factor) {
   const at = view.cursor === null ? -1 : x(view.cursor);
   if (at > GUTTER && at < view.width) zoom(factor, at); else zoom(factor);
@@ -31,7 +31,8 @@ function showRange(from, to) {
 }
 const fit = () => showRange(-last() * 0.02, last() * 1.02);
 
-// A moment in the middle, with what is needed to see what led to it. What is folded away is unfolded first.
+// Centers a moment, together with the events that led to it. If the moment is folded, unfolds it
+// first.
 function goTo(at) {
   if (isFolded(at)) setFold(false);
   const width = (view.width - GUTTER) / view.scale, position = place(at);
@@ -61,12 +62,12 @@ function distance({ x0, y0, x1, y1 }, px, py) {
   return Math.hypot(px - x0 - share * dx, py - y0 - share * dy);
 }
 
-// A finger points less exactly than a mouse.
+// Touch is less precise than a mouse, so it gets a larger hit area.
 let reach = 7;
 const nearest = (list, far) => list.reduce((best, item) => (far(item) < best.far ? { far: far(item), item } : best), { far: reach, item: null }).item;
 canvas.addEventListener("pointerdown", (event) => { reach = event.pointerType === "touch" ? 18 : 7; }, true);
 
-// Marks before bars before arrows: what is small must be reachable.
+// Prefer marks to bars and bars to arrows, so that small shapes can still be selected.
 function under(px, py) {
   const mark = nearest(marksDrawn, (one) => Math.hypot(one.x - px, one.y - py));
   if (mark) return { at: mark.at };
@@ -103,7 +104,7 @@ function hover(event) {
   tip.style.top = `${Math.min(event.clientY + 14, window.innerHeight - tip.offsetHeight - 8)}px`;
 }
 
-// Where the mouse or each finger holds the diagram. Two fingers zoom it.
+// The position of each pointer that is dragging the diagram. Two pointers zoom it.
 const grips = new Map();
 let isMoved = false;
 
@@ -118,7 +119,7 @@ function drag(event) {
   zoom(now.width / before.width, now.middle);
 }
 
-// Fingers that touch each other would zoom without end.
+// Limit the distance, because two fingers at the same point would zoom infinitely.
 const gripOf = (one = [0, 0], other = one) => ({ middle: (one[0] + other[0]) / 2, width: Math.max(20, Math.hypot(one[0] - other[0], one[1] - other[1])) });
 
 canvas.addEventListener("pointerdown", (event) => {
@@ -155,7 +156,8 @@ function pan(share) {
   clamp();
   redraw();
 }
-// What has the focus needs some keys itself: a box Space, a slider its arrows, and a text all that can be written.
+// Leave a focused control its own keys: Space for a checkbox, arrows for a slider, and every key
+// for a text field.
 const NEEDS = { checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/, text: /./, search: /./ };
 const isTaken = ({ target, key }) => NEEDS[target.type ?? target.tagName]?.test(key);
 window.addEventListener("keydown", (event) => {
@@ -188,7 +190,7 @@ function makeFilters() {
   });
 }
 
-// --- The beginning ---
+// --- Initial view ---
 
 function makeTitle() {
   document.title = `${data.part} ${data.test}, seed ${data.seed}`;
@@ -203,7 +205,7 @@ function makeHeader() {
   element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${seconds(ev.t[at])})`).join("\n");
 }
 
-// The page that shows why the history is not linearizable, at the moment chosen here.
+// Link to the selected moment in the page that shows why the history is not linearizable.
 function linkHistory(time) {
   const link = element("history");
   link.hidden = data.history === null;
@@ -212,7 +214,7 @@ function linkHistory(time) {
   link.href = `${address}#t=${(time / 1e6).toFixed(6)}`;
 }
 
-// A link to a moment: #t=0.522&span=0.01&event=LEADER&fold
+// Supports links to a moment, such as #t=0.522&span=0.01&event=LEADER&fold
 function followLink() {
   const wish = new URLSearchParams(location.hash.slice(1));
   if (wish.has("fold")) setFold(true);
@@ -230,7 +232,8 @@ function measure() {
   view.width = Math.max(300, chart.clientWidth);
 }
 
-// Paper is white whatever the system's scheme is. The canvas keeps its drawing, and the style sheet fits it to the paper.
+// Print in light colours even if the system uses dark mode. The style sheet scales the canvas to
+// the paper.
 const onPaper = (isPaper) => () => {
   document.documentElement.classList.toggle("paper", isPaper);
   readColours();
@@ -240,12 +243,12 @@ const onPaper = (isPaper) => () => {
 window.addEventListener("beforeprint", onPaper(true));
 window.addEventListener("afterprint", onPaper(false));
 
-// So many events before the first wrong one are shown at first.
+// The number of events before the first wrong one that the initial view shows.
 const LAST_WORDS = 150;
 
-// What is wrong is an end; what came last before it is a good beginning. The test may have failed long after it.
+// Start with the events just before the first wrong one. The test may have failed much later.
 function showWrong() {
-  // Where most of the time only repeats itself, nobody wants to see that first.
+  // If most of the run only repeats itself, start with the repetitions folded.
   const repeated = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);
   if (repeated > end.plain / 2) setFold(true);
   const wrong = data.suspects.length ? data.suspects[0].at : data.failure;
@@ -267,7 +270,7 @@ function begin() {
   fit();
   if (!followLink() && data.failure !== null) showWrong();
   showState();
-  // A page that says how much room the diagram has draws it when all else is there.
+  // A page that sets the diagram's size draws it after its own layout is done.
   if (document.body.dataset.room === undefined) draw();
   document.body.dataset.state = "ready";
 }

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::{
     lanes::{Lane, Lanes},
     messages::Messages,
-    once::{Once, Strings},
+    once::{Interner, Strings},
     spans::{self, Operation, Span},
     suspects::{self, Suspect},
 };
@@ -19,8 +19,8 @@ use crate::{Event, Name, TOPICS, Trace, fold};
 #[derive(Debug, Default, Serialize)]
 pub struct Said {
     pub(super) strings: Strings,
-    pub(super) rows: Once<Row>,
-    pub(super) states: Once<State>,
+    pub(super) rows: Interner<Row>,
+    pub(super) states: Interner<State>,
 }
 
 /// Everything in the page other than [`Said`].

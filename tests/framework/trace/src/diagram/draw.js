@@ -1,23 +1,24 @@
 const [chart, canvas, overview] = ["chart", "lanes", "overview"].map(element);
 // Sizes in CSS pixels. The gutter holds the names of the lanes, the axis is above them.
 const GUTTER = window.innerWidth < 700 ? 62 : 130, AXIS = 40, MARK = 7, OVERVIEW = 46, BAR = 13;
-// More arrows than about this are not seen as arrows any more: then one stands for its neighbours.
+// Above about this many arrows, they cannot be told apart, so only a sample is drawn.
 const ARROWS_MAX = 1500, CROWD = 500;
-// More marks than this in a lane are dots without a text.
+// If a lane has more marks than this, they are drawn as dots without labels.
 const CAPTIONS_MAX = 120;
-// What is kept when marks would lie on top of each other, most important last.
+// The priority of topics when marks overlap, from lowest to highest.
 const RANKS = ["PERSIST", "APPLY", "NET", "LOG", "TERM", "COMMIT", "TIMER", "VOTE", "SNAP", "CLIENT", "SHARD", "CRASH", "LEADER", "TEST"];
-/** @type {any} What the style sheet calls them. */
+/** @type {any} The colours that the style sheet defines. */
 let colours = {};
 const HUES = { TIMER: "#8a6d00", VOTE: "#8e44c9", LEADER: "#d2342b", TERM: "#a0718f", LOG: "#2d7dd2", COMMIT: "#1f8a4c", APPLY: "#63a583",
   PERSIST: "#9aa3ad", SNAP: "#0b8f8f", NET: "#5b6470", CRASH: "#23272d", CLIENT: "#c26a00", SHARD: "#0b8f8f", TEST: "#b0007a" };
 const [FONT, FONT_SMALL, FONT_TINY] = [12, 11, 9].map((size) => `${size}px system-ui, "Segoe UI", "Liberation Sans", "DejaVu Sans", sans-serif`);
 const MINOR = RANKS.indexOf("TIMER");
-// The same on a dark ground, where these would not be seen.
+// The colours for dark mode.
 const HUES_DARK = { TIMER: "#d8b83c", VOTE: "#c99af2", LEADER: "#ff8a80", TERM: "#d3a5c2", LOG: "#7fb4ee", COMMIT: "#5fce8e", APPLY: "#8fd0ad",
   PERSIST: "#9aa3ad", SNAP: "#4cc9c9", NET: "#aab4c0", CRASH: "#e6e9ed", CLIENT: "#f0a04b", SHARD: "#4cc9c9", TEST: "#f08ad0" };
 const hue = (topic) => (colours.dark ? HUES_DARK : HUES)[topic] ?? colours.soft;
-// What is wrong there: with an event, or the test's own word. Then the ranks of topics, and what concerns everybody: the test's own words, and partitions.
+// The error message of each wrong event, the rank of each topic, and the events that concern all
+// lanes (the test's own events and partitions).
 /** @type {Map<number, string>} */
 let suspectAt;
 /** @type {number[]} */
@@ -27,18 +28,18 @@ function prepareDrawing() {
   rank = data.topics.map((topic) => RANKS.indexOf(topic));
   whole = Array.from({ length: COUNT }, (_, at) => at).filter((at) => ev.lane[at] < 0 && !isHop[at]);
 }
-// What can be pointed at, as drawn last.
+// The clickable shapes of the last drawing.
 let marksDrawn = [], arrowsDrawn = [], barsDrawn = [];
 
 const x = (position) => GUTTER + (position - view.left) * view.scale;
 const middle = (lane) => laneTop[lane] + laneHeight[lane] / 2;
 const isVisible = (lane) => lane >= 0 && laneShown[lane];
-// Terms that follow each other look different.
+// Give consecutive terms clearly different colours.
 const termColour = (term, alpha = 1) => `hsla(${(term * 137.508 + 200) % 360}, 62%, ${colours.dark ? 42 : 74}%, ${alpha})`;
 
 function layLanes() {
   const count = laneShown.filter(Boolean).length || 1;
-  // A page with more than the diagram says how much room it leaves for all lanes.
+  // A page that embeds the diagram sets the height that is available for all lanes.
   const room = Number(document.body.dataset.room ?? 580);
   const tall = Math.max(room < 580 ? 18 : 30, Math.min(120, Math.floor(room / count)));
   let top = AXIS, group = null;
@@ -93,7 +94,7 @@ function draw() {
   drawLanes(pen);
   drawAxis(pen, range);
   const list = visibleMessages(range), isCrowded = list.length > CROWD;
-  // In a crowd, who leads matters more than where each arrow ends.
+  // When the view is crowded, leaders' bars matter more than the ends of arrows.
   if (!isCrowded) drawSpans(pen, range);
   const arrows = drawMessages(pen, list, isCrowded ? 0.28 : 1);
   if (isCrowded) drawSpans(pen, range);
@@ -111,7 +112,7 @@ function draw() {
   document.dispatchEvent(new Event("drawn"));
 }
 
-// The status line is honest about what is left out; the test reads the same numbers.
+// The status line says how much was left out. The browser test reads the same numbers.
 function report(arrows, marks, milliseconds) {
   const said = (what, { drawn, visible }) => `${drawn} of ${visible} ${what}`;
   const thin = arrows.drawn < arrows.visible || marks.drawn < marks.visible ? " · zoom in for the rest" : "";
@@ -206,7 +207,8 @@ function drawOperations(pen, range) {
   pen.font = FONT;
 }
 
-// Of marks that would hide each other, the most important one is drawn. So there are never more than fit on the screen.
+// If marks overlap, draw only the most important one. This limits their number to what fits on the
+// screen.
 function drawMarks(pen, range) {
   marksDrawn = [];
   let visible = 0, drawn = 0;
@@ -226,7 +228,7 @@ const weight = (at) => (suspectAt.has(at) ? RANKS.length : rank[ev.topic[at]]);
 function chooseMarks(lane, range, chosen) {
   const list = shown[lane], column = positions();
   let visible = 0, cell = -1;
-  // From afar, only what changes the course of things.
+  // When zoomed out, show only the important events.
   const isCrowded = list.length * Math.min(1, (range.to - range.from) / last()) > view.width;
   const first = firstNot(list.length, (at) => column[list[at]] < range.from);
   for (let at = first; at < list.length && column[list[at]] <= range.to; at++) {
@@ -290,7 +292,7 @@ function drawWhole(pen, range) {
   }
 }
 
-// Where this run is another one than the run that was shown before it.
+// Mark the point at which this run starts to differ from the one shown before.
 function drawParting(pen) {
   if (view.parted === null) return;
   const left = Math.round(x(placeOfTime(view.parted)));
@@ -307,7 +309,7 @@ function drawParting(pen) {
 }
 
 function drawCursor(pen) {
-  // A page that moves the cursor all the time has an element for it.
+  // A page that animates the cursor provides an element for it, to avoid redrawing the canvas.
   if (view.cursor === null || element("cursor")) return;
   pen.fillStyle = colours.ink;
   pen.fillRect(Math.round(x(view.cursor)), 0, 1, view.height);
@@ -335,7 +337,7 @@ function drawGutter(pen) {
   });
 }
 
-// The whole run: who led when, where the events are, and the part that is shown above.
+// Draws the overview of the whole run: the leaders, the events, and the visible range.
 function drawOverview(range) {
   const pen = sized(overview, view.width, OVERVIEW), wide = view.width - GUTTER, all = last();
   const at = (position) => GUTTER + (position / all) * wide;

@@ -1,18 +1,19 @@
-// Going from event to event: the next one, the next suspect, the next that a search finds; on all servers, or on one.
+// Navigation to the next event, the next wrong event or the next search result, on all servers or
+// on one.
 
 const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
-// Of servers that emit no events, only their messages are there to go to.
+// If the servers emit no events, navigate between their messages instead.
 const isSilent = () => data.states.every((state) => state[4] === null);
 const isWanted = (at) => (!isHop[at] || isSilent()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
 
-// From where the reader is. Returns whether there was any.
+// Searches from the current position. Returns whether it found an event.
 function step(direction, isGoal = isWanted) {
   let at = view.selected ?? (view.cursor === null ? -1 : lower(positions(), view.cursor) - (direction > 0 ? 1 : 0));
   for (at += direction; at >= 0 && at < COUNT; at += direction) if (isGoal(at)) { goTo(at); return true; }
   return false;
 }
 
-// After the last one comes the first.
+// Wrap around after the last one.
 function stepAround(direction, isGoal) {
   if (step(direction, isGoal)) return true;
   const here = { selected: view.selected, cursor: view.cursor };
@@ -26,7 +27,7 @@ const nextElection = () => step(1, isElection);
 const nextSuspect = (direction) => stepAround(direction, (at) => suspectAt.has(at));
 const showFailure = () => { if (data.failure !== null) goTo(data.failure); };
 
-// The next server, and after the last one all of them again.
+// Selects the next server, or all servers after the last one.
 function nextServer(direction) {
   const lanes = data.lanes.map((_, lane) => lane).filter((lane) => laneShown[lane] && data.lanes[lane].kind === "server");
   const places = [null, ...lanes];
@@ -37,7 +38,7 @@ function nextServer(direction) {
 
 const textsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(at), strings[ev.name[at]], strings[ev.label[at]], strings[ev.detail[at]]];
 
-// What the search box asks for: any text of an event, or `line 123` of the trace.
+// Matches the search box's text against an event. `line 123` selects that line of the trace.
 function search(direction) {
   const wanted = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(wanted);
   if (!wanted) return;
@@ -47,7 +48,7 @@ function search(direction) {
   element("search").classList.toggle("missing", !found);
 }
 
-// Nothing is chosen any more.
+// Clear the selection.
 function forget() {
   Object.assign(view, { lane: null, selected: null, selectedMessage: null, cursor: null });
   element("search").value = "";

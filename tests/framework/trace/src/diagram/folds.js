@@ -1,6 +1,6 @@
 let foldsDrawn = [];
 
-// What only repeats, in the place of all its arrows: how long, and how often.
+// Draws a folded period as its duration and its number of events, instead of its arrows.
 function drawFolds(pen, range) {
   foldsDrawn = [];
   if (!view.fold) return;
@@ -25,7 +25,7 @@ function drawFolds(pen, range) {
   }
 }
 
-// Words in lines of this width; a sign where a line would have a few letters only.
+// Wraps text to this width. Returns a symbol instead if a line would fit only a few letters.
 function linesThatFit(pen, text, room) {
   if (room < 50) return room > 8 ? ["⋮"] : [];
   const lines = [""];
@@ -36,7 +36,7 @@ function linesThatFit(pen, text, room) {
   return lines;
 }
 
-// A word that is wider than its line, in pieces.
+// Split a word that is wider than the line.
 function piecesThatFit(pen, word, room) {
   const pieces = [""];
   for (const letter of word) {

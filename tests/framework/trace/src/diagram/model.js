@@ -8,11 +8,11 @@ window.addEventListener("unhandledrejection", (event) => {
   document.getElementById("errors").textContent += `${event.reason?.stack ?? event.reason}\n`;
 });
 
-/** An element of the page. What kind it is, the caller knows. @type {(id: string) => any} */
+/** Returns the page's element with this ID. @type {(id: string) => any} */
 const element = (id) => document.getElementById(id);
 
 /**
- * A run, as `data.rs` writes it. Events, lanes and texts are given by their places in their lists; -1: none.
+ * A run, as `data.rs` writes it. Events, lanes and texts are indexes into their lists, or -1 for none.
  * @typedef {{ name: string, group: string, kind: "clients" | "server" | "shards" }} Lane
  * @typedef {{ kind: "leader" | "candidate" | "down" | "cut", lane: number, from: number, to: number | null, term: number }} Span
  * @typedef {{ client: number, text: number, from: number, to: number | null }} Operation
@@ -26,7 +26,7 @@ const element = (id) => document.getElementById(id);
  * @typedef {Record<"t" | "line", Float64Array> & { topic: Uint16Array, lane: Int16Array, state: Int32Array } & Record<"name" | "label" | "detail", number[]>} Columns
  */
 
-// All that is known of the run that is shown. `take` sets it, and sets it again when another run takes its place.
+// The state of the displayed run. `take` sets it, and sets it again when another run is loaded.
 /** @type {Run} */
 let data;
 /** @type {string[]} */
@@ -57,11 +57,11 @@ let rowOf;
 let rows;
 /** @type {{ plain: number, folded: number }} */
 let end;
-// Pauses longer than this (in microseconds) are drawn as long as this, if quiet time is folded.
+// When quiet time is folded, longer pauses are drawn with this length (in microseconds).
 const FOLD = 5000;
-// What only repeats is drawn as long as this then, whatever it is: there must be room for the count.
+// A folded period is always drawn with this length, which leaves room for its label.
 const FOLD_REPEATED = 60000;
-// The virtual clock ticks in milliseconds. What happens in one tick is spread over it, in its order.
+// The virtual clock ticks in milliseconds, so the events of one tick are spread evenly over it.
 const TICK = 1000;
 
 /** @param {Run} page */
@@ -77,7 +77,7 @@ function take(page) {
     state: Int32Array.from(said("state")), name: said("name"), label: said("label"), detail: said("detail"),
   };
   plain = spread(ev.t);
-  // For every event the fold that it is part of, or -1.
+  // For each event, the index of its fold, or -1.
   foldOf = new Int32Array(COUNT).fill(-1);
   data.folds.forEach((fold, index) => foldOf.fill(index, fold.from, fold.to + 1));
   folded = foldTime(plain);
@@ -87,20 +87,20 @@ function take(page) {
   shown = eventsByLane((at) => !isHop[at]);
   rowOf = operationRows();
   rows = operations.length ? 1 + rowOf.reduce((most, row) => Math.max(most, row), 0) : 0;
-  // What the reader has hidden stays hidden, if it is still there.
+  // Topics that the user has hidden stay hidden in the new run.
   if (topicShown.length !== data.topics.length) topicShown = data.topics.map(() => true);
   if (laneShown.length !== data.lanes.length) laneShown = data.lanes.map(() => true);
   prepareDrawing();
 }
 
-// The stations of messages by their places among all events.
+// Converts the steps of each message (send, deliver, reply) to event indexes.
 /** @type {(columns: Messages) => Messages} */
 function placed(columns) {
   const send = [...sums(columns.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
   return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost) };
 }
 
-// Columns hold differences, because those are short.
+// Columns are stored as differences, which makes the page smaller.
 function sums(differences) {
   const column = new Float64Array(differences.length);
   let sum = 0;
@@ -122,14 +122,14 @@ function foldTime(positions) {
   const result = new Float64Array(positions.length);
   for (let at = 1; at < positions.length; at++) {
     const fold = data.folds[foldOf[at]], pause = positions[at] - positions[at - 1];
-    // From the event before the fold to its last one.
+    // A fold spans from the event before it to its last event.
     const share = fold && FOLD_REPEATED / (positions[fold.to] - positions[Math.max(0, fold.from - 1)] || 1);
     result[at] = result[at - 1] + (fold ? pause * share : Math.min(FOLD, pause));
   }
   return result;
 }
 
-// The first of `count` sorted places that is not before what is looked for.
+// Binary search: returns the first of `count` sorted positions that is not before the target.
 function firstNot(count, isBefore) {
   let [low, high] = [0, count];
   while (low < high) {
@@ -147,7 +147,7 @@ function hops() {
     for (const at of column) if (at >= 0) result[at] = 1;
   }
   const net = data.topics.indexOf("NET");
-  // Hops of a message whose beginning is missing have nowhere to stand.
+  // Skip the steps of a message whose send event is missing, because they have no lane.
   for (let at = 0; at < COUNT; at++) {
     if (ev.topic[at] === net && ev.lane[at] < 0 && !/^partition|^link/.test(strings[ev.name[at]])) result[at] = 1;
   }
@@ -160,7 +160,8 @@ function eventsByLane(isWanted) {
   return lists;
 }
 
-// Operations of clients overlap: each gets the first row that is free. Too many clients share the last one.
+// Client operations overlap, so each gets the first free row. If all rows are taken, they share the
+// last one.
 const ROWS_MAX = 6;
 function operationRows() {
   const until = [];
@@ -176,7 +177,7 @@ function operationRows() {
 /** @type {{ left: number, scale: number, width: number, height: number, fold: boolean, cursor: number | null, selected: number | null,
  *   selectedMessage: number | null, lane: number | null, parted: number | null }} */
 const view = { left: 0, scale: 1, width: 0, height: 0, fold: false, cursor: null, selected: null, selectedMessage: null, lane: null, parted: null };
-// What is left out of the picture because it only repeats.
+// Returns whether an event is hidden because it only repeats earlier ones.
 const isFolded = (at) => view.fold && foldOf[at] >= 0;
 let topicShown = [], laneShown = [];
 let laneTop = [], laneHeight = [];
@@ -184,7 +185,7 @@ let laneTop = [], laneHeight = [];
 const positions = () => (view.fold ? folded : plain);
 const last = () => (view.fold ? end.folded : end.plain);
 const place = (at) => positions()[at];
-// Between two events, time passes evenly; in a folded pause it passes quickly.
+// Interpolate the time linearly between two events, also across a folded pause.
 function timeAt(position) {
   const column = positions(), next = lower(column, position);
   if (next === 0) return plain[0] ?? 0;

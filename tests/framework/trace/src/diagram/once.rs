@@ -6,18 +6,18 @@ use serde::{Serialize, Serializer};
 
 /// A list of distinct values.
 #[derive(Debug)]
-pub(super) struct Once<T> {
+pub(super) struct Interner<T> {
     pub(super) list: Vec<T>,
     places: HashMap<T, usize>,
 }
 
-impl<T> Default for Once<T> {
+impl<T> Default for Interner<T> {
     fn default() -> Self {
-        Once { list: Vec::new(), places: HashMap::new() }
+        Interner { list: Vec::new(), places: HashMap::new() }
     }
 }
 
-impl<T: Clone + Eq + Hash> Once<T> {
+impl<T: Clone + Eq + Hash> Interner<T> {
     /// Returns the value's index, adding the value to the list if it is new.
     pub(super) fn of<Q: ToOwned<Owned = T> + Eq + Hash + ?Sized>(&mut self, value: &Q) -> usize
     where
@@ -32,11 +32,11 @@ impl<T: Clone + Eq + Hash> Once<T> {
     }
 }
 
-impl<T: Serialize> Serialize for Once<T> {
+impl<T: Serialize> Serialize for Interner<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         self.list.serialize(serializer)
     }
 }
 
 /// Interned strings.
-pub(super) type Strings = Once<String>;
+pub(super) type Strings = Interner<String>;

@@ -1,6 +1,6 @@
 // The panel next to the diagram: what happened, and what every server knew at that moment.
 
-// The last event that has a server's state, not after `position`.
+// Returns the last event at or before `position` that has the server's state.
 function stateAt(lane, position) {
   const list = stated[lane], column = positions();
   const next = firstNot(list.length, (at) => column[list[at]] <= position);
@@ -51,7 +51,7 @@ function line(name, text) {
   return result;
 }
 
-// A message in words, station by station.
+// Describes each step of a message.
 function messageLines(m) {
   const name = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
   /** @type {[string, number[]][]} */

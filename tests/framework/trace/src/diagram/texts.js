@@ -1,6 +1,6 @@
-// Texts in the diagram: each where nothing lies on it, or nowhere.
+// Places labels in the diagram. A label that would cover something else is omitted.
 
-// The name of each term on its bar, where no mark lies on it; none if there is no room.
+// Labels each bar with its term, at a position without marks. Omits the label if there is no room.
 let terms = [];
 function drawTerms(pen) {
   pen.fillStyle = colours.ink;
@@ -13,7 +13,7 @@ function drawTerms(pen) {
   }
 }
 
-// Text at the visible beginning of a bar.
+// Draws text at the left end of a bar's visible part.
 function inside(pen, text, left, width, y) {
   pen.fillStyle = colours.ink;
   pen.textAlign = "left";
@@ -21,18 +21,19 @@ function inside(pen, text, left, width, y) {
   if (at + pen.measureText(text).width < left + width) pen.fillText(text, at, y + 0.5);
 }
 
-// The most important marks get their texts first; what finds no room has none until the reader comes nearer.
+// Label the most important marks first. The others get labels when the user zooms in.
 function drawCaptions(pen, lane, chosen) {
   pen.font = FONT_SMALL;
   pen.textAlign = "left";
   const lines = laneHeight[lane] > 76 ? [-16, -29, 17, 30] : laneHeight[lane] > 44 ? [-14, 15] : [-11];
-  // What is folded has a text of its own.
+  // A folded period has its own label.
   const taken = lines.map(() => foldsDrawn.map(({ left, right }) => [left, right]));
   const least = chosen.length > CAPTIONS_MAX / 3 ? RANKS.indexOf("SHARD") : 0;
   const worthy = chosen.filter((at) => rank[ev.topic[at]] >= least);
   for (const at of worthy.sort((one, other) => rank[ev.topic[other]] - rank[ev.topic[one]])) {
     const text = strings[ev.label[at]], wide = pen.measureText(text).width, mark = x(place(at)) - 3;
-    // Behind its mark, or before it. At the right edge it is moved, so that it can be read.
+    // Put the label to the right of its mark, or else to the left. At the right edge, shift it into
+    // view.
     const starts = [mark < view.width ? Math.min(mark, view.width - wide - 5) : mark, mark + 6 - wide];
     const isFree = (left, spans) => left > GUTTER - wide && spans.every(([from, to]) => left + wide + 5 < from || left - 5 > to);
     const left = starts.find((start) => taken.some((spans) => isFree(start, spans)));

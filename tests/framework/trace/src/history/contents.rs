@@ -23,6 +23,8 @@ pub(super) struct Entry<'a> {
     pub(super) bytes: Vec<u8>,
     /// When a leader first announced that it is committed.
     pub(super) committed: Option<Moment>,
+    /// The number of the configuration that it holds, if any.
+    pub(super) configuration: Option<u64>,
 }
 
 /// The state of a leader's log, as its requests show it.
@@ -140,6 +142,7 @@ impl<'a> Contents<'a> {
                     prev_term,
                     bytes,
                     committed: None,
+                    configuration: None,
                 });
             }
             "log" => self.logs.entry(group_of(server)).or_default().update(Leader {

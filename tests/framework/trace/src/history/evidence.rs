@@ -1,7 +1,10 @@
 //! The queries that all diagnoses share: which entries hold a call, when a server restored a
 //! snapshot, and which configurations a group has committed.
 
-use std::ops::{Deref, Range};
+use std::{
+    collections::BTreeSet,
+    ops::{Deref, Range},
+};
 
 use super::{
     History, Line, Moment,
@@ -12,6 +15,9 @@ use crate::{Message, Messages, Trace, What, cut, gid_of};
 
 /// How much larger than a client's request its log entry may be.
 const ENTRY_OVERHEAD_MAX: usize = 64;
+
+/// A leader sends an entry within this many microseconds, even if it is cut off.
+const SENT_WITHIN: u64 = 10_000_000;
 
 /// How many characters of a message a report shows.
 const SHOWN: usize = 48;
@@ -65,7 +71,17 @@ impl Restore<'_> {
 
 impl<'a> Evidence<'a> {
     pub(super) fn new(trace: &'a Trace, end: Moment) -> Self {
-        let (history, contents) = (History::new(trace), Contents::new(trace));
+        let (history, mut contents) = (History::new(trace), Contents::new(trace));
+        // An entry holds a configuration if it has its number followed by the shards' owners.
+        let encoded = |(num, owners): (u64, &[u64])| {
+            let numbers = std::iter::once(num).chain(owners.iter().copied());
+            (num, numbers.flat_map(encoded_number).collect::<Vec<u8>>())
+        };
+        let patterns: Vec<_> = history.shards.configurations().map(encoded).collect();
+        for entry in contents.logs.values_mut().flat_map(|log| &mut log.entries) {
+            let found = patterns.iter().rfind(|(_, pattern)| contains(&entry.bytes, pattern));
+            entry.configuration = found.map(|(num, _)| *num);
+        }
         Evidence { history, contents, messages: Messages::new(&trace.events), end }
     }
 
@@ -100,7 +116,15 @@ impl<'a> Evidence<'a> {
                 self.calls.iter().filter(|other| other.key == call.key && !other.value.is_empty());
             writes.any(|other| contains_string(&entry.bytes, &other.value))
         };
-        let mut entries: Vec<&Entry<'a>> = Vec::new();
+        let is_own = |entry: &Entry<'_>| {
+            id.as_ref().is_none_or(|id| id.is_in(&entry.bytes))
+                && contains_string(&entry.bytes, call.key)
+                && match &*call.value {
+                    "" => id.is_some() || !is_other_write(entry),
+                    value => contains_string(&entry.bytes, value),
+                }
+        };
+        let (mut entries, mut taken) = (Vec::new(), BTreeSet::new());
         for attempt in &call.attempts {
             let (Some(delivered), Some(log)) = (attempt.delivered, self.contents.log(attempt.to))
             else {
@@ -111,23 +135,16 @@ impl<'a> Evidence<'a> {
                 .filter(|_| !call.is_write())
                 .map_or(until, |at| at.event.min(until));
             let later = &log.entries[log.entries.partition_point(|entry| entry.at < delivered)..];
-            let matching =
-                later.iter().take_while(|entry| entry.at.event < until).filter(|entry| {
-                    entry.server == attempt.to
-                        && entry.bytes.len() <= attempt.bytes + ENTRY_OVERHEAD_MAX
-                        && contains_string(&entry.bytes, call.key)
-                        && contains_string(
-                            &entry.bytes,
-                            if call.value.is_empty() { call.key } else { &call.value },
-                        )
-                        && id.as_ref().map_or_else(
-                            || !call.value.is_empty() || !is_other_write(entry),
-                            |id| id.is_in(&entry.bytes),
-                        )
-                        && !entries.iter().any(|known| std::ptr::eq(*known, *entry))
-                });
-            let matching: Vec<&Entry<'a>> = matching.take(attempt.deliveries()).collect();
-            entries.extend(matching);
+            let is_soon = |entry: &&Entry<'_>| {
+                entry.at.event < until && entry.at.micros < delivered.micros + SENT_WITHIN
+            };
+            let matching = later.iter().take_while(is_soon).filter(|entry| {
+                entry.server == attempt.to
+                    && entry.bytes.len() <= attempt.bytes + ENTRY_OVERHEAD_MAX
+                    && is_own(entry)
+                    && taken.insert((entry.server, entry.index, entry.term))
+            });
+            entries.extend(matching.take(attempt.deliveries()));
         }
         entries.sort_by_key(|entry| (entry.at, entry.index));
         entries
@@ -256,16 +273,8 @@ impl<'a> Evidence<'a> {
     /// Returns the committed entries of this server's group that hold a configuration, each with
     /// the configuration's number.
     pub(super) fn logged_configurations(&self, server: &str) -> Vec<(u64, &Entry<'a>)> {
-        let encoded = |(num, owners): (u64, &[u64])| {
-            let numbers = std::iter::once(num).chain(owners.iter().copied());
-            (num, numbers.flat_map(encoded_number).collect::<Vec<u8>>())
-        };
-        let patterns: Vec<_> = self.shards.configurations().map(encoded).collect();
         let entries = self.contents.log(server).into_iter().flat_map(|log| log.committed());
-        let configurations = entries.filter_map(|entry| {
-            Some((patterns.iter().rfind(|(_, pattern)| contains(&entry.bytes, pattern))?.0, entry))
-        });
-        configurations.collect()
+        entries.filter_map(|entry| Some((entry.configuration?, entry))).collect()
     }
 
     /// Describes how a group skipped a configuration that changes its shards, if it did so before
@@ -277,6 +286,11 @@ impl<'a> Evidence<'a> {
         findings: &mut Findings,
     ) -> Option<String> {
         let (missed, received, at) = self.shards.skipped(gid).filter(|(.., at)| *at < until)?;
+        // Receiving the newest configuration is harmless. The group must also have committed it.
+        let logged = self.logged_configurations(&format!("server-{gid}-0"));
+        if !logged.iter().any(|(num, _)| *num > missed) {
+            return None;
+        }
         let text = format!("group {gid} gets configuration {received}, but never gets {missed}");
         findings.add(at, text);
         Some(format!(

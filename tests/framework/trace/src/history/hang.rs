@@ -1,7 +1,7 @@
 //! Diagnoses a call that never returns, by following who waits for whom: the client for a server,
 //! a group for another group or the controller, and any of them for Raft.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{
     Diagnosis, Line, Moment,
@@ -39,6 +39,19 @@ struct Wait {
     shard: Option<(u64, u64)>,
     /// The reply that the waiting group keeps getting.
     reply: Option<String>,
+}
+
+/// For each key of a shard, the texts with which its value may begin.
+#[derive(Default)]
+struct ShardData<'e>(BTreeMap<&'e str, Vec<&'e str>>);
+
+impl ShardData<'_> {
+    /// Returns whether a payload has the value of one of the keys.
+    fn is_in(&self, bytes: &[u8]) -> bool {
+        self.0.iter().any(|(key, texts)| {
+            contains_string(bytes, key) && texts.iter().any(|text| contains(bytes, text.as_bytes()))
+        })
+    }
 }
 
 impl Evidence<'_> {
@@ -496,19 +509,28 @@ impl<'e> Hang<'e> {
         Ok(Some(Wait { gid: to, is_blocked: false, shard: None, reply: None }))
     }
 
-    /// Returns whether a payload has a value that was written to this shard before `until`.
-    fn has_data(&self, bytes: &[u8], shard: u64, until: Moment) -> Option<bool> {
+    /// Returns the data that should reach group `gid` with a shard in configuration `num`.
+    fn shard_data(&self, gid: u64, shard: u64, num: u64) -> ShardData<'e> {
         let evidence = self.evidence;
-        let writes = evidence
-            .calls
-            .iter()
-            .filter(|call| call.is_write() && evidence.shards.of_key(call.key) == shard);
-        let writes: Vec<&Call<'_>> = writes.filter(|call| !call.value.is_empty()).collect();
-        writes.iter().any(|call| call.has_ended(until.event)).then(|| {
-            writes.iter().any(|call| {
-                contains_string(bytes, call.key) && contains(bytes, call.value.as_bytes())
-            })
-        })
+        let made = evidence.shards.made(num).unwrap_or(evidence.end);
+        let writes = evidence.calls.iter().filter(|call| {
+            call.is_write()
+                && evidence.shards.of_key(call.key) == shard
+                && (call.has_ended(made.event)
+                    || call.answered_by().is_some_and(|by| gid_of(by) != Some(gid)))
+        });
+        let (mut data, mut started) = (ShardData::default(), BTreeSet::new());
+        for write in writes {
+            if write.op == "Put" {
+                started.remove(write.key);
+            }
+            if !write.value.is_empty() && started.insert(write.key) {
+                data.0.entry(write.key).or_default().push(&write.value);
+            }
+        }
+        // A value that was emptied cannot be recognized.
+        data.0.retain(|key, _| started.contains(key));
+        data
     }
 
     /// Returns the shards whose data the group should have in configuration `num` but has never
@@ -518,51 +540,40 @@ impl<'e> Hang<'e> {
         let Some(log) = evidence.contents.log(&member(gid)) else { return Vec::new() };
         let logged = evidence.logged_configurations(&member(gid));
         let awaited = evidence.shards.all().filter_map(|shard| {
-            let step = evidence
-                .shards
-                .moves(shard)
-                .into_iter()
-                .rfind(|step| step.num <= num)
-                .filter(|step| step.to == gid)?;
-            let made = evidence.shards.made(step.num)?;
-            if self.has_data(&[], shard, made).is_none() {
+            let step = evidence.shards.moves(shard).into_iter().rfind(|step| step.num <= num);
+            let step = step.filter(|step| step.to == gid)?;
+            let data = self.shard_data(gid, shard, step.num);
+            let mut messages = self.incoming(gid, step.num);
+            let is_installed = if data.0.is_empty() {
                 // A shard without data cannot be recognized, but it needs some message.
-                let mut messages = evidence
-                    .contents
-                    .transfers
-                    .iter()
-                    .filter(|message| gid_of(message.to) == Some(gid));
-                let before = evidence.shards.made(step.num - 1).unwrap_or(made);
-                let is_sent = messages
-                    .any(|message| message.at > before && gid_of(message.from) == Some(step.from));
-                return (!is_sent).then_some((shard, step.num, step.from));
-            }
-            let since = logged
-                .iter()
-                .find(|(num, _)| *num + 1 == step.num)
-                .map_or(0, |(_, entry)| entry.index);
-            let arrival = self.arrivals(gid, shard, step.num).next().map(|transfer| transfer.at);
-            let is_installed = log.committed().any(|entry| {
-                entry.index > since
-                    && arrival.is_some_and(|at| entry.at >= at)
-                    && self.has_data(&entry.bytes, shard, made) == Some(true)
-                    && !self.is_request(entry.at)
-            });
-            (!is_installed && evidence.sees_entries()).then_some((shard, step.num, step.from))
+                messages.any(|message| gid_of(message.from) == Some(step.from))
+            } else {
+                let previous = logged.iter().find(|(num, _)| *num + 1 == step.num);
+                let since = previous.map_or(0, |(_, entry)| entry.index);
+                messages.find(|message| data.is_in(&message.bytes)).is_some_and(|arrival| {
+                    log.committed().any(|entry| {
+                        entry.index > since && entry.at >= arrival.at && data.is_in(&entry.bytes)
+                    })
+                })
+            };
+            (!is_installed).then_some((shard, step.num, step.from))
         });
         let mut awaited: Vec<_> = awaited.collect();
         awaited.sort_by_key(|(shard, ..)| *shard != evidence.shards.of_key(self.call.key));
         awaited
     }
 
-    /// Returns whether the entry sent at this moment is the request of a call that is still pending.
-    fn is_request(&self, at: Moment) -> bool {
-        let pending = self
-            .evidence
-            .calls
-            .iter()
-            .filter(|call| call.is_write() && call.at < at && !call.has_ended(at.event));
-        pending.flat_map(|call| self.evidence.entries_of(call)).any(|entry| entry.at == at)
+    /// Returns the messages to the group that may belong to configuration `num`. The test can learn
+    /// of a configuration later than the servers do, so they begin at the previous one.
+    fn incoming(
+        &self,
+        gid: u64,
+        num: u64,
+    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
+        let since = self.evidence.shards.made(num.saturating_sub(1));
+        let transfers = self.evidence.contents.transfers.iter();
+        transfers
+            .filter(move |transfer| Some(transfer.at) > since && gid_of(transfer.to) == Some(gid))
     }
 
     /// Returns the messages that brought the shard's data to the group for configuration `num`.
@@ -571,14 +582,9 @@ impl<'e> Hang<'e> {
         gid: u64,
         shard: u64,
         num: u64,
-    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> {
-        let made = self.evidence.shards.made(num).unwrap_or(self.evidence.end);
-        let before = self.evidence.shards.made(num - 1).unwrap_or(made);
-        self.evidence.contents.transfers.iter().filter(move |transfer| {
-            transfer.at > before
-                && gid_of(transfer.to) == Some(gid)
-                && self.has_data(&transfer.bytes, shard, made) == Some(true)
-        })
+    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
+        let data = self.shard_data(gid, shard, num);
+        self.incoming(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
     }
 
     /// Checks whether a shard's data reached the group, which never committed it.
@@ -666,8 +672,8 @@ impl<'e> Hang<'e> {
         let leader = self.leader(&member(gid)).map(|leader| leader.server);
         let snapshots: Vec<_> =
             leader.into_iter().flat_map(|leader| evidence.snapshots_of(leader)).collect();
-        let has_data = |bytes: &[u8]| self.has_data(bytes, shard, made) == Some(true);
-        let kept = snapshots.iter().rposition(|snapshot| has_data(&snapshot.bytes));
+        let data = self.shard_data(waiter, shard, moved);
+        let kept = snapshots.iter().rposition(|snapshot| data.is_in(&snapshot.bytes));
         if let Some(lacking) = kept.and_then(|kept| snapshots.get(kept + 1)) {
             let text = format!(
                 "{} has saved a {}, its first without shard {shard}",
@@ -739,10 +745,19 @@ impl<'e> Hang<'e> {
         if let Some(end) = self.follow_raft(last.to) {
             return end;
         }
-        End(evidence.shards.newest_heard(gid).filter(|heard| *heard >= next).map(|heard| format!(
-            "group {gid} has received configuration {heard} from the controller, but never commits configuration \
-             {next} in its log."
-        )))
+        let Some(heard) = evidence.shards.newest_heard(gid).filter(|heard| *heard >= next) else {
+            return End(None);
+        };
+        End(Some(if evidence.shards.has_heard(gid, next) {
+            format!(
+                "group {gid} has received configuration {next}, but never commits it in its log."
+            )
+        } else {
+            format!(
+                "group {gid} needs configuration {next}, but has received only later ones, up to {heard}. A \
+                 group must query and apply the configurations one at a time, in order."
+            )
+        }))
     }
 
     /// Diagnoses a group that has the shard and its configuration, but does not serve it.

@@ -75,6 +75,11 @@ impl<'a> Shards<'a> {
         self.heard.range((gid, 0)..=(gid, u64::MAX)).next_back().map(|((_, num), _)| *num)
     }
 
+    /// Returns whether a server of this group has received configuration `num`.
+    pub(super) fn has_heard(&self, gid: u64, num: u64) -> bool {
+        self.heard.contains_key(&(gid, num))
+    }
+
     /// Returns the number of the configuration since which the shard has had its present owner.
     pub(super) fn owned_since(&self, shard: u64) -> u64 {
         let owner = self.owner(u64::MAX, shard);

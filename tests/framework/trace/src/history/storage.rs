@@ -48,7 +48,7 @@ impl Evidence<'_> {
             .iter()
             .flat_map(|call| call.attempts.iter().map(move |attempt| (call, attempt)));
         let replies = calls.filter(|(_, attempt)| {
-            attempt.to == last.server
+            group_of(attempt.to) == group_of(server)
                 && attempt.returned().is_some()
                 && (Some(since)..Some(last.at)).contains(&attempt.replied)
         });
@@ -59,20 +59,23 @@ impl Evidence<'_> {
             .snapshots
             .iter()
             .filter(|other| group_of(other.server) == group_of(server));
-        let cause = match (rejected.last(), snapshots.next_back()) {
+        let cause = match (
+            rejected.iter().rfind(|(_, attempt)| attempt.to == last.server),
+            snapshots.next_back(),
+        ) {
             (Some((_, attempt)), newest)
-                if served.is_empty() && newest.is_none_or(|newest| newest.at < since) =>
+                if served.is_empty()
+                    && 4 * rejected.len() >= count
+                    && newest.is_none_or(|newest| newest.at < since) =>
             {
+                let (leader, reply) = (server_name(last.server), shown(attempt.reply));
                 let text = format!(
-                    "from here on, {} rejects all {} requests, the last with {}",
-                    server_name(last.server),
-                    rejected.len(),
-                    shown(attempt.reply)
+                    "from here on, {group} rejects every request; {leader} replies {reply}"
                 );
                 findings.add(since, text);
                 Some(format!(
                     "{group} took no snapshot while its log grew by requests that it rejected. The size of the \
-                     Raft state must be checked after every entry, including a rejected one."
+                     Raft state must be compared with maxraftstate after every entry, including a rejected one."
                 ))
             }
             (_, None) => Some(format!(

@@ -5,7 +5,7 @@
 
 use super::{
     Violation,
-    event::{State, Who},
+    event::{ServerIndex, State},
     persisted::Saved,
     tables::Table,
     violation,
@@ -24,7 +24,12 @@ pub(super) struct ElectionSafety {
 
 impl ElectionSafety {
     /// Records that `server` leads `term`.
-    pub(super) fn leader(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
+    pub(super) fn leader(
+        &mut self,
+        who: &ServerIndex,
+        server: &str,
+        term: u64,
+    ) -> Option<Violation> {
         let (first, name) = self
             .leaders
             .entry((who.group, term))
@@ -37,7 +42,7 @@ impl ElectionSafety {
 
     /// Forgets the votes that were not on disk when the power failed, because they never left the
     /// server.
-    pub(super) fn lost_power(&mut self, who: &Who, saved: &Saved) {
+    pub(super) fn lost_power(&mut self, who: &ServerIndex, saved: &Saved) {
         let is_saved =
             |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;
         self.votes.retain(|(server, term), vote| *server != who.server || is_saved(*term, *vote));

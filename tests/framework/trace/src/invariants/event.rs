@@ -6,7 +6,7 @@ use crate::{Fields, Name, What};
 /// Identifies a server by numbers instead of its name, because there are many events and few
 /// servers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Who {
+pub(super) struct ServerIndex {
     pub(super) server: usize,
     /// The server's group, which consists of the servers whose names differ only in the final
     /// number.
@@ -18,7 +18,7 @@ pub(super) struct Who {
 /// All server names seen so far.
 #[derive(Default)]
 pub(super) struct Names {
-    servers: Table<String, Who>,
+    servers: Table<String, ServerIndex>,
     groups: Table<String, usize>,
     /// How many servers and groups have been seen, including those that were forgotten.
     server_count: usize,
@@ -26,14 +26,14 @@ pub(super) struct Names {
 }
 
 impl Names {
-    pub(super) fn of(&mut self, server: &str) -> Who {
+    pub(super) fn of(&mut self, server: &str) -> ServerIndex {
         if let Some(known) = self.servers.get(server) {
             return *known;
         }
         let group = server.trim_end_matches(|c: char| c.is_ascii_digit());
         let place = server[group.len()..].parse().unwrap_or(0);
         let group = *self.groups.entry(group.to_owned()).or_insert(self.group_count);
-        let who = Who { server: self.server_count, group, place };
+        let who = ServerIndex { server: self.server_count, group, place };
         self.server_count += 1;
         self.group_count = self.group_count.max(group + 1);
         self.servers.insert(server.to_owned(), who);
@@ -49,7 +49,7 @@ impl Names {
 
 /// A server's state after one of `raft`'s events, as that event reports it.
 pub(super) struct State<'a> {
-    pub(super) who: Who,
+    pub(super) who: ServerIndex,
     pub(super) server: &'a str,
     pub(super) topic: &'a str,
     pub(super) what: What<'a>,

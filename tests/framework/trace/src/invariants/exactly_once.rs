@@ -50,7 +50,7 @@ impl ExactlyOnce {
             _ => return None,
         };
         violation!(
-            "an append of {mark:?} to key {name:?} has been carried out more often than it was asked for"
+            "an append of {mark:?} to key {name:?} was applied more often than clients requested it"
         )
     }
 }

@@ -6,7 +6,7 @@
 
 use super::{
     Violation,
-    event::{State, Who},
+    event::{ServerIndex, State},
     tables::PerServer,
     violation,
 };
@@ -47,7 +47,7 @@ impl LeaderAppendOnly {
         violation
     }
 
-    pub(super) fn crashed(&mut self, who: &Who) {
+    pub(super) fn crashed(&mut self, who: &ServerIndex) {
         self.logs.remove(who.server);
     }
 }

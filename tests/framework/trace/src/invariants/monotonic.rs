@@ -5,7 +5,7 @@
 
 use super::{
     Violation,
-    event::{State, Who},
+    event::{ServerIndex, State},
     tables::PerServer,
     violation,
 };
@@ -25,13 +25,13 @@ pub(super) struct Monotonic {
 
 impl Monotonic {
     /// Records that `server` reports `term`.
-    pub(super) fn said(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
+    pub(super) fn said(&mut self, who: &ServerIndex, server: &str, term: u64) -> Option<Violation> {
         let before = self.said.insert(who.server, term)?;
         self.term_goes_back(who, server, before, term)
     }
 
     /// Returns the term that a server last reported, or 0 if it has reported none.
-    pub(super) fn term(&self, who: &Who) -> u64 {
+    pub(super) fn term(&self, who: &ServerIndex) -> u64 {
         self.said.get(who.server).copied().unwrap_or(0)
     }
 
@@ -52,7 +52,7 @@ impl Monotonic {
     /// Records a crash, in which a server forgets only its commit index. `durable` is its term on
     /// disk, which may be older than a term that it was about to save and that no other server has
     /// seen.
-    pub(super) fn crashed(&mut self, who: &Who, durable: Option<u64>) {
+    pub(super) fn crashed(&mut self, who: &ServerIndex, durable: Option<u64>) {
         self.commits.remove(who.server);
         for terms in [&mut self.terms, &mut self.said] {
             if let (Some(durable), Some(term)) = (durable, terms.get_mut(who.server)) {
@@ -62,11 +62,17 @@ impl Monotonic {
     }
 
     /// Records that a server has crashed, which may explain why its term goes back.
-    pub(super) fn note_crash(&mut self, who: &Who) {
+    pub(super) fn note_crash(&mut self, who: &ServerIndex) {
         self.has_crashed.insert(who.server, ());
     }
 
-    fn term_goes_back(&self, who: &Who, server: &str, before: u64, term: u64) -> Option<Violation> {
+    fn term_goes_back(
+        &self,
+        who: &ServerIndex,
+        server: &str,
+        before: u64,
+        term: u64,
+    ) -> Option<Violation> {
         if term >= before {
             return None;
         }

@@ -15,7 +15,7 @@ use std::collections::VecDeque;
 
 use super::{
     Saves, Violation,
-    event::{State, Who},
+    event::{ServerIndex, State},
     tables::PerServer,
     violation,
 };
@@ -75,7 +75,7 @@ pub(super) struct Persisted {
 
 impl Persisted {
     /// Registers a server's storage, or a copy that replaces it.
-    pub(super) fn storage(&mut self, who: &Who, saves: Saves) {
+    pub(super) fn storage(&mut self, who: &ServerIndex, saves: Saves) {
         match self.storages.get_mut(who.server) {
             Some(storage) => {
                 // Saves that the old storage has not observed are lost.
@@ -104,7 +104,7 @@ impl Persisted {
     }
 
     /// Records that the server's disk was replaced with an empty one.
-    pub(super) fn emptied(&mut self, who: &Who) {
+    pub(super) fn emptied(&mut self, who: &ServerIndex) {
         if let Some(storage) = self.storages.get_mut(who.server) {
             storage.replaced = Some(storage.durable());
             storage.announced.clear();
@@ -115,7 +115,7 @@ impl Persisted {
 
     /// Returns the state that would survive a power failure now, or `None` if the storage is in
     /// memory.
-    pub(super) fn on_disk(&mut self, who: &Who) -> Option<Saved> {
+    pub(super) fn on_disk(&mut self, who: &ServerIndex) -> Option<Saved> {
         let storage = self.storages.get_mut(who.server)?;
         (storage.saves)().durable?;
         Some(storage.durable())
@@ -124,7 +124,7 @@ impl Persisted {
     /// Records the crash of a server that runs on another thread. It may be between an event and
     /// its save, and may save more before it loses its storage. Returns the state that is certainly
     /// stored.
-    pub(super) fn interrupted(&mut self, who: &Who) -> Saved {
+    pub(super) fn interrupted(&mut self, who: &ServerIndex) -> Saved {
         let Some(storage) = self.storages.get_mut(who.server) else { return Saved::default() };
         storage.is_unknown = true;
         storage.durable()
@@ -155,7 +155,12 @@ impl Persisted {
     }
 
     /// Checks that a server that crashed in `term` has saved something.
-    pub(super) fn crashed(&mut self, who: &Who, server: &str, term: u64) -> Option<Violation> {
+    pub(super) fn crashed(
+        &mut self,
+        who: &ServerIndex,
+        server: &str,
+        term: u64,
+    ) -> Option<Violation> {
         let seen = (self.storages.get(who.server)?.saves)();
         if seen.saves > 0 || term == 0 {
             return None;
@@ -227,7 +232,7 @@ impl Persisted {
 
     /// Counts the group's servers whose state satisfies `holds`, including this server. Returns
     /// `None` if nothing is known about storage.
-    fn support(&mut self, who: &Who, holds: impl Fn(Saved) -> bool) -> Option<Support> {
+    fn support(&mut self, who: &ServerIndex, holds: impl Fn(Saved) -> bool) -> Option<Support> {
         let group = self.storages.iter_mut().filter(|(_, storage)| storage.group == who.group);
         let (mut support, mut has_saved) =
             (Support { servers: 0, held: 0, durable: 0, majority: 0 }, false);

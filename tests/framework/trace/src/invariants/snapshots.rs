@@ -6,7 +6,7 @@
 
 use super::{
     Violation,
-    event::{State, Who},
+    event::{ServerIndex, State},
     tables::PerServer,
     violation,
 };
@@ -43,11 +43,11 @@ impl Snapshots {
 
     /// Records a power failure during a disk write. The server may fall back to its previous
     /// snapshot, which with the following log holds the same state.
-    pub(super) fn lost_power(&mut self, who: &Who) {
+    pub(super) fn lost_power(&mut self, who: &ServerIndex) {
         self.newest.remove(who.server);
     }
 
-    fn newest(&self, who: &Who) -> u64 {
+    fn newest(&self, who: &ServerIndex) -> u64 {
         self.newest.get(who.server).copied().unwrap_or(0)
     }
 }

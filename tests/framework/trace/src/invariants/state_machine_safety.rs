@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::{
     Violation,
-    event::{State, Who},
+    event::{ServerIndex, State},
     tables::PerServer,
     violation,
 };
@@ -22,7 +22,7 @@ struct Committed {
     term: u64,
     /// The earliest term in which a server considered the entry committed.
     in_term: u64,
-    by: Who,
+    by: ServerIndex,
 }
 
 #[derive(Default)]
@@ -44,7 +44,7 @@ impl StateMachineSafety {
     }
 
     /// Records a crash, after which the server commits again from its snapshot.
-    pub(super) fn crashed(&mut self, who: &Who) {
+    pub(super) fn crashed(&mut self, who: &ServerIndex) {
         self.compared.remove(who.server);
     }
 
@@ -62,14 +62,14 @@ impl StateMachineSafety {
     }
 
     /// Returns the first entry after `last_index` that was committed before `term`.
-    pub(super) fn after(&self, who: &Who, last_index: u64, term: u64) -> Option<u64> {
+    pub(super) fn after(&self, who: &ServerIndex, last_index: u64, term: u64) -> Option<u64> {
         let range = (who.group, last_index + 1)..=(who.group, u64::MAX);
         let found = self.entries.range(range).find(|(_, entry)| entry.in_term < term);
         found.map(|((_, index), _)| *index)
     }
 
     /// Returns the term of the entry at `index`, if it was committed before `term`.
-    pub(super) fn term_of(&self, who: &Who, index: u64, term: u64) -> Option<u64> {
+    pub(super) fn term_of(&self, who: &ServerIndex, index: u64, term: u64) -> Option<u64> {
         let entry = self.entries.get(&(who.group, index)).filter(|entry| entry.in_term < term)?;
         Some(entry.term)
     }

@@ -1,4 +1,4 @@
-//! Extra tests that are each defined by a [`Mix`]. Clients work on five keys while faults happen,
+//! Extra tests that are each defined by a [`FaultMix`]. Clients work on five keys while faults happen,
 //! and the history must be linearizable.
 
 use std::{
@@ -24,7 +24,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: clients use random keys while one server at a time crashes and restarts. Every second
 /// crash hits the leader.
 async fn single_crashes_3a(sim: Sim) {
-    run(sim, Mix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ANY }).await;
+    run(sim, FaultMix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ANY }).await;
 }
 
 /// Goal: every request is executed once, however often and however late it arrives (§8).
@@ -41,11 +41,11 @@ async fn random_faults_3a(sim: Sim) {
 /// Error: the session table and the data are not saved together, or a restored server loses or
 /// repeats an operation.
 async fn random_faults_3b(sim: Sim) {
-    run(sim, Mix { raft_state_bytes_max: Some(1000), ..ANY }).await;
+    run(sim, FaultMix { raft_state_bytes_max: Some(1000), ..ANY }).await;
 }
 
 /// Any fault may happen; no snapshots.
-const ANY: Mix = Mix {
+const ANY: FaultMix = FaultMix {
     servers: 3,
     clients: 5,
     raft_state_bytes_max: None,
@@ -54,7 +54,7 @@ const ANY: Mix = Mix {
 };
 
 /// The servers, clients and faults of one test.
-struct Mix {
+struct FaultMix {
     servers: usize,
     clients: usize,
     /// The labs' `maxraftstate`. `None` disables snapshots.
@@ -84,7 +84,7 @@ enum Fault {
 const KEYS: u64 = 5;
 const FAULTS_FOR: Duration = Duration::from_secs(20);
 
-async fn run(sim: Sim, mix: Mix) {
+async fn run(sim: Sim, mix: FaultMix) {
     let cfg =
         Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max).begun();
     cfg.net().faults(mix.network);

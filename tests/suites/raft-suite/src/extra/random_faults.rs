@@ -27,7 +27,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// The kinds and rates of faults. Probabilities are in percent.
-struct Mix {
+struct FaultMix {
     servers: usize,
     pace: Option<Paces>,
     network: Faults,
@@ -50,7 +50,7 @@ const STORM: Faults =
     Faults { lost: 8, doubled: 15, late: 15, late_up_to: Duration::from_millis(1200) };
 
 /// Some of every network fault, but no crashes.
-const NETWORK: Mix = Mix {
+const NETWORK: FaultMix = FaultMix {
     servers: 5,
     pace: None,
     network: STORM,
@@ -76,7 +76,7 @@ async fn faulty_network_2b(sim: Sim) {
 /// and restart soon.
 /// Error: a server replies before it has saved a change, or never saves the change.
 async fn faulty_crashes_2c(sim: Sim) {
-    let mix = Mix { crash: 50, pause_ms: 150, ..NETWORK };
+    let mix = FaultMix { crash: 50, pause_ms: 150, ..NETWORK };
     run(sim, mix).await;
 }
 
@@ -89,7 +89,7 @@ async fn faulty_figure8_2c(sim: Sim) {
     run(sim, FIGURE_8).await;
 }
 
-const FIGURE_8: Mix = Mix {
+const FIGURE_8: FaultMix = FaultMix {
     network: Faults { lost: 25, doubled: 5, late: 5, late_up_to: Duration::from_millis(600) },
     pause_ms: 200,
     crash: 30,
@@ -113,7 +113,7 @@ async fn faulty_snapshots_2d(sim: Sim) {
         twice: 20,
     };
     let mix =
-        Mix { servers: 3, pace: Some(pace), crash: 50, pause_ms: 150, idle_ms: 25, ..NETWORK };
+        FaultMix { servers: 3, pace: Some(pace), crash: 50, pause_ms: 150, idle_ms: 25, ..NETWORK };
     run(sim, mix).await;
 }
 
@@ -125,7 +125,7 @@ async fn faulty_snapshots_2d(sim: Sim) {
 async fn faulty_figure8_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 1 + i as u64 % 3, before_message: 0, before_snapshot: 4, twice: 0 };
-    let mix = Mix { pace: Some(pace), ..FIGURE_8 };
+    let mix = FaultMix { pace: Some(pace), ..FIGURE_8 };
     run(sim, mix).await;
 }
 
@@ -138,7 +138,7 @@ async fn faulty_figure8_2d(sim: Sim) {
 async fn faulty_lag_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 4 + i as u64, before_message: 5, before_snapshot: 25, twice: 10 };
-    let mix = Mix {
+    let mix = FaultMix {
         servers: 3,
         pace: Some(pace),
         crash: 10,
@@ -152,7 +152,7 @@ async fn faulty_lag_2d(sim: Sim) {
 
 /// Runs a period with faults, in which only safety is checked, and then a fault-free period, in
 /// which all servers must agree.
-async fn run(sim: Sim, mix: Mix) {
+async fn run(sim: Sim, mix: FaultMix) {
     let cfg = match mix.pace {
         Some(pace) => Config::paced(&sim, mix.servers, true, pace),
         None => Config::make(&sim, mix.servers, true, false),
@@ -204,7 +204,7 @@ async fn crash_soon(cfg: Config, i: usize) {
 }
 
 /// Injects one fault, and then repairs some of the existing faults.
-async fn inject_fault(cfg: &Config, mix: &Mix) {
+async fn inject_fault(cfg: &Config, mix: &FaultMix) {
     let servers = cfg.servers();
     let any = || cfg.random(servers as u64 - 1) as usize;
     let what = cfg.random(99);

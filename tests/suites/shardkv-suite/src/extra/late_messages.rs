@@ -6,12 +6,15 @@ use labrpc::Faults;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep};
 
-use crate::{config::Config, group::SERVERS, ms, random_ops::RandomOps, script::Script};
+use crate::{
+    client::Values, config::Config, group::SERVERS, ms, random_ops::RandomOps, script::Script,
+};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestToAndFroStrict4B" to_and_fro "Test: late and doubled messages while shards go to and fro, linearizable";
     "4B" Extra "TestRoughElectionsStrict4B" elections "Test: leaders change in the middle of shard transfers, linearizable";
     "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a leader cut off serves nothing stale (4B)";
+    "4B" Extra "TestLateTransferStrict4B" late_transfer "Test: requests of an earlier shard transfer arrive late";
 };
 
 /// Many messages are duplicated, and many are so late that they are obsolete when they arrive.
@@ -55,8 +58,40 @@ async fn stale_leader(sim: Sim) {
     cfg.end();
 }
 
+/// Goal: a request from an earlier transfer of a shard has no effect.
+/// Method: a shard moves back and forth. At the start of each move, the network keeps the requests
+/// of one of the two groups. It delivers them during later moves, and after later writes.
+/// Error: a shard is installed or deleted without checking the request's configuration number, or
+/// whether the shard is still expected.
+async fn late_transfer(sim: Sim) {
+    let cfg = Config::make_fast(&sim, false, None).begun();
+    let (mut client, ends) = (cfg.make_client(), &cfg.shared.ends);
+    let shard = shardkv::key2shard("0");
+    cfg.join(&[0, 1]).await;
+    cfg.move_shard(shard, 0).await;
+    let mut values = Values::fill(&cfg, &mut client, 1, 10).await;
+    // The source sends the requests if shards are pushed, and the destination if they are pulled.
+    for (destination, delayed) in [(1, 0), (0, 1), (1, 1), (0, 0), (1, 0)] {
+        ends.delay_requests_of(Some(cfg.group(delayed).gid));
+        cfg.move_shard(shard, destination).await;
+        sleep(ms(600)).await;
+        ends.deliver_delayed(SERVERS);
+        sleep(ms(200)).await;
+        ends.delay_requests_of(None);
+        sleep(ms(500)).await;
+        values.verify_and_append(&cfg, &mut client, 10).await;
+        ends.deliver_delayed(SERVERS);
+        sleep(ms(200)).await;
+        values.verify(&mut client).await;
+    }
+    ends.deliver_delayed(usize::MAX);
+    sleep(ms(200)).await;
+    values.verify(&mut client).await;
+    cfg.end();
+}
+
 /// How often the shards move, and which faults happen meanwhile.
-struct Mix {
+struct FaultMix {
     network: Faults,
     /// The longest pause before the next configuration.
     pause_ms: u64,
@@ -71,7 +106,7 @@ struct Mix {
 /// Error: messages are identified by the shard alone, or the session tables of different shards
 /// overwrite each other when they meet in one group.
 async fn to_and_fro(sim: Sim) {
-    run(sim, Mix { network: STORM, pause_ms: 500, fault: 30 }).await;
+    run(sim, FaultMix { network: STORM, pause_ms: 500, fault: 30 }).await;
 }
 
 /// Goal: a new leader continues where its predecessor stopped, and the predecessor's messages in
@@ -82,10 +117,10 @@ async fn to_and_fro(sim: Sim) {
 /// installed.
 async fn elections(sim: Sim) {
     let network = Faults { lost: 2, doubled: 10, late: 30, late_up_to: Duration::from_millis(400) };
-    run(sim, Mix { network, pause_ms: 120, fault: 25 }).await;
+    run(sim, FaultMix { network, pause_ms: 120, fault: 25 }).await;
 }
 
-async fn run(sim: Sim, mix: Mix) {
+async fn run(sim: Sim, mix: FaultMix) {
     let (cfg, script) = Script::start(&sim, false, Some(500));
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
@@ -94,7 +129,8 @@ async fn run(sim: Sim, mix: Mix) {
     cfg.net().faults(Some(mix.network));
     let start = Instant::now();
     while start.elapsed() < FAULTS_FOR {
-        script.next(&cfg, STOPS[cfg.random_fault(STOPS.len() as u64 - 1) as usize]);
+        script
+            .next(&cfg, CONFIGURATIONS[cfg.random_fault(CONFIGURATIONS.len() as u64 - 1) as usize]);
         sleep(ms(cfg.random_fault(mix.pause_ms))).await;
         if cfg.random_fault(99) < mix.fault {
             inject_fault(&cfg).await;
@@ -109,7 +145,7 @@ async fn run(sim: Sim, mix: Mix) {
 }
 
 /// The configurations to choose from. Most move shards between the same two groups.
-const STOPS: [&str; 6] =
+const CONFIGURATIONS: [&str; 6] =
     ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
 
 /// The leader of a group is cut off, or crashes, for a while.

@@ -82,11 +82,18 @@ impl Script {
         self.reply(call, Some("true"))
     }
 
-    /// `server` sends an entry of term 1, and commits it if `is_committed` is true.
+    /// `server` sends an entry, and commits it if `is_committed` is true. Server 1 leads term 2,
+    /// and all others term 1.
     fn entry(&mut self, server: &'static str, bytes: &[u8], is_committed: bool) -> &mut Self {
         let index = *self.indexes.entry(server).and_modify(|index| *index += 1).or_insert(1);
-        self.payload("entry", server, bytes, json!({"index": index, "term": 1, "prev_term": 1}));
-        self.heartbeat(server).log(server, 1, index - u64::from(!is_committed), (index, 1))
+        let term = if server == "1" { 2 } else { 1 };
+        self.payload(
+            "entry",
+            server,
+            bytes,
+            json!({"index": index, "term": term, "prev_term": term}),
+        );
+        self.heartbeat(server).log(server, term, index - u64::from(!is_committed), (index, term))
     }
 
     fn log(&mut self, server: &str, term: u64, commit: u64, last: (u64, u64)) -> &mut Self {
