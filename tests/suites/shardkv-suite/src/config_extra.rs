@@ -90,7 +90,8 @@ impl Config {
         self.known_serving(shard).unwrap_or_else(|| self.sim().skip(NEEDS_VIEWS))
     }
 
-    fn known_serving(&self, shard: usize) -> Option<Vec<Gid>> {
+    /// Like `serving`, but returns `None` if the solution does not report this.
+    pub(super) fn known_serving(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();
         for (index, group) in self.shared.groups.iter().enumerate() {
             if let Some(server) = self.foremost(index)
@@ -178,7 +179,7 @@ impl Config {
             }
             if Instant::now() > deadline {
                 let message = format!(
-                    "{what}: this has not come about within {limit:?}\n{}",
+                    "timed out after {limit:?} while waiting until {what}\n{}",
                     open.join("\n")
                 );
                 self.sim().fail_at(FailureKind::Check, message, at);
@@ -195,7 +196,7 @@ impl Config {
         let (gid, num) = (self.group(group).gid, newest.num);
         (behind > 0).then(|| {
             format!(
-                "group {gid}: has_settled({num}) is false on {behind} servers: they are behind, or have shards on their way (one without an owner is not)"
+                "group {gid}: has_settled({num}) is false on {behind} servers: they are behind, or a transfer is unfinished (a shard without an owner does not count)"
             )
         })
     }
@@ -205,7 +206,7 @@ impl Config {
         let (serving, owner) = (self.serving(shard), newest.shards[shard]);
         (serving != [owner]).then(|| {
             let num = newest.num;
-            format!("shard {shard} should be served by group {owner} in configuration {num}, and is by {serving:?}")
+            format!("shard {shard} should be served by group {owner} in configuration {num}, but is served by {serving:?}")
         })
     }
 

@@ -81,6 +81,9 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     if says(&["logs were not trimmed", "but maxraftstate"]) {
         return evidence.long_log();
     }
+    if says(&["snapshot too large"]) && !says(&["should not be used"]) {
+        return evidence.growing_snapshot();
+    }
     if says(&["are too big"]) {
         return evidence.kept_shards();
     }

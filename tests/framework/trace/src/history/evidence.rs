@@ -294,7 +294,7 @@ impl<'a> Evidence<'a> {
         let text = format!("group {gid} gets configuration {received}, but never gets {missed}");
         findings.add(at, text);
         Some(format!(
-            "group {gid} skipped configuration {missed}, which moves some of its shards. A group must \
+            "group {gid} skipped configuration {missed}, which changes its shards. A group must \
              query and apply the configurations one at a time, in order."
         ))
     }

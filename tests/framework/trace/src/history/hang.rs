@@ -177,6 +177,38 @@ impl<'e> Hang<'e> {
 
     /// Follows a client that no longer sends its request to any server.
     fn follow_silent_client(&mut self, query: Option<&Message<'_>>) -> End {
+        if self.recent().any(|message| message.from == self.call.client && message.to == "nobody") {
+            self.state(
+                "the clerk keeps sending requests to servers that are down or cut off".to_owned(),
+            );
+            let shards = &self.evidence.shards;
+            let shard = shards.of_key(self.call.key);
+            let (owner, made) =
+                (shards.owner(u64::MAX, shard), shards.made(shards.owned_since(shard)));
+            let Some(made) = made.filter(|_| owner != 0) else { return End(None) };
+            let is_down = self.is_down(owner);
+            let state = if is_down { "is down" } else { "is running" };
+            self.findings.add(
+                made,
+                format!("shard {shard} is assigned to group {owner}, which {state} at the end"),
+            );
+            // Unless some group is down, the clerk itself may be cut off.
+            let is_stale = query.is_none()
+                && !is_down
+                && made < self.recently
+                && self.call.attempts.iter().all(|attempt| gid_of(attempt.to) != Some(owner))
+                && self
+                    .evidence
+                    .trace
+                    .servers()
+                    .iter()
+                    .filter_map(|server| gid_of(server))
+                    .any(|gid| self.is_down(gid));
+            return End(is_stale.then(|| format!(
+                "the clerk reaches no server of group {owner}, which owns shard {shard}, and does not ask the \
+                 controller. It must also query the newest configuration when no server of a group replies."
+            )));
+        }
         if let Some(query) = query {
             self.state(format!(
                 "the clerk sends requests only to the controller, the last one {}",
@@ -602,6 +634,15 @@ impl<'e> Hang<'e> {
             // The sender's own requests show this better.
             return None;
         }
+        // If the sender is stuck, that is why the data is not sent again.
+        let lines = self.findings.lines.len();
+        let is_stuck = self.is_down(source)
+            || self.unanswered(source).is_some()
+            || self.follow_raft(from).or_else(|| self.forgot_configuration(source)).is_some();
+        self.findings.lines.truncate(lines);
+        if is_stuck && *at < self.recently {
+            return None;
+        }
         self.findings.add(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
         let logged = self.evidence.logged_configurations(to);
         if let Some((_, entry)) = logged.iter().find(|(logged, _)| *logged == num) {
@@ -610,6 +651,18 @@ impl<'e> Hang<'e> {
                 self.evidence.describe_entry(entry, &format!("configuration {num}")),
             );
         }
+        let ahead = logged.iter().find(|(later, entry)| *later > num && entry.at < *at);
+        if let Some((later, entry)) = ahead {
+            self.findings.add(
+                entry.at,
+                self.evidence.describe_entry(entry, &format!("configuration {later}")),
+            );
+            return Some(End(Some(format!(
+                "group {gid} committed configuration {later} while it still lacked shard {shard} from configuration \
+                 {num}, and then ignored the data. It must finish a configuration's transfers before it takes the \
+                 next one, or still accept them afterwards."
+            ))));
+        }
         Some(End(Some(if *at > self.recently {
             format!(
                 "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
@@ -617,7 +670,8 @@ impl<'e> Hang<'e> {
         } else {
             format!(
                 "the data of shard {shard} reached group {gid} but was never committed there, and it is not sent \
-                 again. A transfer is complete only when the new owner has committed and installed it."
+                 again. The old owner must keep a shard, also in its snapshots, and offer it until the new owner \
+                 has committed and installed it."
             )
         })))
     }
@@ -698,10 +752,45 @@ impl<'e> Hang<'e> {
         )))
     }
 
+    /// Adds the last request between this group and another, if configuration `num` moves any of
+    /// its shards. Returns whether it does.
+    fn describe_last_transfer(&mut self, gid: u64, num: u64) -> bool {
+        let evidence = self.evidence;
+        let mut moves = evidence.shards.all().flat_map(|shard| evidence.shards.moves(shard));
+        let Some(step) = moves.find(|step| step.num == num && (step.from == gid || step.to == gid))
+        else {
+            return false;
+        };
+        let made = evidence.shards.made(num).unwrap_or(evidence.end);
+        self.findings.add(
+            made,
+            format!(
+                "configuration {num} moves shards from group {} to group {}",
+                step.from, step.to
+            ),
+        );
+        let is_between = |message: &&Message<'_>| {
+            let ends = [message.from, message.to].map(gid_of);
+            message.returned.is_some()
+                && ends.contains(&Some(step.from))
+                && ends.contains(&Some(step.to))
+        };
+        if let Some(last) = evidence.sent_since(made.event).iter().rfind(is_between) {
+            let (request, outcome) = (self.request(last), self.outcome(last));
+            let text =
+                format!("their last answered request, from {}, is {request}; {outcome}", last.from);
+            self.findings.add(evidence.moment(last.sent), text);
+        }
+        true
+    }
+
     /// Diagnoses a group that stays in configuration `num` although `needed` exists.
     fn follow_polling(&mut self, gid: u64, num: u64, needed: u64) -> End {
         let (evidence, next) = (self.evidence, num + 1);
-        self.state(format!("group {gid} has never taken configuration {next}, and needs {needed}"));
+        self.state(format!(
+            "group {gid} has never taken configuration {next}; it must reach {needed}"
+        ));
+        let has_transfers = self.describe_last_transfer(gid, num);
         let mut queries =
             evidence.messages.list.iter().filter(|message| {
                 gid_of(message.from) == Some(gid) && self.is_controller(message.to)
@@ -736,9 +825,16 @@ impl<'e> Hang<'e> {
                     format!("{} is the leader of term {}", leader.server, leader.term),
                 );
             }
+            let rule = if has_transfers {
+                format!(
+                    "It must notice when the transfers of configuration {num} are done, and then poll again."
+                )
+            } else {
+                "The polling task must keep running on every server, because any may become the leader.".to_owned()
+            };
             return End(Some(format!(
                 "group {gid} has stopped asking the controller for configuration {next}, and calls no other group \
-                 either. Its leader must poll again as soon as the transfers of configuration {num} are done."
+                 either. {rule}"
             )));
         };
         self.state(format!("{} keeps sending {} to the controller", last.from, self.request(last)));
@@ -777,7 +873,6 @@ impl<'e> Hang<'e> {
             self.findings
                 .lines
                 .extend(restores.last().map(|restore| Line::at(restore.at, restore.describe())));
-            self.findings.blocked.push(leader.server.to_owned());
         }
         End(None)
     }

@@ -1,8 +1,10 @@
 //! Follows an acknowledged write through logs, snapshots and transfers, to the first place where it
 //! is missing.
 
+use std::ops::Range;
+
 use super::{
-    Diagnosis, Moment,
+    Diagnosis, Line, Moment,
     calls::{Attempt, Call, fields_text},
     contents::{Entry, Snapshot, Transfer, contains, contains_string, group_of},
     evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
@@ -107,11 +109,12 @@ impl<'e> Evidence<'e> {
         };
         let others =
             self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
-        let mut alike =
+        let alike =
             others.filter(|(_, other)| other.returned().is_some() && other.reply == attempt.reply);
-        let is_failure =
-            !attempt.reply.is_empty() && alike.any(|(call, other)| call.is_retried(other));
-        is_failure.then(|| {
+        // A clerk with a timeout also retries after some successful replies, but not after most.
+        let (retried, accepted): (Vec<_>, Vec<_>) =
+            alike.partition(|(call, other)| call.is_retried(other));
+        (!attempt.reply.is_empty() && retried.len() > accepted.len()).then(|| {
             format!(
                 "the clerk returned after the reply {}, although it retries after the same reply in other \
                  calls. It must retry until a server reports success.",
@@ -231,7 +234,7 @@ impl<'e> Evidence<'e> {
     }
 
     /// Returns whether the server has started during this time.
-    fn has_started(&self, server: &str, during: std::ops::Range<Moment>) -> bool {
+    fn has_started(&self, server: &str, during: Range<Moment>) -> bool {
         let mut events = self.trace.events[during.start.event..during.end.event].iter();
         events.any(|event| event.topic() == "CRASH" && event.server() == server)
     }
@@ -350,15 +353,7 @@ impl<'e> Trail<'e> {
         let shard = evidence.shards.of_key(self.write.key);
         let (mut entry, mut hops) = (self.entry, Findings::default());
         let cause = loop {
-            let mut transfers = self.transfers().filter(|transfer| {
-                transfer.at > entry.at && group_of(transfer.from) == group_of(entry.server)
-            });
-            // A late copy of an earlier transfer may still be on its way.
-            let left = self.departure(entry).map(|(_, configuration)| configuration.at);
-            let Some(transfer) = transfers.find(|transfer| {
-                left.is_none_or(|left| transfer.at > left)
-                    && (left.is_some() || !self.sees_configurations())
-            }) else {
+            let Some(transfer) = self.handover(entry) else {
                 break self.not_transferred(entry, findings);
             };
             let (from, to) = (transfer.from, transfer.to);
@@ -379,8 +374,44 @@ impl<'e> Trail<'e> {
         cause
     }
 
-    fn sees_configurations(&self) -> bool {
-        !self.evidence.logged_configurations(self.entry.server).is_empty()
+    /// Returns the first transfer that takes the key's data from the entry's group to the shard's
+    /// next owner.
+    fn handover(&self, entry: &Entry<'_>) -> Option<&'e Transfer<'e>> {
+        let mut transfers = self.transfers().filter(|transfer| {
+            transfer.at > entry.at && group_of(transfer.from) == group_of(entry.server)
+        });
+        if self.evidence.logged_configurations(entry.server).is_empty() {
+            return transfers.next();
+        }
+        // Other messages may hold the key too: a late copy of an earlier transfer, or a whole store.
+        let ((num, left), shards) = (self.departure(entry)?, &self.evidence.shards);
+        let step =
+            shards.moves(shards.of_key(self.write.key)).into_iter().find(|step| step.num >= num)?;
+        transfers.find(|transfer| transfer.at > left.at && gid_of(transfer.to) == Some(step.to))
+    }
+
+    /// Returns whether the wrong value still has data from before the write.
+    fn keeps_older_data(&self) -> bool {
+        let output = self.read.answer.as_ref().map_or("", |answer| &answer.output);
+        self.anchors
+            .first()
+            .is_some_and(|first| *first != self.write.value && output.starts_with(first))
+    }
+
+    /// Returns whether a snapshot or a read shows that the server had the write during this time.
+    fn is_seen_on(&self, server: &str, during: Range<Moment>) -> bool {
+        let mut reads = self.evidence.calls.iter().filter(|call| {
+            call.key == self.write.key
+                && call.answered_by() == Some(server)
+                && call.answered_at().is_some_and(|at| during.contains(&at))
+        });
+        reads.any(|read| {
+            read.answer.as_ref().is_some_and(|answer| answer.output.contains(&self.marker))
+        }) || self.evidence.snapshots_of(server).any(|snapshot| {
+            during.start < snapshot.at
+                && snapshot.at < during.end
+                && self.has_write(&snapshot.bytes)
+        })
     }
 
     /// Returns the transfers of the key's data before the read.
@@ -448,6 +479,14 @@ impl<'e> Trail<'e> {
         let configuration =
             |of: &Entry<'_>| self.configuration(of.server, |other| other.index < of.index);
         if committed.any(|other| configuration(other).is_none_or(|(.., is_owner)| is_owner)) {
+            return None;
+        }
+        // A group may log a configuration without applying it. It then hands the write over later.
+        if self.transfers().any(|transfer| {
+            transfer.at > entry.at
+                && self.has_write(&transfer.bytes)
+                && group_of(transfer.to) == group_of(self.reader.0)
+        }) {
             return None;
         }
         let (num, configuration, _) = configuration(entry)?;
@@ -698,6 +737,14 @@ impl<'e> Trail<'e> {
         if let Some(cause) = self.not_restored(entry, (snapshot.server, snapshot.at), findings) {
             return Some(cause);
         }
+        // If the server has the write later, its state was only behind the snapshot's index.
+        let is_behind = snapshot.index == Some(entry.index)
+            || self.is_seen_on(snapshot.server, snapshot.at..observer.1);
+        if let Some(cause) =
+            (!is_behind).then(|| self.diverged(entry, snapshot, findings)).flatten()
+        {
+            return Some(cause);
+        }
         let restores = self.evidence.restores(observer.0);
         let restore =
             restores.iter().rfind(|restore| (snapshot.at..observer.1).contains(&restore.at))?;
@@ -730,10 +777,38 @@ impl<'e> Trail<'e> {
                     .to_owned(),
             );
         }
-        (snapshot.index == Some(entry.index)).then(|| format!(
-            "{server} gave Raft a {name} that lacks the effect of that very entry. A snapshot must be taken \
-             after the entry with its index has been applied."
+        is_behind.then(|| format!(
+            "{server} gave Raft a {name} that lacks the effect of entry {}. A snapshot's index must be that of \
+             the last entry that its state reflects.",
+            entry.index
         ))
+    }
+
+    /// Checks whether another server of the group has the write at the index at which `lacking`
+    /// does not.
+    fn diverged(
+        &self,
+        entry: &Entry<'_>,
+        lacking: &Snapshot<'_>,
+        findings: &mut Findings,
+    ) -> Option<String> {
+        let other = self.evidence.contents.snapshots.iter().find(|other| {
+            group_of(other.server) == group_of(lacking.server)
+                && lacking.index.is_some_and(|index| other.index >= Some(index))
+                && self.departure(entry).is_none_or(|(_, left)| other.at < left.at)
+                && self.has_write(&other.bytes)
+        })?;
+        let (name, peer) = (server_name(lacking.server), server_name(other.server));
+        findings.add(other.at, format!("{peer} has saved a {} with it", snapshot_name(other)));
+        let restores = self.evidence.restores(lacking.server);
+        let restore = restores.iter().rfind(|restore| restore.at < lacking.at);
+        findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
+        let rule = if restore.is_some() {
+            "All state that decides an entry's effect must be saved in snapshots, and changed only by entries."
+        } else {
+            "All state that decides an entry's effect must be changed only by applying entries."
+        };
+        Some(format!("{name} and {peer} got different states from the same log. {rule}"))
     }
 
     /// Checks whether a server lost the write when it had to restore a snapshot.
@@ -751,6 +826,12 @@ impl<'e> Trail<'e> {
             && snapshot.index.is_none_or(|index| index >= entry.index)
             && self.has_write(&snapshot.bytes)
         {
+            // A server that starts empty loses all older data, and never shows the write again.
+            if (restore.is_restart && self.keeps_older_data())
+                || self.is_seen_on(server, restore.at..until)
+            {
+                return None;
+            }
             findings.add(restore.at, format!("{}, which has it", restore.describe()));
             return Some(if restore.is_restart {
                 format!(

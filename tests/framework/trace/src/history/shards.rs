@@ -172,8 +172,11 @@ impl<'a> Shards<'a> {
     /// Returns a configuration that moves a shard to or from the group and that the group never
     /// received, together with a later one that it did receive, and when.
     pub(super) fn skipped(&self, gid: u64) -> Option<(u64, u64, Moment)> {
-        let moves = self.all().flat_map(|shard| self.moves(shard));
-        let own = moves.filter(|step| step.from == gid || step.to == gid).map(|step| step.num);
+        let owns = |num: u64, shard: u64| self.owner(num, shard) == gid;
+        let changes = |num: &u64| {
+            self.all().any(|shard| owns(*num, shard) != owns(num.saturating_sub(1), shard))
+        };
+        let own = self.configurations.keys().copied().filter(changes);
         let missed = own.filter(|num| !self.heard.contains_key(&(gid, *num))).min()?;
         let ((_, later), &(micros, event, _)) =
             self.heard.range((gid, missed)..=(gid, u64::MAX)).next()?;

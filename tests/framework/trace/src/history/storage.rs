@@ -1,5 +1,7 @@
 //! Diagnoses logs and snapshots that have grown too large.
 
+use std::collections::BTreeMap;
+
 use super::{
     Diagnosis,
     contents::{contains, group_of},
@@ -93,6 +95,39 @@ impl Evidence<'_> {
         };
         let summary = format!("{name} has no snapshot of the last {count} committed entries");
         Some(Diagnosis::new(summary, findings, cause))
+    }
+
+    /// Diagnoses a snapshot that grows although the stored values do not.
+    pub(super) fn growing_snapshot(&self) -> Option<Diagnosis> {
+        let last = self.contents.snapshots.iter().max_by_key(|snapshot| snapshot.bytes.len())?;
+        let first = self.snapshots_of(last.server).next()?;
+        let (name, mut findings) = (server_name(last.server), Findings::default());
+        for snapshot in [first, last] {
+            let calls = self.calls.iter().filter(|call| call.at < snapshot.at).count();
+            findings.add(
+                snapshot.at,
+                format!(
+                    "after {calls} calls, {name} has a snapshot of {} bytes",
+                    snapshot.bytes.len()
+                ),
+            );
+        }
+        let mut sizes = BTreeMap::new();
+        for write in self.calls.iter().filter(|call| call.is_write() && call.at < last.at) {
+            let size = sizes.entry(write.key).or_insert(0);
+            *size = write.value.len() + if write.op == "Put" { 0 } else { *size };
+        }
+        let stored: usize = sizes.iter().map(|(key, size)| key.len() + size).sum();
+        let cause = (last.bytes.len() > 2 * (first.bytes.len() + stored)).then(|| {
+            "the snapshot grows with the number of calls, while the data does not. Apart from the data, it needs \
+             only each client's latest request."
+                .to_owned()
+        });
+        Some(Diagnosis::new(
+            format!("the keys and values have only {stored} bytes"),
+            findings,
+            cause,
+        ))
     }
 
     /// Diagnoses snapshots that still have the values of shards that belong to other groups.

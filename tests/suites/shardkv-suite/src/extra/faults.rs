@@ -22,6 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPartitionsStrict4B" partitions "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
     "4B" Extra "TestDeadTakerStrict4B" dead_destination "Test: a dead group holds up its own shards only";
+    "4B" Extra "TestSilentGroupStrict4B" silent_group "Test: a clerk leaves a group that is gone";
     "4B" Extra "TestCrashedHandOverStrict4B" crashed_transfer "Test: groups crash at any step of a shard transfer";
     "4B" Extra "TestIdleRestartStrict4B" idle_restart "Test: restarted groups finish without clients";
     "4B" Extra slow "TestEverythingStrict4B" everything "Test: crashes, partitions and changes, linearizable";
@@ -101,21 +102,21 @@ async fn controller_crashes(sim: Sim) {
 
 /// Goal: a crashed group that is due to receive shards blocks only the clients of those shards. The
 /// sending groups continue to later configurations, and keep sending and receiving.
-/// Method: group 1 joins while it is down. Then group 2 joins and leaves twice, and the shards of
-/// groups 0 and 2 must move each time.
+/// Method: group 1 joins while it is down. Then a shard moves back and forth between groups 0 and
+/// 2. Neither of them ever waits for a shard from the dead group.
 async fn dead_destination(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
+    let before = cfg.join(&[2]).await;
+    cfg.must_serve(&before, &Vec::from_iter(0..N_SHARDS), 5 * SETTLED_WITHIN).await;
     cfg.shutdown_group(1);
     let with_dead = cfg.join(&[1]).await;
     let dead = cfg.group(1).gid;
-    for change in 0..4 {
-        let newest = if change % 2 == 0 { cfg.join(&[2]).await } else { cfg.leave(&[2]).await };
-        // The shard is not assigned to the crashed group, and never was.
-        let is_alive =
-            |&shard: &usize| newest.shards[shard] != dead && with_dead.shards[shard] != dead;
-        let alive: Vec<usize> = (0..N_SHARDS).filter(is_alive).collect();
-        sim.check(!alive.is_empty(), "no shard is left alive: the test tests nothing");
+    let alive: Vec<usize> =
+        (0..N_SHARDS).filter(|&shard| with_dead.shards[shard] != dead).collect();
+    let Some(&moving) = alive.first() else { sim.fail("the new group has got every shard") };
+    for destination in [2, 0, 2, 0] {
+        let newest = cfg.move_shard(moving, destination).await;
         // A client alone would not notice a stuck transfer, because the old group keeps serving
         // until it learns of the change.
         cfg.must_serve(&newest, &alive, SETTLED_WITHIN).await;
@@ -127,6 +128,27 @@ async fn dead_destination(sim: Sim) {
     cfg.start_group(1);
     values.verify(&mut ck).await;
     cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.end();
+}
+
+/// Goal: a clerk finds the new owner of a shard even if the old owner cannot reject its request.
+/// Method: a clerk uses group 0. That group hands over all its shards and is shut down. Then the
+/// clerk reads again.
+/// Error: the clerk asks the controller again only after a reply that names the wrong group.
+async fn silent_group(sim: Sim) {
+    const ANSWERED_WITHIN: Duration = Duration::from_secs(30);
+    let cfg = Config::make_fast(&sim, false, None).begun();
+    let (mut stale, values) = ten_keys(&cfg).await;
+    cfg.join(&[1]).await;
+    cfg.leave(&[0]).await;
+    cfg.settle(&[0, 1], SETTLED_WITHIN).await;
+    values.verify(&mut cfg.make_client()).await;
+    cfg.shutdown_group(0);
+    let read = tokio::time::timeout(ANSWERED_WITHIN, values.verify_one(&mut stale, 0)).await;
+    sim.check(
+        read.is_ok(),
+        format!("a Get has no answer {ANSWERED_WITHIN:?} after its old group was shut down"),
+    );
     cfg.end();
 }
 

@@ -119,7 +119,10 @@ async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
     let last = in_force(&cfg, &script, "0011122200").await;
     let values = appenders.values().await;
     values.verify(&mut client).await;
-    cfg.must_serve(&last, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SETTLED_WITHIN).await;
+    // The values are checked for every solution, and the owners only if it has `serves()`.
+    if cfg.known_serving(0).is_some() {
+        cfg.must_serve(&last, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SETTLED_WITHIN).await;
+    }
     cfg.end();
 }
 

@@ -247,7 +247,7 @@ fn a_session_table_is_looked_for_in_the_transfer() {
 fn a_wrong_snapshot_is_told_from_one_that_is_not_restored() {
     for (index, saved, read, cause) in [
         (2, "firstsecond", "", "must restore its whole state"),
-        (2, "first", "first", "lacks the effect of that very entry"),
+        (2, "first", "first", "lacks the effect of entry 2"),
         (1, "firstsecond", "firstsecondsecond", "already has the effect of entry 2"),
         (2, "", "", "must contain the key/value data"),
     ] {
@@ -362,4 +362,30 @@ fn a_write_that_a_concurrent_put_may_have_replaced_is_not_lost() {
         .events
         .push(json!({"t": script.millis, "topic": "TEST", "event": "failure", "why": "Get("}));
     assert_eq!(diagnose(&trace(&script.events)), None);
+}
+
+#[test]
+fn a_restart_is_not_blamed_if_older_data_has_survived_it() {
+    let mut script = single();
+    script.write("0", "Append", "second").snapshot("0", 2, &state("firstsecond", true));
+    assert_eq!(script.start("0").read("0", "first").cause, None);
+}
+
+#[test]
+fn a_snapshot_that_grows_with_the_calls_is_named() {
+    let mut script = single();
+    script.snapshot("0", 1, &[0; 20]).write("0", "Put", "other").snapshot("0", 2, &[0; 600]);
+    names(&script.fail("snapshot too large (600 > 500)"), "grows with the number of calls");
+}
+
+#[test]
+fn servers_that_get_different_states_from_one_log_are_named() {
+    let mut script = single();
+    script.write("0", "Append", "second").write("0", "Append", "third");
+    script.snapshot("2", 3, &state("firstsecondthird", true)).snapshot(
+        "0",
+        3,
+        &state("firstthird", true),
+    );
+    names(&script.read("0", "firstthird"), "server 0 and server 2 got different states");
 }
