@@ -109,7 +109,7 @@ fn slow_code_is_graded_as_soon_as_it_has_the_time() {
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     assert_eq!(summary(&rig), [("ada".to_owned(), "not graded".to_owned())]);
     let table = fs::read_to_string(rig.out().join("summary.csv")).expect("a summary");
-    let reason = "it needs more than the 0.5 s of CPU time";
+    let reason = "it needs more than the 0.5 s of processor time";
     assert!(table.contains(reason) && table.contains("fix: more "), "{table}");
     let lost = tests(&one_grade(&rig)).iter().filter(|test| test["status"] == "failed").count();
     assert_eq!(lost, 0, "{table}");
