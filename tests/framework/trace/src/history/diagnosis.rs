@@ -10,7 +10,7 @@ use super::{
     evidence::{Evidence, Findings, server_name},
     wrong_read::{self, Fault},
 };
-use crate::{Trace, What, invariants::suspect, seconds};
+use crate::{Trace, What, gid_of, invariants::suspect, seconds};
 
 /// The maximum number of lines of evidence.
 const EVIDENCE_MAX: usize = 11;
@@ -74,6 +74,10 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         parts.iter().any(|part| why.lines().next().is_some_and(|line| line.contains(part)))
     };
     let is_stuck = says(&["test took longer than", "no event is left"]);
+    // Without configurations, the trace does not show what the groups are supposed to do.
+    if !evidence.has_shards() && trace.servers().iter().any(|server| gid_of(server).is_some()) {
+        return None;
+    }
     // A panic of the solution is its own cause.
     if evidence.calls.is_empty() || !(is_stuck || file.is_empty() || file.starts_with("tests/")) {
         return None;
