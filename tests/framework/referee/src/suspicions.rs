@@ -52,7 +52,7 @@ impl Suspicions {
         match self.0.iter_mut().find(|known| (known.rule, known.server) == (rule, server)) {
             Some(known) => (known.times, known.last) = (known.times + 1, at),
             None => {
-                self.0.push(Suspicion { rule, server, times: 1, first: at, last: at, why: why() })
+                self.0.push(Suspicion { rule, server, times: 1, first: at, last: at, why: why() });
             }
         }
     }

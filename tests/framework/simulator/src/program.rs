@@ -68,7 +68,7 @@ fn one_run(cases: &[Case]) -> ExitCode {
     match wire.end_with_parent() {
         Ok(()) => run::on_a_fresh_thread(*case, spec, wire),
         Err(error) => {
-            report_start_failure(&wire, &spec, &format!("cannot start a thread: {error}"))
+            report_start_failure(&wire, &spec, &format!("cannot start a thread: {error}"));
         }
     }
     // Exit instead of returning, so that cleanup left by the code under test does not run.

@@ -38,7 +38,7 @@ pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
     match run {
         Ok(run) => run.join().expect("the run reports its own panics"),
         Err(error) => {
-            report_start_failure(&sender, &order, &format!("cannot start a thread: {error}"))
+            report_start_failure(&sender, &order, &format!("cannot start a thread: {error}"));
         }
     }
 }
@@ -85,7 +85,7 @@ fn run(case: Case, spec: RunSpec, wire: Wire) {
             runtime.shutdown_background();
         }
         Err(error) => {
-            report_start_failure(&wire, &spec, &format!("cannot build a runtime: {error}"))
+            report_start_failure(&wire, &spec, &format!("cannot build a runtime: {error}"));
         }
     }
 }

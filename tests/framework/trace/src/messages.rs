@@ -71,7 +71,7 @@ impl<'a> Messages<'a> {
                 let message = &mut messages.list[place];
                 match what {
                     What::Delivers { .. } => {
-                        message.is_duplicated = message.delivered.replace(at).is_some()
+                        message.is_duplicated = message.delivered.replace(at).is_some();
                     }
                     What::Replies { .. } => message.replied = Some(at),
                     What::Returns { .. } => message.returned = Some(at),

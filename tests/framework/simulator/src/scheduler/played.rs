@@ -92,7 +92,7 @@ impl Played {
 
     pub(super) fn ended(&self) {
         self.unmet().iter().for_each(|decision| {
-            println!("note: of the schedule, this never came about: {decision}")
+            println!("note: of the schedule, this never came about: {decision}");
         });
     }
 }

@@ -66,16 +66,18 @@ impl Attempt<'_> {
     }
 }
 
+/// Returns the values that the events of calls have only in part, by the index of the event.
+fn whole_values(trace: &Trace) -> FxHashMap<usize, String> {
+    let mut values = FxHashMap::default();
+    let take =
+        |at: Moment, _, bytes| values.extend(String::from_utf8(bytes).map(|text| (at.event, text)));
+    contents::decode(trace, |name| name == "value", take);
+    values
+}
+
 /// Returns all calls in a trace, in order.
 pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
-    let mut whole = FxHashMap::default();
-    contents::decode(
-        trace,
-        |name| name == "value",
-        |at, _, bytes| {
-            whole.extend(String::from_utf8(bytes).map(|text| (at.event, text)));
-        },
-    );
+    let mut whole = whole_values(trace);
     let mut text = |event: usize, end| match whole.remove(&event) {
         Some(text) => (Cow::Owned(text), true),
         None => (Cow::Borrowed(end), str::chars(end).count() < VALUE_CHARACTERS),

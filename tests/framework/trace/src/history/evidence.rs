@@ -9,7 +9,9 @@ use std::{
 use super::{
     History, Line, Moment,
     calls::{Attempt, Call},
-    contents::{Contents, Entry, Snapshot, contains, contains_string, encoded_number, group_of},
+    contents::{
+        Contents, Entry, Log, Snapshot, contains, contains_string, encoded_number, group_of,
+    },
 };
 use crate::{Message, Messages, Trace, What, cut, gid_of};
 
@@ -273,7 +275,7 @@ impl<'a> Evidence<'a> {
     /// Returns the committed entries of this server's group that hold a configuration, each with
     /// the configuration's number.
     pub(super) fn logged_configurations(&self, server: &str) -> Vec<(u64, &Entry<'a>)> {
-        let entries = self.contents.log(server).into_iter().flat_map(|log| log.committed());
+        let entries = self.contents.log(server).into_iter().flat_map(Log::committed);
         entries.filter_map(|entry| Some((entry.configuration?, entry))).collect()
     }
 

@@ -484,35 +484,8 @@ impl<'e> Hang<'e> {
         if let Some(to) =
             targets.into_iter().min_by_key(|to| (shard(*to).is_none(), self.configuration(*to)))
         {
-            let calls: Vec<_> =
-                calls.into_iter().filter(|message| gid_of(message.to) == Some(to)).collect();
-            let leader = self.leader(&member(to)).map(|leader| leader.server);
-            let answered = calls
-                .iter()
-                .rfind(|message| Some(message.to) == leader && message.returned.is_some());
-            let message = answered.unwrap_or(&calls[calls.len() - 1]);
-            self.state(format!(
-                "group {gid}, in configuration {num}, keeps sending {} to {}; {}",
-                self.request(message),
-                message.to,
-                self.outcome(message)
-            ));
-            if let Some(leader) = leader.filter(|leader| {
-                calls.len() > 3
-                    && calls.iter().all(|other| other.to == message.to && other.to != *leader)
-            }) {
-                return Err(End(Some(format!(
-                    "group {gid} calls only {}, but the leader of that group is {leader}. It must try every server \
-                     of the other group.",
-                    message.to
-                ))));
-            }
-            return Ok(Some(Wait {
-                gid: to,
-                is_blocked: false,
-                shard: shard(to),
-                reply: self.reply(message),
-            }));
+            let reply = self.repeated_request(gid, to, calls)?;
+            return Ok(Some(Wait { gid: to, is_blocked: false, shard: shard(to), reply }));
         }
         if let Some(&(shard, moved, from)) = awaited.first() {
             self.state(format!("group {gid} lacks shard {shard}, which configuration {moved} moves to it from group {from}"));
@@ -539,6 +512,34 @@ impl<'e> Hang<'e> {
         let to = partner(&step);
         self.state(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
         Ok(Some(Wait { gid: to, is_blocked: false, shard: None, reply: None }))
+    }
+
+    /// Describes the request that group `gid` keeps sending to group `to`, and returns its reply.
+    /// Ends the chain if the request never goes to that group's leader.
+    fn repeated_request(
+        &mut self,
+        gid: u64,
+        to: u64,
+        mut calls: Vec<&Message<'_>>,
+    ) -> Result<Option<String>, End> {
+        calls.retain(|message| gid_of(message.to) == Some(to));
+        let (num, leader) =
+            (self.configuration(gid), self.leader(&member(to)).map(|leader| leader.server));
+        let answered =
+            calls.iter().rfind(|message| Some(message.to) == leader && message.returned.is_some());
+        let Some(message) = answered.or(calls.last()) else { return Ok(None) };
+        let (request, server, outcome) = (self.request(message), message.to, self.outcome(message));
+        self.state(format!(
+            "group {gid}, in configuration {num}, keeps sending {request} to {server}; {outcome}"
+        ));
+        let is_only = calls.len() > 3 && calls.iter().all(|other| other.to == server);
+        match leader.filter(|leader| is_only && server != *leader) {
+            Some(leader) => Err(End(Some(format!(
+                "group {gid} calls only {server}, but the leader of that group is {leader}. It must try every \
+                 server of the other group."
+            )))),
+            None => Ok(self.reply(message)),
+        }
     }
 
     /// Returns the data that should reach group `gid` with a shard in configuration `num`.
@@ -746,10 +747,17 @@ impl<'e> Hang<'e> {
                  keep a shard, also in its snapshots, until the new owner has committed it."
             )));
         }
-        End(Some(format!(
-            "group {gid} has taken configuration {moved}, but never hands shard {shard} over to group {waiter}. It \
-             must keep the shard and offer it until the new owner has it, also in later configurations."
-        )))
+        End(Some(match &wait.reply {
+            Some(reply) => format!(
+                "group {waiter} still lacks shard {shard} and keeps asking, but group {gid} replies {reply}. The old \
+                 owner must keep a shard and hand it over, even when it is in a later configuration."
+            ),
+            None => format!(
+                "both groups have taken configuration {moved}, but neither tries to move shard {shard} from group \
+                 {gid} to group {waiter}. The old owner must keep the shard, and the transfer must be retried until \
+                 it is done, also after a restart or by a new leader."
+            ),
+        }))
     }
 
     /// Adds the last request between this group and another, if configuration `num` moves any of

@@ -6,7 +6,7 @@ use std::ops::Range;
 use super::{
     Diagnosis, Line, Moment,
     calls::{Attempt, Call, fields_text},
-    contents::{Entry, Snapshot, Transfer, contains, contains_string, group_of},
+    contents::{Entry, Log, Snapshot, Transfer, contains, contains_string, group_of},
     evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
 };
 use crate::gid_of;
@@ -433,7 +433,7 @@ impl<'e> Trail<'e> {
             .filter(|call| call.key == self.write.key && self.anchors.contains(&&*call.value));
         let requests: Vec<Moment> =
             writes.flat_map(|call| evidence.entries_of(call)).map(|entry| entry.at).collect();
-        let entries = evidence.contents.log(server).into_iter().flat_map(|log| log.committed());
+        let entries = evidence.contents.log(server).into_iter().flat_map(Log::committed);
         entries.filter(move |entry| {
             since.is_some_and(|since| (since..read).contains(&entry.at))
                 && self.has_data(&entry.bytes)

@@ -4,22 +4,24 @@ use std::collections::BTreeMap;
 
 use super::{
     Diagnosis,
-    contents::{contains, group_of},
+    contents::{Entry, Snapshot, contains, group_of},
     evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
     lost::DISTINCT,
 };
 use crate::gid_of;
 
 impl Evidence<'_> {
-    /// Diagnoses the server that has the most bytes of committed entries after its last snapshot.
-    pub(super) fn long_log(&self) -> Option<Diagnosis> {
+    /// Returns the server that has the most bytes of committed entries after its last snapshot,
+    /// with that snapshot and those entries.
+    fn largest_backlog(&self) -> Option<(String, Option<&Snapshot<'_>>, Vec<&Entry<'_>>)> {
         let servers = self.trace.servers();
         // The controller takes no snapshots.
         let services =
-            servers.iter().filter(|server| !self.has_shards() || gid_of(server).is_some());
+            servers.into_iter().filter(|server| !self.has_shards() || gid_of(server).is_some());
         let backlogs = services.filter_map(|server| {
-            let snapshot = self.snapshots_of(server).next_back();
-            let entries = self.contents.log(server)?.committed();
+            let snapshot =
+                self.contents.snapshots.iter().rfind(|snapshot| snapshot.server == server);
+            let entries = self.contents.log(&server)?.committed();
             let later = entries.filter(|entry| {
                 snapshot.is_none_or(|last| {
                     last.index.map_or(entry.at > last.at, |index| entry.index > index)
@@ -27,9 +29,15 @@ impl Evidence<'_> {
             });
             Some((server, snapshot, later.collect::<Vec<_>>()))
         });
-        let (server, snapshot, entries) = backlogs.max_by_key(|(.., entries)| {
+        backlogs.max_by_key(|(.., entries)| {
             entries.iter().map(|entry| entry.bytes.len()).sum::<usize>()
-        })?;
+        })
+    }
+
+    /// Diagnoses a log that is not trimmed.
+    pub(super) fn long_log(&self) -> Option<Diagnosis> {
+        let (server, snapshot, entries) = self.largest_backlog()?;
+        let server = server.as_str();
         let (first, last) = (entries.first()?, entries.last()?);
         let (name, group, count) = (server_name(server), group_name(server), entries.len());
         let mut findings = Findings::default();
