@@ -160,6 +160,7 @@ pub(super) fn cause_text(cause: &str) -> String {
 /// Returns the parts of a failure that belong on the screen, in about `room` lines.
 fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
     let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
+    short.step = cut(&failure.step, 2 * WIDTH);
     if let Some(diagnosis) = diagnosis {
         // The diagnosis replaces guesses and the servers' states.
         let lines = short

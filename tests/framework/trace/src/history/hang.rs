@@ -154,7 +154,8 @@ impl<'e> Hang<'e> {
                     Some(query) => self.follow_raft(query.to).unwrap_or(End(None)),
                     None => End(Some(format!(
                         "the clerk keeps asking {group}, which does not own shard {shard}, and does not ask the \
-                         controller. After a rejection it must query the newest configuration."
+                         controller. It must query the newest configuration after a rejection, and when no \
+                         server replies."
                     ))),
                 };
             }

@@ -62,8 +62,9 @@ impl Evidence<'_> {
                 && attempt.returned().is_some()
                 && (Some(since)..Some(last.at)).contains(&attempt.replied)
         });
-        let (rejected, served): (Vec<_>, Vec<_>) =
-            replies.partition(|(call, attempt)| call.is_retried(attempt));
+        let (rejected, served): (Vec<_>, Vec<_>) = replies.partition(|(call, attempt)| {
+            call.last_reply().is_none_or(|last| last.at != attempt.at)
+        });
         let mut snapshots = self
             .contents
             .snapshots
