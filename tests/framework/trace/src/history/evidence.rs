@@ -127,7 +127,7 @@ impl<'a> Evidence<'a> {
                 }
         };
         let (mut entries, mut taken) = (Vec::new(), BTreeSet::new());
-        for attempt in &call.attempts {
+        for (position, attempt) in call.attempts.iter().enumerate() {
             let (Some(delivered), Some(log)) = (attempt.delivered, self.contents.log(attempt.to))
             else {
                 continue;
@@ -136,6 +136,13 @@ impl<'a> Evidence<'a> {
                 .replied
                 .filter(|_| !call.is_write())
                 .map_or(until, |at| at.event.min(until));
+            // If the server has replied and is asked again, later entries belong to the later attempt.
+            let mut retries =
+                call.attempts[position + 1..].iter().filter(|retry| retry.to == attempt.to);
+            let retry = retries
+                .find_map(|retry| retry.delivered)
+                .filter(|at| attempt.replied.is_some_and(|replied| replied < *at));
+            let until = retry.map_or(until, |at| at.event.min(until));
             let later = &log.entries[log.entries.partition_point(|entry| entry.at < delivered)..];
             let is_soon = |entry: &&Entry<'_>| {
                 entry.at.event < until && entry.at.micros < delivered.micros + SENT_WITHIN
