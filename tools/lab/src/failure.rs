@@ -36,7 +36,7 @@ pub(super) struct Report {
     pub(super) screen: String,
     /// Only the lines that the course's tests print before the message.
     pub(super) heading: String,
-    /// The first line of the message, unless the heading has it.
+    /// The first line of the message, unless the heading has it, and the lines of Lab 1's script.
     pub(super) message: String,
     /// The lines that name the cause, if it is known.
     pub(super) cause: Option<String>,
@@ -93,7 +93,9 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
         screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
     // An apply error has its message in the heading, as in the course.
     let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
-    let message = message.map_or_else(String::new, |line| cut(line, 2 * WIDTH) + "\n");
+    let mut message = message.map_or_else(String::new, |line| cut(line, 2 * WIDTH) + "\n");
+    let verdicts = failure.message.lines().skip(1).filter(|line| is_of_the_script(line));
+    message.extend(verdicts.map(|line| indented(line, 8)));
     let cause = diagnosis.and_then(|diagnosis| diagnosis.cause).map(|cause| cause_text(&cause));
     Report { screen: screen + &ending, heading, message, cause }
 }
@@ -200,6 +202,12 @@ fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
         && owners.iter().any(|owner| blocked.contains(owner))
 }
 
+/// Returns whether a line is one that the course's script for Lab 1 prints, such as
+/// `--- wc test: FAIL`.
+fn is_of_the_script(line: &str) -> bool {
+    line.trim_start().starts_with("--- ")
+}
+
 /// Limits the length and the number of a message's lines. An expected and a received value are
 /// shortened around their first difference.
 fn shortened_message(message: &str) -> String {
@@ -219,7 +227,8 @@ fn shortened_message(message: &str) -> String {
             lines[at] = if skipped > 0 { format!("…{rest}") } else { rest };
         }
     }
-    if lines.len() > MESSAGE_LINES_MAX {
+    // Lab 1 has no trace, so its message is its evidence, and it ends with the course's own lines.
+    if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_of_the_script(line)) {
         let hidden = lines.len() - (MESSAGE_LINES_MAX - 1);
         lines.truncate(MESSAGE_LINES_MAX - 1);
         lines.push(format!("({hidden} more lines are in the full report)"));
