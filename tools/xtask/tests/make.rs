@@ -235,9 +235,10 @@ fn debris_stays_out_of_the_copy() {
         ln -s me@here:1 '.#lib.rs' && touch lib.rs~ lib.rs.orig '#lib.rs#' && mkfifo pipe";
     workspace.shell(0, &format!("cd mine/src && {debris} && ln -s ../../src/main.rs linked.rs"));
     assert!(!workspace.shell(0, "make test-2A RAFT=mine").contains("note:"));
+    // The driver adds `apply.rs` and `persister.rs`, which Rafts from older handouts need.
     assert_eq!(
         workspace.shell(0, "ls -A target/with-labs/mine/workspace/raft/src"),
-        "lib.rs\nlinked.rs\n"
+        "apply.rs\nlib.rs\nlinked.rs\npersister.rs\n"
     );
 }
 
