@@ -74,7 +74,7 @@ impl StateMachine for Kv {
             Command::Put { key, value } => self.values.insert(&key, &value),
             Command::Append { key, value } => self.values.append(&key, &value),
             #[cfg(feature = "programs")]
-            Command::Steps(steps) => return steps.carry_out(&mut self.values),
+            Command::Steps(steps) => return steps.execute(&mut self.values),
         }
         String::new()
     }

@@ -1,4 +1,4 @@
-//! A server of Lab 3 as a process.
+//! `kvserver`, which runs one server of Lab 3 as a process.
 
 use std::process::ExitCode;
 
@@ -9,13 +9,14 @@ use kvraft::{
 };
 use labrpc::End;
 
-/// Serves keys and values as one of a group of servers: as long as a majority of them is there, nothing is lost.
+/// Runs one server of a replicated key/value store. The store works as long as a majority of its
+/// servers is up.
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {
     #[command(flatten)]
     settings: Settings,
-    /// How long its log may become, in bytes, before it is replaced by a snapshot of the state: the labs' maxraftstate
+    /// The log size, in bytes, at which the log is replaced by a snapshot (the labs' maxraftstate)
     #[arg(long, value_name = "BYTES", default_value_t = 64 << 20)]
     log_bytes_max: usize,
 }

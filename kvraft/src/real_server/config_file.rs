@@ -1,98 +1,104 @@
-//! A configuration file: what it says counts as if it had been said on the command line, before all that was.
+//! Reads the configuration file. Its settings are inserted before the arguments on the command
+//! line, unless the command line sets them too.
 
 use std::{
     ffi::OsString,
     path::{Path, PathBuf},
 };
 
+use anyhow::anyhow;
 use clap::error::{ContextKind, ContextValue};
 use toml::{Table, Value};
 
-use super::{Usage, settings::at_home};
+use super::{Usage, settings::expand_tilde};
 
 const FLAG: &str = "--config";
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
-/// What was said, wherever.
-pub(super) struct Said {
-    /// As if all of it had been said on the command line.
-    pub(super) line: Vec<OsString>,
-    /// The file, and the flags that only it has.
+/// The command line combined with the configuration file.
+pub(super) struct MergedArgs {
+    /// A command line that includes the file's settings as flags.
+    pub(super) command_line: Vec<OsString>,
+    /// The file's path, and the flags that came from it.
     file: Option<(PathBuf, Vec<String>)>,
 }
 
-impl Said {
-    /// What is wrong, with the name of the file if it stands there.
-    pub(super) fn blame(&self, error: clap::Error) -> anyhow::Error {
+impl MergedArgs {
+    /// Converts a parse error, and names the file if the invalid flag came from there.
+    pub(super) fn explain(&self, error: clap::Error) -> anyhow::Error {
         let Some(ContextValue::String(argument)) = error.get(ContextKind::InvalidArg) else {
             return error.into();
         };
         let flag = argument.split([' ', '=']).next();
         match &self.file {
-            Some((path, flags)) if flags.iter().any(|said| Some(&**said) == flag) => {
+            Some((path, flags)) if flags.iter().any(|name| Some(&**name) == flag) => {
                 let text = error.render().to_string();
                 let text = text.split("\n\nUsage:").next().unwrap_or_default();
-                wrong(path, &text.trim_start_matches("error: ").trim_end()).into()
+                file_error(path, &text.trim_start_matches("error: ").trim_end()).into()
             }
             _ => error.into(),
         }
     }
 }
 
-/// The command line, with what only the file named by `--config` says.
+/// Adds the settings from the file that `--config` names, if any, to a command line.
 ///
 /// # Errors
-/// If there is no such file, or it is not a list of flags.
-pub(super) fn completed(line: Vec<OsString>) -> Result<Said, Usage> {
-    let said = |flag: &str, word: &OsString| {
-        word.to_str()
-            .and_then(|word| word.strip_prefix(flag))
+/// Returns an error if the file cannot be read or is not a table of settings.
+pub(super) fn merge(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
+    let is_flag = |flag: &str, arg: &OsString| {
+        arg.to_str()
+            .and_then(|arg| arg.strip_prefix(flag))
             .is_some_and(|rest| rest.is_empty() || rest.starts_with('='))
     };
-    // What follows two dashes are no flags.
-    let flags = line.split(|word| word == "--").next().unwrap_or_default();
-    let place = flags.iter().position(|word| said(FLAG, word));
+    // Arguments after `--` are not flags.
+    let flags = command_line.split(|arg| arg == "--").next().unwrap_or_default();
+    let position = flags.iter().position(|arg| is_flag(FLAG, arg));
     let path =
-        place.and_then(|at| match flags[at].to_str().and_then(|word| word.split_once('=')) {
+        position.and_then(|at| match flags[at].to_str().and_then(|arg| arg.split_once('=')) {
             Some((_, path)) => Some(path.into()),
             None => flags.get(at + 1).cloned(),
         });
-    let Some(path) = path else { return Ok(Said { line, file: None }) };
-    let path = at_home(path.into()).map_err(|problem| Usage(problem.into()))?;
-    let mut words: Vec<OsString> = line.iter().take(1).cloned().collect();
+    let Some(path) = path else { return Ok(MergedArgs { command_line, file: None }) };
+    let path = expand_tilde(path.into()).map_err(|problem| Usage(problem.into()))?;
+    let mut args: Vec<OsString> = command_line.iter().take(1).cloned().collect();
     let mut names = Vec::new();
     for (name, value) in read(&path)? {
         let flag = format!("--{name}");
-        if !flags.iter().any(|word| said(&flag, word)) {
-            words.extend(as_said(flag.clone(), &value).map_err(|problem| wrong(&path, &problem))?);
+        if !flags.iter().any(|arg| is_flag(&flag, arg)) {
+            args.extend(
+                to_flag(flag.clone(), &value).map_err(|problem| file_error(&path, &problem))?,
+            );
             names.push(flag);
         }
     }
-    words.extend(line.into_iter().skip(1));
-    Ok(Said { line: words, file: Some((path, names)) })
+    args.extend(command_line.into_iter().skip(1));
+    Ok(MergedArgs { command_line: args, file: Some((path, names)) })
 }
 
 fn read(path: &Path) -> Result<Table, Usage> {
-    let text = plain_text::read(path, FILE_BYTES_MAX).map_err(|error| wrong(path, &error))?;
-    text.parse().map_err(|error| wrong(path, &error))
+    let text = plain_text::read(path, FILE_BYTES_MAX).map_err(|error| file_error(path, &error))?;
+    text.parse().map_err(|error| file_error(path, &error))
 }
 
-fn wrong(path: &Path, problem: &dyn std::fmt::Display) -> Usage {
+fn file_error(path: &Path, problem: &dyn std::fmt::Display) -> Usage {
     Usage(format!("{}: {problem}", path.display()))
 }
 
-fn as_said(flag: String, value: &Value) -> Result<Option<OsString>, String> {
+fn to_flag(flag: String, value: &Value) -> anyhow::Result<Option<OsString>> {
     Ok(match value {
         Value::Boolean(false) => None,
         Value::Boolean(true) => Some(flag.into()),
         Value::Array(values) => {
             let texts: Option<Vec<&str>> = values.iter().map(Value::as_str).collect();
-            let texts = texts.ok_or_else(|| format!("{} is no list of texts", &flag[2..]))?;
+            let texts = texts.ok_or_else(|| anyhow!("{} must be a list of strings", &flag[2..]))?;
             Some(format!("{flag}={}", texts.join(",")).into())
         }
         Value::String(text) => Some(format!("{flag}={text}").into()),
         Value::Integer(number) => Some(format!("{flag}={number}").into()),
-        _ => return Err(format!("{} is neither a text, nor a number, nor a list", &flag[2..])),
+        _ => {
+            return Err(anyhow!("{} must be a string, an integer, a boolean or a list", &flag[2..]));
+        }
     })
 }
 
@@ -103,25 +109,29 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_flag_counts_more_than_the_file() {
+    fn a_flag_overrides_the_file() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         fs::write(&file, "id = 1\npeers = ['a:1', 'b:2']\ninsecure = true\nversion = false\n")
             .expect("written");
         let path = file.path().to_str().expect("UTF-8");
         for config in [&["--config", path][..], &[&format!("--config={path}")]] {
-            let line = [&["kvserver"], config, &["--id=2"]].concat();
-            let said =
-                completed(line.iter().map(OsString::from).collect()).expect("it is TOML").line;
-            let said: Vec<&str> = said.iter().filter_map(|word| word.to_str()).collect();
-            assert_eq!(said[..3], ["kvserver", "--insecure", "--peers=a:1,b:2"]);
-            assert_eq!(said[3..], line[1..]);
+            let command_line = [&["kvserver"], config, &["--id=2"]].concat();
+            let merged = merge(command_line.iter().map(OsString::from).collect())
+                .expect("it is TOML")
+                .command_line;
+            let merged: Vec<&str> = merged.iter().filter_map(|arg| arg.to_str()).collect();
+            assert_eq!(merged[..3], ["kvserver", "--insecure", "--peers=a:1,b:2"]);
+            assert_eq!(merged[3..], command_line[1..]);
         }
     }
 
     #[test]
-    fn what_follows_two_dashes_names_no_file() {
-        let line: Vec<OsString> =
+    fn config_after_two_dashes_is_not_a_flag() {
+        let command_line: Vec<OsString> =
             ["kvctl", "put", "--", "--config", "no.such.file"].map(Into::into).into();
-        assert_eq!(completed(line.clone()).expect("nothing is read").line, line);
+        assert_eq!(
+            merge(command_line.clone()).expect("nothing is read").command_line,
+            command_line
+        );
     }
 }

@@ -1,29 +1,31 @@
-//! Lab 3 behind the door for Redis clients: one group keeps all keys.
+//! Connects the service of Lab 3, where one group stores all keys, to the Redis front end.
 
 use std::{io, slice, sync::Arc, time::Duration};
 
 use labrpc::{End, Server, tcp::Wire};
 use raft::{Persister, Raft, Term};
+use redis_front_end::{ClientOptions, Dispatcher, ShutdownLock};
 
 use super::{
-    resp::{Answering, Door, Manners, Part, SLOTS, Store},
+    redis::{Part, SLOTS, Store, StoreAdapter},
     settings::ANSWER_MS_MAX,
     status::{Informant, Members},
 };
 use crate::{KvClerk, kv::Command};
 
-/// One server of Lab 3, and the way to the others.
+/// The [`Store`] of one server of Lab 3.
 pub struct KvStore {
     raft: Raft,
-    here: End,
+    local: End,
     group: Vec<End>,
     members: Members,
 }
 
 impl KvStore {
-    /// `services` are this server's; `group` leads to all servers of its group.
+    /// Creates the store. `services` are this server's own, and `group` holds an endpoint for each
+    /// server of its group.
     pub fn new(raft: Raft, services: &Arc<Server>, group: Vec<End>) -> KvStore {
-        KvStore { raft, here: End::local(services.clone()), group, members: Members::default() }
+        KvStore { raft, local: End::local(services.clone()), group, members: Members::default() }
     }
 }
 
@@ -34,7 +36,7 @@ impl Store for KvStore {
     const IS_DIVIDED: bool = false;
 
     fn clerk(&self) -> KvClerk {
-        KvClerk::new(&[slice::from_ref(&self.here), &self.group].concat())
+        KvClerk::new(&[slice::from_ref(&self.local), &self.group].concat())
     }
 
     async fn submit(clerk: &mut KvClerk, command: Command) -> String {
@@ -46,7 +48,7 @@ impl Store for KvStore {
         command: Command,
         turn: impl Future<Output = ()> + Send,
     ) -> String {
-        clerk.carry_out_in_turn(command, turn).await
+        clerk.submit_in_turn(command, turn).await
     }
 
     fn keeps(&self, _: u16) -> Option<Term> {
@@ -60,25 +62,31 @@ impl Store for KvStore {
     }
 }
 
-/// The door of a server of Lab 3 without a port: for clients in the same process. Clones are the same door.
+/// The Redis front end of a server of Lab 3, for clients in the same process. Clones are handles to
+/// the same front end.
 #[derive(Clone)]
-pub struct KvDoor(Arc<Door<KvStore>>);
+pub struct KvDoor(Arc<Dispatcher<StoreAdapter<KvStore>>>);
 
 impl KvDoor {
-    /// `persister` has this server's storage.
+    /// Creates the front end. `persister` is this server's storage.
     pub fn new(store: KvStore, persister: Persister) -> KvDoor {
-        let informant =
+        let reporter =
             Informant { name: String::new(), raft: store.raft.clone(), persister, redis: None };
-        let manners = Manners { redirect: false, answer_max: Duration::from_millis(ANSWER_MS_MAX) };
-        KvDoor(Arc::new(Door::new(store, informant, manners, Answering::default())))
+        let client_options =
+            ClientOptions { redirect: false, write_timeout: Duration::from_millis(ANSWER_MS_MAX) };
+        KvDoor(Arc::new(Dispatcher::new(
+            StoreAdapter { store, reporter },
+            client_options,
+            ShutdownLock::default(),
+        )))
     }
 
-    /// Answers a Redis client until it goes.
+    /// Serves a Redis client until it disconnects.
     ///
     /// # Errors
-    /// If the client cannot be reached, or does not speak Redis's protocol.
+    /// Returns an error if the connection fails or the client violates the protocol.
     pub async fn converse(self, wire: Box<dyn Wire>) -> io::Result<()> {
-        self.0.converse(wire).await
+        self.0.serve(wire).await
     }
 }
 
@@ -91,10 +99,10 @@ mod tests {
 
     use super::*;
 
-    /// Goal: commands that come together keep their order at every server: only one that leads may put them all into
-    /// the log at once. Method: a server alone, and one that reaches no other.
+    /// Only a leader may append pipelined commands concurrently. A single server becomes the
+    /// leader, and one that cannot reach its two peers does not.
     #[tokio::test(start_paused = true)]
-    async fn only_a_leader_keeps_keys() {
+    async fn only_a_leader_reports_a_term_for_its_keys() {
         for (servers, leads) in [(1, true), (3, false)] {
             let net = Network::new(1, Latency::None);
             let peers = (0..servers).map(|id: usize| net.make_end(id).client()).collect();

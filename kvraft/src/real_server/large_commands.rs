@@ -1,6 +1,8 @@
-//! Large commands on a real network. To send one keeps both ends busy, so it goes only to a server that has just
-//! answered a small one, and there is more time for the answer. Otherwise clerks that look for the next leader would
-//! keep all servers so busy that none can be elected.
+//! Sends large commands over a real network.
+//!
+//! Transmitting a large command keeps both sides busy. A clerk therefore sends it only to a server
+//! that has just answered a small probe, and waits longer for the reply. Otherwise, clerks that are
+//! searching for a leader could keep all servers too busy to elect one.
 
 use std::{
     future::{Future, poll_fn},
@@ -9,6 +11,7 @@ use std::{
 };
 
 use labrpc::while_heard;
+use redis_front_end::limits::LARGE_BYTES;
 use tarpc::client::RpcError;
 use tokio::{
     runtime::{Handle, RuntimeFlavor},
@@ -23,10 +26,8 @@ use crate::{
     session::Request,
 };
 
-/// With so many bytes a command is large.
-const LARGE_BYTES: usize = 256 << 10;
-/// An answer may take so much longer for each megabyte of the command.
-const MEGABYTE_TIMEOUT: Duration = Duration::from_millis(125);
+/// The additional time for the reply, per megabyte of the command.
+const TIME_PER_MEGABYTE: Duration = Duration::from_millis(125);
 
 impl Command {
     /// Returns how many bytes of keys and values the command can add to the store.
@@ -38,19 +39,19 @@ impl Command {
         }
     }
 
-    /// Whether its clerk first looks for a server that can answer it.
-    pub(crate) fn is_large(&self) -> bool {
+    /// Returns whether a clerk must find the leader with a probe before it sends this command.
+    fn is_large(&self) -> bool {
         self.new_bytes() >= LARGE_BYTES
     }
 }
 
 impl Request<Command> {
-    /// If this is a large one: a small one that the same server can answer.
+    /// If this request is large, returns a small probe that only the right server can answer.
     pub fn scout(&self) -> Option<Request<Command>> {
-        // Lab 4 divides keys by their first letter.
+        // Lab 4 assigns keys to shards by their first byte.
         let command = Command::Get { key: self.command.key().chars().take(1).collect() };
-        // Another client's, or the large one would be outdated. But the same one's each time: the service forgets
-        // nobody.
+        // The probe needs another client ID, or it would make the large request outdated. That ID
+        // is derived from ours and not random, because the service keeps every session forever.
         self.command.is_large().then_some(Request {
             client: !self.client,
             serial: self.serial,
@@ -60,7 +61,7 @@ impl Request<Command> {
 }
 
 impl<E: Clone> Group<E> {
-    /// Sends a request to the server that has answered last, and to no other. There is time for a large one.
+    /// Sends a request only to the server that answered last. The timeout grows with its size.
     pub async fn ask_last<T, F>(
         &self,
         request: &Request<Command>,
@@ -70,15 +71,16 @@ impl<E: Clone> Group<E> {
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
         let longest =
-            ANSWER_TIMEOUT + MEGABYTE_TIMEOUT * (request.command.new_bytes() >> 20) as u32;
-        // Boxed, or every future of a clerk would have room for several copies of this one.
+            ANSWER_TIMEOUT + TIME_PER_MEGABYTE * (request.command.new_bytes() >> 20) as u32;
+        // Without the box, every future of a clerk would reserve space for several copies of this
+        // one.
         let answer = Box::pin(ask(self.servers[self.leader].clone()));
-        while_heard(longest, off_the_runtime(answer)).await?.ok()?
+        while_heard(longest, poll_blocking(answer)).await?.ok()?
     }
 }
 
-/// Waits for what is busy for long, without keeping the other tasks of this thread from going on.
-async fn off_the_runtime<T>(work: impl Future<Output = T>) -> T {
+/// Awaits a future whose polls may take long, while other threads take over this thread's tasks.
+async fn poll_blocking<T>(work: impl Future<Output = T>) -> T {
     if Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
         return work.await;
     }
@@ -87,15 +89,15 @@ async fn off_the_runtime<T>(work: impl Future<Output = T>) -> T {
 }
 
 impl KvClerk {
-    /// [`Clerk::submit`](crate::Clerk::submit) for commands of any size.
+    /// Like [`Clerk::submit`](crate::Clerk::submit), but suitable for commands of any size.
     pub async fn carry_out(&mut self, command: Command) -> String {
         let request = self.identity.request(command);
-        self.insist(&request).await
+        self.retry_until_answered(&request).await
     }
 
-    /// The same, but if the server that answered last fails to do it, others are asked only after `turn`. A large
-    /// command waits for that in any case.
-    pub(crate) async fn carry_out_in_turn(
+    /// Like [`KvClerk::carry_out`], but waits for `turn` before it tries any server other than the
+    /// one that answered last. A large command always waits for `turn`.
+    pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,
         turn: impl Future<Output = ()>,
@@ -108,11 +110,11 @@ impl KvClerk {
             return output;
         }
         turn.await;
-        self.insist(&request).await
+        self.retry_until_answered(&request).await
     }
 
-    /// Asks until there is an answer.
-    async fn insist(&mut self, request: &Request<Command>) -> String {
+    /// Sends the request until a server answers it.
+    async fn retry_until_answered(&mut self, request: &Request<Command>) -> String {
         let scout = request.scout();
         loop {
             let answer = match &scout {
@@ -142,8 +144,8 @@ mod tests {
     use super::*;
     use crate::{clerk::Identity, service::Reply};
 
-    /// The end to a server that offers this.
-    fn reached(net: &Network, server: usize, service: Service) -> End {
+    /// Adds a server with this service to the network, and returns an endpoint for it.
+    fn connect(net: &Network, server: usize, service: Service) -> End {
         net.add_server(server, Server::new().with(service));
         let end = net.make_end(server);
         net.connect(server, server);
@@ -151,46 +153,48 @@ mod tests {
         end
     }
 
-    /// Goal: servers that cannot carry out a large command are not sent it. Method: the first one answers small
-    /// commands and no large ones; the second has to hear the small one again before it gets the large one.
+    /// Server 0 answers probes but rejects large commands, and server 1 accepts both. A large
+    /// command must go only to the server that has answered the probe.
     #[tokio::test(start_paused = true)]
-    async fn only_who_answers_a_small_command_is_sent_a_large_one() {
-        let (net, heard) = (Network::new(1, Latency::None), Arc::new(Mutex::new(Vec::new())));
-        let ends =
-            [0, 1].map(|server| {
-                let heard = heard.clone();
-                let service = Service::new("Rsm", move |_, request: Request<Command>| {
-                    let is_large = request.command.is_large();
-                    heard.lock().expect("no panic").push((server, is_large));
-                    let is_led = server == 1 || !is_large;
-                    async move {
-                        Ok(if is_led { Reply::Done("done".to_owned()) } else { Reply::NotLeader })
-                    }
-                });
-                reached(&net, server, service)
+    async fn a_large_command_goes_only_to_the_server_that_answered_the_probe() {
+        let (net, received) = (Network::new(1, Latency::None), Arc::new(Mutex::new(Vec::new())));
+        let ends = [0, 1].map(|server| {
+            let received = received.clone();
+            let service = Service::new("Rsm", move |_, request: Request<Command>| {
+                let is_large = request.command.is_large();
+                received.lock().expect("no panic").push((server, is_large));
+                let accepts = server == 1 || !is_large;
+                async move {
+                    Ok(if accepts { Reply::Done("done".to_owned()) } else { Reply::NotLeader })
+                }
             });
+            connect(&net, server, service)
+        });
         let mut clerk = KvClerk::new(&ends);
         clerk.group.leader = 1;
         let value = "v".repeat(LARGE_BYTES);
         let put = clerk.carry_out(Command::Put { key: "k".into(), value: value.clone() });
-        assert_eq!(timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"), "done");
-        assert_eq!(*heard.lock().expect("no panic"), [(1, false), (1, true)]);
-        heard.lock().expect("no panic").clear();
+        assert_eq!(
+            timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"),
+            "server 1 answers"
+        );
+        assert_eq!(*received.lock().expect("no panic"), [(1, false), (1, true)]);
+        received.lock().expect("no panic").clear();
         clerk.group.leader = 0;
         let put = clerk.carry_out(Command::Put { key: "k".into(), value });
-        timeout(ANSWER_TIMEOUT, put).await.expect_err("server 0 takes no large command");
+        timeout(ANSWER_TIMEOUT, put).await.expect_err("server 0 rejects large commands");
         assert!(
-            heard.lock().expect("no panic").iter().all(|(server, _)| *server == 0),
-            "{heard:?}"
+            received.lock().expect("no panic").iter().all(|(server, _)| *server == 0),
+            "{received:?}"
         );
     }
 
-    /// Goal: a large command is done once, and is not sent again while a server is at work on it. Method: one that
-    /// takes longer than it may for a small one, and refuses the first attempt.
+    /// The server needs longer than the timeout of a small command, and rejects the first attempt.
+    /// The clerk must wait for each reply, and retry with the same serial number.
     #[tokio::test(start_paused = true)]
-    async fn a_large_command_has_time_and_stays_the_same() {
-        let (net, heard) = (Network::new(1, Latency::None), Arc::new(Mutex::new(Vec::new())));
-        let calls = heard.clone();
+    async fn a_large_command_gets_a_longer_timeout_and_keeps_its_serial_number() {
+        let (net, received) = (Network::new(1, Latency::None), Arc::new(Mutex::new(Vec::new())));
+        let calls = received.clone();
         let service = Service::new("Rsm", move |_, request: Request<Command>| {
             let is_large = request.command.is_large();
             let is_first = is_large && {
@@ -200,22 +204,22 @@ mod tests {
             };
             async move {
                 if is_large {
-                    sleep(ANSWER_TIMEOUT + MEGABYTE_TIMEOUT).await;
+                    sleep(ANSWER_TIMEOUT + TIME_PER_MEGABYTE).await;
                 }
                 Ok(if is_first { Reply::NotLeader } else { Reply::Done("done".to_owned()) })
             }
         });
-        let mut clerk = KvClerk::new(&[reached(&net, 0, service)]);
+        let mut clerk = KvClerk::new(&[connect(&net, 0, service)]);
         let put = clerk.carry_out(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
-        timeout(20 * ANSWER_TIMEOUT, put).await.expect("it has time enough");
-        let heard = heard.lock().expect("no panic").clone();
-        assert_eq!(heard, [(clerk.identity.id, 1); 2]);
+        timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
+        let received = received.lock().expect("no panic").clone();
+        assert_eq!(received, [(clerk.identity.id, 1); 2]);
     }
 
-    /// Goal: in Lab 4, the small command asks the group that has the large one's key, and is a call of somebody else:
-    /// or the large one would be outdated.
+    /// In Lab 4, the probe must go to the group that owns the key. It must also use another client
+    /// ID, or it would make the large request outdated.
     #[test]
-    fn a_scout_goes_ahead_to_the_same_shard() {
+    fn a_probe_has_the_same_shard_and_another_client_id() {
         let put = Command::Put { key: "über".into(), value: "v".repeat(LARGE_BYTES) };
         let request = Identity::new().request(put);
         let scout = request.scout().expect("it is large");

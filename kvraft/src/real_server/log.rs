@@ -1,9 +1,10 @@
-//! What a server reports to its operator: one line per event, on standard error.
+//! The server's log for its operator, with one line per event on standard error.
 
 use tracing::level_filters::LevelFilter;
 use tracing_subscriber::{filter::Targets, fmt, layer::SubscriberExt, util::SubscriberInitExt};
 
-/// From now on events are written: ours, but not those of the labs' tracing, nor those of the libraries below.
+/// Starts logging this project's events at level INFO and above. The labs' trace events and those
+/// of other libraries are left out.
 pub(super) fn start() {
     let lines = fmt::layer().with_writer(std::io::stderr).with_target(false).with_ansi(false);
     let ours = Targets::new()

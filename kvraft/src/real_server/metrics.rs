@@ -1,4 +1,4 @@
-//! What Prometheus asks for: `GET /metrics`.
+//! Serves metrics to Prometheus at `GET /metrics`.
 
 use std::{fs, io, time::Duration};
 
@@ -9,19 +9,19 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::status::{Informant, ServerStatus};
 
 const REQUEST_BYTES_MAX: usize = 8 << 10;
-const REQUEST_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The answer to one client too many.
-pub(super) const FULL: &str =
+/// The response to a client that exceeds the connection limit.
+pub(super) const TOO_MANY_CLIENTS: &str =
     "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
-/// One request, one answer.
-pub(super) async fn converse(mut wire: Box<dyn Wire>, informant: Informant) -> io::Result<()> {
-    let path = tokio::time::timeout(REQUEST_MAX, path(&mut wire)).await??;
-    // The caller may add parameters, as Prometheus can.
+/// Answers one HTTP request, and closes the connection.
+pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: Informant) -> io::Result<()> {
+    let path = tokio::time::timeout(REQUEST_TIMEOUT, path(&mut wire)).await??;
+    // Ignore the query parameters that Prometheus may add.
     let (status, text) = match path.as_deref().and_then(|path| path.split('?').next()) {
-        Some("/metrics") => ("200 OK", rendered(&informant.tell().await, &informant.persister)),
-        _ => ("404 Not Found", "there is GET /metrics\n".into()),
+        Some("/metrics") => ("200 OK", render(&reporter.tell().await, &reporter.persister)),
+        _ => ("404 Not Found", "not found; try GET /metrics\n".into()),
     };
     let head = format!(
         "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
@@ -31,21 +31,21 @@ pub(super) async fn converse(mut wire: Box<dyn Wire>, informant: Informant) -> i
     wire.shutdown().await
 }
 
-/// What is wanted; `None` if it is not by GET.
+/// Reads a request and returns its path, or `None` if the method is not GET.
 async fn path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
     let mut request = Vec::new();
     while !request.windows(4).any(|end| end == b"\r\n\r\n") {
         if wire.read_buf(&mut request).await? == 0 || request.len() > REQUEST_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "this is no request by HTTP"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "not an HTTP request"));
         }
     }
     let text = String::from_utf8_lossy(&request);
     Ok(text.strip_prefix("GET ").and_then(|rest| rest.split_whitespace().next()).map(str::to_owned))
 }
 
-fn rendered(server: &ServerStatus, persister: &Persister) -> String {
+fn render(server: &ServerStatus, persister: &Persister) -> String {
     let store_bytes_max = persister.bytes_max().unwrap_or_default() as u64;
-    let facts = [
+    let metrics = [
         ("raft_term", "gauge", "Latest term seen.", server.term),
         (
             "raft_is_leader",
@@ -66,13 +66,13 @@ fn rendered(server: &ServerStatus, persister: &Persister) -> String {
         (
             "store_bytes",
             "gauge",
-            "What needs room in the store: keys and values.",
+            "Size of the stored keys and values.",
             persister.used_bytes() as u64,
         ),
         (
             "store_bytes_max",
             "gauge",
-            "The room in the store. When it is full, writes are refused.",
+            "Size limit of the store. Writes beyond it are refused.",
             store_bytes_max,
         ),
         (
@@ -85,10 +85,10 @@ fn rendered(server: &ServerStatus, persister: &Persister) -> String {
     let line = |(name, kind, help, value)| {
         format!("# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}\n")
     };
-    facts.into_iter().map(line).collect()
+    metrics.into_iter().map(line).collect()
 }
 
-/// As Linux tells it; 0 elsewhere.
+/// Returns the resident memory of this process on Linux, and 0 on other systems.
 fn resident_bytes() -> u64 {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"));
@@ -103,10 +103,10 @@ mod tests {
 
     use super::{super::status::tests::server, *};
 
-    /// What a client wants that says this, piece by piece, and then hangs up.
-    async fn wanted(pieces: &[&str]) -> io::Result<Option<String>> {
+    /// Sends a request in these pieces, disconnects, and returns the path that the server has read.
+    async fn requested_path(pieces: &[&str]) -> io::Result<Option<String>> {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
-        let talk = async {
+        let client_task = async {
             for piece in pieces {
                 client.write_all(piece.as_bytes()).await.expect("it is read");
                 yield_now().await;
@@ -114,43 +114,49 @@ mod tests {
             drop(client);
         };
         let mut wire: Box<dyn Wire> = Box::new(server);
-        tokio::join!(path(&mut wire), talk).0
+        tokio::join!(path(&mut wire), client_task).0
     }
 
     #[tokio::test]
-    async fn a_request_is_understood_however_it_comes() {
+    async fn a_request_may_arrive_in_pieces() {
         let pieces = ["GET /met", "rics HTTP/1.1\r\nHost: a", "\r\n\r", "\n"];
-        assert_eq!(wanted(&pieces).await.expect("it is whole"), Some("/metrics".into()));
-        assert_eq!(wanted(&["POST /metrics HTTP/1.1\r\n\r\n"]).await.expect("it is whole"), None);
-        wanted(&pieces[..3]).await.expect_err("the end is missing");
+        assert_eq!(requested_path(&pieces).await.expect("it is whole"), Some("/metrics".into()));
+        assert_eq!(
+            requested_path(&["POST /metrics HTTP/1.1\r\n\r\n"]).await.expect("it is whole"),
+            None
+        );
+        requested_path(&pieces[..3]).await.expect_err("the end is missing");
     }
 
-    /// Goal: a connection without a request does not take the place of others for ever.
+    /// A connection that sends no request must not occupy a client's slot forever.
     #[tokio::test(start_paused = true)]
-    async fn a_question_has_its_time() {
+    async fn waiting_for_a_request_times_out() {
         let (persister, end) =
             (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
         let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
-        let informant = Informant { name: "me".into(), raft, persister, redis: None };
+        let reporter = Informant { name: "me".into(), raft, persister, redis: None };
         let (_client, server) = duplex(1);
-        let talk =
-            tokio::time::timeout(2 * REQUEST_MAX, converse(Box::new(server), informant)).await;
-        let silence = talk.expect("it ends").expect_err("nothing was asked");
+        let client_task =
+            tokio::time::timeout(2 * REQUEST_TIMEOUT, serve(Box::new(server), reporter)).await;
+        let silence = client_task.expect("it ends").expect_err("nothing was asked");
         assert_eq!(silence.kind(), io::ErrorKind::TimedOut);
     }
 
-    /// Goal: who speaks another language takes no memory.
+    /// A client that speaks another protocol must not use unlimited memory.
     #[tokio::test]
-    async fn a_request_without_an_end_is_not_read_for_ever() {
+    async fn an_endless_request_is_rejected() {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
         let reader =
             tokio::spawn(async move { path(&mut (Box::new(server) as Box<dyn Wire>)).await });
-        client.write_all(&[b'x'; 4 * REQUEST_BYTES_MAX]).await.expect_err("nobody reads so much");
-        reader.await.expect("it does not panic").expect_err("this is no request");
+        client
+            .write_all(&[b'x'; 4 * REQUEST_BYTES_MAX])
+            .await
+            .expect_err("the server stops reading");
+        reader.await.expect("it does not panic").expect_err("the input is not a request");
     }
 
     #[test]
-    fn each_figure_has_its_name() {
+    fn each_metric_has_the_right_value() {
         let server = ServerStatus {
             commit_index: 2,
             last_applied: 3,
@@ -161,8 +167,8 @@ mod tests {
         };
         let persister = Persister::new().limited(9);
         persister.count(Some(8));
-        let page = rendered(&server, &persister);
-        let figures: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();
+        let page = render(&server, &persister);
+        let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();
         let expected = [
             "raft_term 7",
             "raft_is_leader 1",
@@ -174,7 +180,7 @@ mod tests {
             "store_bytes 8",
             "store_bytes_max 9",
         ];
-        assert_eq!(figures[..9], expected);
-        assert!(figures[9].starts_with("process_resident_memory_bytes "));
+        assert_eq!(samples[..9], expected);
+        assert!(samples[9].starts_with("process_resident_memory_bytes "));
     }
 }

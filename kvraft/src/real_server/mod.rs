@@ -1,32 +1,29 @@
-//! What the programs of Labs 3 and 4 have in common: the services of the labs as real processes. Only with the
-//! feature `programs`.
+//! Runs the services of Labs 3 and 4 as real processes, with TCP, a disk and Redis clients. This
+//! module needs the feature `programs`, and is not part of the lab.
 //!
-//! | file | its question |
+//! | module | job |
 //! | --- | --- |
-//! | `settings`, `file` | what was said on the command line, and in the configuration file? |
-//! | `place` | who is this server, and how does it reach the others? |
-//! | `port` | how do people's tools come in? |
-//! | `resp` | what do Redis clients want? |
-//! | `kv_store` | how does the service of Lab 3 do it? |
-//! | `steps`, `answer` | what do Redis clients ask of its map, beyond the labs' commands, and what does it answer? |
-//! | `limits` | how large may commands, values and replies be? |
-//! | `status`, `metrics`, `log` | how is the server, and how is that reported? |
-//! | `registration` | how does a group of Lab 4 tell the controller its id? |
-//! | `text` | how do bytes become the labs' text? |
+//! | `settings`, `config_file` | parse the command line and the configuration file |
+//! | `process`, `port` | set up a server's ports, peers and storage, and shut it down |
+//! | `durable` | the backend of [`Rsm`](crate::Rsm) for storage on disk |
+//! | `values`, `chunks` | a map that is cheap to clone, and can be split into chunks |
+//! | `large_commands` | the clerk's handling of commands of many megabytes |
+//! | `redis`, `kv_store`, `text` | connect a service to the crate `redis-front-end` |
+//! | `steps` | execute Redis commands on the map |
+//! | `status`, `metrics`, `log` | report the state of a server |
+//! | `registration` | the RPC with which a group of Lab 4 registers with the controller |
 
-mod answer;
 mod chunks;
 mod config_file;
 pub(crate) mod durable;
 mod kv_store;
 mod large_commands;
-mod limits;
 mod log;
 mod metrics;
 mod port;
 mod process;
+mod redis;
 pub mod registration;
-mod resp;
 mod settings;
 pub mod status;
 mod steps;
@@ -41,15 +38,14 @@ use raft::persister::FORMAT;
 
 pub use self::process::Place;
 pub use kv_store::{KvDoor, KvStore};
-pub(crate) use resp::work;
-pub use resp::{Part, SLOTS, Store, slot};
+pub use redis::{Part, SLOTS, Store, slot};
 pub use settings::{CLUSTER, Settings, address, paths};
 pub use steps::Steps;
 
-/// Wrong arguments or a wrong configuration: nothing has been done. Whatever else goes wrong ends with 1.
-const USAGE: u8 = 2;
+/// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.
+const USAGE_EXIT_CODE: u8 = 2;
 
-/// What a user has said wrong, as an error that ends a program with exit code 2.
+/// An error in the arguments or the configuration. It makes the program exit with code 2.
 #[derive(Debug)]
 pub struct Usage(pub String);
 
@@ -61,25 +57,26 @@ impl std::fmt::Display for Usage {
 
 impl std::error::Error for Usage {}
 
-/// The arguments of a program. `--version` says with whom it works together.
-fn understood<A: Parser>(line: &[OsString]) -> Result<A, clap::Error> {
+/// Parses the arguments. `--version` also shows the supported protocol and data format.
+fn parse_arguments<A: Parser>(command_line: &[OsString]) -> Result<A, clap::Error> {
     let package = env!("CARGO_PKG_VERSION");
     let version = format!("{package}, protocol {PROTOCOL}, data folders up to version {FORMAT}");
     let command = A::command().version(&*version.leak());
-    A::from_arg_matches(&command.try_get_matches_from(line)?)
+    A::from_arg_matches(&command.try_get_matches_from(command_line)?)
 }
 
-/// Reads the command line and runs on all cores. Whatever goes wrong is said in a sentence: exit code 2 if the
-/// arguments are to blame, otherwise 1.
+/// Parses the command line, and runs `run` on a multi-threaded runtime. If that fails, prints the
+/// error, and returns exit code 2 for invalid arguments and 1 otherwise.
 pub fn main<A, F>(run: impl FnOnce(A) -> F) -> ExitCode
 where
     A: Parser,
     F: Future<Output = anyhow::Result<()>>,
 {
-    end_on_panic();
-    let said = config_file::completed(env::args_os().collect()).map_err(anyhow::Error::from);
-    let outcome = said.and_then(|said| {
-        let arguments = understood(&said.line).map_err(|error| said.blame(error))?;
+    exit_on_panic();
+    let merged = config_file::merge(env::args_os().collect()).map_err(anyhow::Error::from);
+    let outcome = merged.and_then(|merged| {
+        let arguments =
+            parse_arguments(&merged.command_line).map_err(|error| merged.explain(error))?;
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
         let outcome = runtime.block_on(run(arguments));
         runtime.shutdown_background();
@@ -88,24 +85,28 @@ where
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => match error.downcast_ref::<clap::Error>() {
-            // Where should one say that nothing can be said?
+            // If printing the error fails, just exit with 1.
             Some(error) => error
                 .print()
                 .map_or(ExitCode::FAILURE, |()| ExitCode::from(error.exit_code() as u8)),
             None => {
                 eprintln!("error: {error:#}");
-                if error.is::<Usage>() { ExitCode::from(USAGE) } else { ExitCode::FAILURE }
+                if error.is::<Usage>() {
+                    ExitCode::from(USAGE_EXIT_CODE)
+                } else {
+                    ExitCode::FAILURE
+                }
             }
         },
     }
 }
 
-/// From now on a panic in any task ends the program, with exit code 101. A server with half its tasks would be worse
-/// than none.
-fn end_on_panic() {
-    let tell = panic::take_hook();
+/// Makes a panic in any task exit the process with code 101. A server that has lost some of its
+/// tasks would be worse than one that is down.
+fn exit_on_panic() {
+    let print_panic = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
-        tell(panic);
+        print_panic(panic);
         std::process::exit(101);
     }));
 }

@@ -1,4 +1,4 @@
-//! Ports for people's tools; servers and clerks have another one.
+//! The ports for Redis clients and Prometheus. Servers and clerks use a separate port for RPCs.
 
 use std::{
     future::Future,
@@ -17,50 +17,51 @@ use tokio::{
 
 use super::Usage;
 
-/// So many clients at a time, if the system has so many files. More get an error.
+/// The most concurrent clients, if the limit on open files allows that many.
 const CLIENTS_MAX: usize = 10_000;
 
-/// How many clients may talk at a time. Each takes a file; half of all that this process may have are for others, for
-/// the storage above all: without one, it would have to give up.
+/// Raises the limit on open files, and returns how many clients may connect. Clients get at most
+/// half of the file descriptors, because the server must exit if its storage cannot open a file.
 fn clients_max() -> usize {
-    let own = getrlimit(Resource::RLIMIT_NOFILE).and_then(|(_, most)| {
-        setrlimit(Resource::RLIMIT_NOFILE, most, most)?;
-        Ok(most)
+    let own = getrlimit(Resource::RLIMIT_NOFILE).and_then(|(_, limit)| {
+        setrlimit(Resource::RLIMIT_NOFILE, limit, limit)?;
+        Ok(limit)
     });
-    own.map_or(CLIENTS_MAX, |most| CLIENTS_MAX.min(most as usize / 2))
+    own.map_or(CLIENTS_MAX, |limit| CLIENTS_MAX.min(limit as usize / 2))
 }
 
-/// Whether a client begins with a TLS handshake.
+/// Returns whether the client begins with a TLS handshake.
 async fn speaks_tls(stream: &TcpStream) -> io::Result<bool> {
     let mut first = [0];
     tokio::time::timeout(GREETING_MAX, stream.peek(&mut first)).await??;
     Ok(first == [0x16])
 }
 
-/// A port that is this server's, and not yet served.
+/// A port that is bound but not served yet.
 pub(super) struct Port {
     socket: TcpListener,
     party: Party,
-    /// Whether it also talks to those without a certificate.
-    is_plain: bool,
-    /// So many clients talk at a time.
+    /// Whether clients may connect without TLS even if the server has certificates.
+    allows_plaintext: bool,
+    /// The most concurrent clients.
     clients_max: usize,
 }
 
-/// Whether only this machine can reach any of these addresses.
-fn stay_here(addresses: &[SocketAddr]) -> bool {
+/// Returns whether all of the addresses are loopback addresses.
+fn are_loopback(addresses: &[SocketAddr]) -> bool {
     addresses.iter().all(|address| address.ip().is_loopback())
 }
 
-/// Refuses to talk to strangers. What only this machine can reach needs no certificates.
+/// Rejects an address that other machines can reach, unless TLS or `--insecure` is enabled.
 pub(super) async fn check(address: &str, party: &Party, insecure: bool) -> anyhow::Result<()> {
     let found: Vec<SocketAddr> =
         lookup_host(address).await.map_err(|error| Usage(format!("{address}: {error}")))?.collect();
-    if party.is_secure() || insecure || stay_here(&found) {
+    if party.is_secure() || insecure || are_loopback(&found) {
         return Ok(());
     }
     Err(Usage(format!(
-        "others can reach {address}: give it certificates by --tls FOLDER (`kvctl certs` makes them), or say --insecure"
+        "other machines can reach {address}; enable TLS with --tls FOLDER (`kvctl certs` \
+             creates the certificates), or pass --insecure"
     ))
     .into())
 }
@@ -71,54 +72,67 @@ impl Port {
         let socket = TcpListener::bind(address)
             .await
             .with_context(|| format!("cannot listen at {address}"))?;
-        Ok(Port { socket, party: party.clone(), is_plain: false, clients_max: clients_max() })
+        Ok(Port {
+            socket,
+            party: party.clone(),
+            allows_plaintext: false,
+            clients_max: clients_max(),
+        })
     }
 
-    /// The same, but clients on this machine need no certificate: for what is no secret here.
+    /// Allows clients without TLS if this is a loopback port. Use it only for data that is not
+    /// secret.
     ///
     /// # Errors
-    /// If the system does not know its own port.
-    pub(super) fn plain_here(self) -> io::Result<Port> {
-        let is_plain = self.address()?.ip().is_loopback();
-        Ok(Port { is_plain, ..self })
+    /// Returns an error if the socket's address cannot be read.
+    pub(super) fn allow_plaintext_on_loopback(self) -> io::Result<Port> {
+        let allows_plaintext = self.address()?.ip().is_loopback();
+        Ok(Port { allows_plaintext, ..self })
     }
 
-    /// Where it listens: the number is known here if any was wanted.
+    /// Returns the bound address, which has the actual port even if port 0 was requested.
     pub(super) fn address(&self) -> io::Result<SocketAddr> {
         self.socket.local_addr()
     }
 
-    /// Serves all clients, for ever. One too many gets `full` as its answer.
-    pub(super) async fn serve<C, F>(self, what: &'static str, full: &'static str, converse: C)
-    where
+    /// Serves clients forever, with one call of `handle` each. Clients beyond the limit are sent
+    /// `too_many_clients` and disconnected.
+    pub(super) async fn serve<C, F>(
+        self,
+        protocol: &'static str,
+        too_many_clients: &'static str,
+        handle: C,
+    ) where
         C: Fn(Box<dyn Wire>) -> F + Clone + Send + Sync + 'static,
         F: Future<Output = io::Result<()>> + Send + 'static,
     {
-        let (most, is_plain) = (self.clients_max, self.is_plain);
-        let places = Arc::new(Semaphore::new(most));
+        let (limit, allows_plaintext) = (self.clients_max, self.allows_plaintext);
+        let permits = Arc::new(Semaphore::new(limit));
         loop {
             let (stream, from) = next_visitor(&self.socket).await;
-            let Ok(place) = places.clone().try_acquire_owned() else {
-                tracing::warn!("{what}: {from} dropped: {most} others are there");
-                // With certificates there would have to be a handshake first. If it does not fit into an empty
-                // buffer, the client is gone.
+            let Ok(permit) = permits.clone().try_acquire_owned() else {
+                tracing::warn!(
+                    "{protocol}: dropped {from}, because {limit} clients are already connected"
+                );
+                // With TLS, a reply would need a handshake first. The write can fail only if the
+                // client has already disconnected.
                 if !self.party.is_secure() {
-                    stream.try_write(full.as_bytes()).ok();
+                    stream.try_write(too_many_clients.as_bytes()).ok();
                 }
                 continue;
             };
-            let (party, converse) = (self.party.clone(), converse.clone());
+            let (party, handle) = (self.party.clone(), handle.clone());
             tokio::spawn(async move {
-                let conversation = async {
-                    let wire = if is_plain && !speaks_tls(&stream).await? {
+                let connection = async {
+                    let wire = if allows_plaintext && !speaks_tls(&stream).await? {
                         Box::new(stream)
                     } else {
                         party.welcome(stream).await?
                     };
-                    converse(wire).await
+                    handle(wire).await
                 };
-                // Most clients hang up without a word.
-                let is_end = |error: &io::Error| {
+                // Most clients simply disconnect, which is not worth a warning.
+                let is_disconnect = |error: &io::Error| {
                     let ends = [
                         ErrorKind::BrokenPipe,
                         ErrorKind::ConnectionReset,
@@ -126,12 +140,12 @@ impl Port {
                     ];
                     ends.contains(&error.kind())
                 };
-                if let Err(error) = conversation.await
-                    && !is_end(&error)
+                if let Err(error) = connection.await
+                    && !is_disconnect(&error)
                 {
-                    tracing::warn!("{what}: {from} dropped: {error}");
+                    tracing::warn!("{protocol}: dropped {from}: {error}");
                 }
-                drop(place);
+                drop(permit);
             });
         }
     }
@@ -148,20 +162,32 @@ mod tests {
         Port::open(address, &party, true).await.expect("any port")
     }
 
-    /// Goal: nothing leaves this machine that anybody on the way could read.
+    /// Metrics must not leave this machine unencrypted.
     #[tokio::test]
-    async fn only_this_machine_gets_figures_without_certificates() {
-        assert!(port("127.0.0.1:0").await.plain_here().expect("it is bound").is_plain);
-        assert!(!port("0.0.0.0:0").await.plain_here().expect("it is bound").is_plain);
+    async fn only_a_loopback_port_allows_clients_without_tls() {
+        assert!(
+            port("127.0.0.1:0")
+                .await
+                .allow_plaintext_on_loopback()
+                .expect("it is bound")
+                .allows_plaintext
+        );
+        assert!(
+            !port("0.0.0.0:0")
+                .await
+                .allow_plaintext_on_loopback()
+                .expect("it is bound")
+                .allows_plaintext
+        );
         let [here, elsewhere] =
             ["127.0.0.1:1", "192.0.2.1:1"].map(|address| address.parse().expect("an address"));
         assert!(
-            stay_here(&[here]) && !stay_here(&[here, elsewhere]),
-            "a name may have several addresses"
+            are_loopback(&[here]) && !are_loopback(&[here, elsewhere]),
+            "a host name may resolve to several addresses"
         );
     }
 
-    /// Goal: clients leave files for the storage. Method: room for one; it is free again when that one has gone.
+    /// With a limit of one client, a second is rejected until the first has disconnected.
     #[tokio::test]
     async fn one_client_too_many_gets_an_error() {
         let port = Port { clients_max: 1, ..port("127.0.0.1:0").await };
@@ -170,28 +196,28 @@ mod tests {
             wire.write_all(b"here").await?;
             wire.read_u8().await.map(drop)
         }));
-        let come = async || {
-            let (mut client, mut word) =
+        let connect = async || {
+            let (mut client, mut greeting) =
                 (TcpStream::connect(address).await.expect("it listens"), [0; 4]);
-            client.read_exact(&mut word).await.expect("it talks");
-            (client, word)
+            client.read_exact(&mut greeting).await.expect("it talks");
+            (client, greeting)
         };
-        let (first, word) = come().await;
-        assert_eq!(&word, b"here");
-        assert_eq!(&come().await.1, b"full");
+        let (first, greeting) = connect().await;
+        assert_eq!(&greeting, b"here");
+        assert_eq!(&connect().await.1, b"full");
         drop(first);
-        while &come().await.1 != b"here" {}
+        while &connect().await.1 != b"here" {}
     }
 
-    /// Goal: a connection that is silent does not take the place of a client for ever.
+    /// A silent connection must not occupy a client's slot forever.
     #[tokio::test(start_paused = true)]
-    async fn the_first_word_is_not_waited_for_without_end() {
+    async fn waiting_for_the_first_byte_times_out() {
         let port = port("127.0.0.1:0").await;
         let _silent =
             TcpStream::connect(port.address().expect("it is bound")).await.expect("it listens");
         let (stream, _) = port.socket.accept().await.expect("it has come");
-        let heard = tokio::time::timeout(2 * GREETING_MAX, speaks_tls(&stream)).await;
-        let silence = heard.expect("there is a limit").expect_err("it says nothing");
+        let result = tokio::time::timeout(2 * GREETING_MAX, speaks_tls(&stream)).await;
+        let silence = result.expect("there is a limit").expect_err("the client sends nothing");
         assert_eq!(silence.kind(), ErrorKind::TimedOut);
     }
 }

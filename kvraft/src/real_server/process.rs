@@ -1,4 +1,4 @@
-//! Where a server stands: who it is, how it reaches the others, and what it remembers.
+//! Sets up a server process: its identity, its ports, the endpoints of its peers, and its storage.
 
 use std::{mem, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -8,25 +8,26 @@ use labrpc::{
     tcp::{Listener, Party, Tls},
 };
 use raft::{Persister, Raft, ServerId};
+use redis_front_end::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock, TOO_MANY_CLIENTS};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::{
     Settings, Usage, log, metrics,
     port::{self, Port},
-    resp::{self, Answering, Door, Manners, Store},
-    settings::Elsewhere,
+    redis::{Store, StoreAdapter},
+    settings::FollowerMode,
     status::Informant,
 };
 
-/// All that a server of a lab is started with. The labs' testers make the same on their network.
+/// The environment of a server process. In the labs, the tests provide the equivalent.
 pub struct Place {
-    /// Who it is on the network.
+    /// The server's identity on the network.
     pub party: Party,
-    /// Ends to the servers of its group, in their order.
+    /// The endpoints of the servers in its group, in the order of their IDs.
     pub peers: Vec<End>,
-    /// Which of them this is.
+    /// This server's position in `peers`.
     pub me: ServerId,
-    /// Its storage.
+    /// The server's storage.
     pub persister: Persister,
     name: String,
     listener: Listener,
@@ -34,17 +35,17 @@ pub struct Place {
     /// The address at which Redis clients reach this server.
     advertised: Option<String>,
     metrics: Option<Port>,
-    manners: Manners,
-    /// Held while a Redis client is answered.
-    answering: Answering,
+    client_options: ClientOptions,
+    /// Lets a shutdown wait for the replies to Redis clients.
+    shutdown_lock: ShutdownLock,
 }
 
 impl Place {
-    /// Takes the place that the settings describe: from here on, the ports and the folder are this server's. `group`
-    /// begins the names of its servers.
+    /// Binds the ports and opens the data directory that the settings describe. `group` is the
+    /// prefix of the names of the group's servers.
     ///
     /// # Errors
-    /// What is missing in the settings, or taken by another.
+    /// Returns an error if the settings are invalid, or a port or the directory is in use.
     pub async fn take(settings: Settings, group: &str) -> anyhow::Result<Place> {
         log::start();
         let me = settings.id;
@@ -74,11 +75,11 @@ impl Place {
                     folder,
                     &format!("{} of cluster {}", name(me), settings.cluster),
                 );
-                // Its message includes its causes, which would be printed once more.
+                // The error's message already includes its causes, which anyhow would print again.
                 opened.map_err(|error| anyhow::anyhow!("{error}"))?
             }
             None => {
-                tracing::warn!("no --data: this server forgets everything when it ends");
+                tracing::warn!("no --data: this server will lose its state when it exits");
                 Persister::new()
             }
         };
@@ -86,18 +87,19 @@ impl Place {
         let persister = if settings.accept_loss { persister.accepting_loss() } else { persister };
         let persister = if settings.restored { persister.restored() } else { persister };
         tracing::info!(
-            "goes on with {} MB of log and {} MB of snapshot",
+            "starting with {} MB of log and {} MB of snapshot",
             persister.raft_state_size() >> 20,
             persister.snapshot_size() >> 20
         );
         let (redis, metrics) = (open(&settings.redis).await?, open(&settings.metrics).await?);
-        let metrics = metrics.map(Port::plain_here).transpose()?;
+        let metrics = metrics.map(Port::allow_plaintext_on_loopback).transpose()?;
         let address = redis.as_ref().map(Port::address).transpose()?;
-        let advertised =
-            settings.advertise.or(address.map(|address| reachable(address, &settings.peers[me])));
-        let manners = Manners {
-            redirect: settings.elsewhere == Elsewhere::Moved,
-            answer_max: Duration::from_millis(settings.answer_ms_max),
+        let advertised = settings
+            .advertise
+            .or(address.map(|address| advertised_address(address, &settings.peers[me])));
+        let client_options = ClientOptions {
+            redirect: settings.elsewhere == FollowerMode::Moved,
+            write_timeout: Duration::from_millis(settings.answer_ms_max),
         };
         Ok(Place {
             name: name(me),
@@ -109,99 +111,106 @@ impl Place {
             redis,
             advertised,
             metrics,
-            manners,
-            answering: Answering::default(),
+            client_options,
+            shutdown_lock: ShutdownLock::default(),
         })
     }
 
-    /// What it tells of itself.
-    fn informant(&self, raft: &Raft) -> Informant {
+    /// Returns the source of this server's status reports.
+    fn reporter(&self, raft: &Raft) -> Informant {
         let (name, persister) = (self.name.clone(), self.persister.clone());
         Informant { name, raft: raft.clone(), persister, redis: self.advertised.clone() }
     }
 
-    /// The services of a server, and one more that tells how it is.
+    /// Adds the status service, and Raft's services for real servers, to `services`.
     ///
     /// # Errors
-    /// If the system does not know its own ports.
+    /// Currently never fails.
     pub fn with_status(&self, services: Server, raft: &Raft) -> anyhow::Result<Arc<Server>> {
         Ok(Arc::new(
             services
                 .with(raft.piece_service())
                 .with(raft.rejoin_service())
-                .with(self.informant(raft).service()),
+                .with(self.reporter(raft).service()),
         ))
     }
 
-    /// Lets Redis clients in, if they are to come.
+    /// Starts serving Redis clients, if `--redis` was given.
     ///
     /// # Errors
-    /// If the system does not know its own port.
+    /// Returns an error if the socket's address cannot be read.
     pub fn open_redis(&mut self, raft: &Raft, store: impl Store) -> anyhow::Result<()> {
-        let informant = self.informant(raft);
+        let reporter = self.reporter(raft);
         if let Some(port) = self.redis.take() {
-            tracing::info!("Redis clients may come to {}", port.address()?);
-            let door = Arc::new(Door::new(store, informant, self.manners, self.answering.clone()));
-            tokio::spawn(port.serve("redis", resp::FULL, move |wire| door.clone().converse(wire)));
+            tracing::info!("listening for Redis clients at {}", port.address()?);
+            let dispatcher = Arc::new(Dispatcher::new(
+                StoreAdapter { store, reporter },
+                self.client_options,
+                self.shutdown_lock.clone(),
+            ));
+            tokio::spawn(
+                port.serve("redis", TOO_MANY_CLIENTS, move |wire| dispatcher.clone().serve(wire)),
+            );
         }
         Ok(())
     }
 
-    /// Serves the others until it is stopped.
+    /// Serves RPCs until the process receives SIGTERM or SIGINT.
     ///
     /// # Errors
-    /// If its disk fails, its peers belong to another group, or it cannot listen for signals.
+    /// Returns an error if the disk fails, the peers belong to another group, or the signal
+    /// handlers cannot be installed.
     pub async fn serve(self, services: Arc<Server>, raft: &Raft) -> anyhow::Result<()> {
         if self.redis.is_some() {
             return Err(
-                Usage("this server keeps no keys, so it has no use for --redis".into()).into()
+                Usage("this server stores no keys, so it does not support --redis".into()).into()
             );
         }
-        let informant = self.informant(raft);
+        let reporter = self.reporter(raft);
         if let Some(port) = self.metrics {
-            let informant = informant.clone();
-            tokio::spawn(port.serve("metrics", metrics::FULL, move |wire| {
-                metrics::converse(wire, informant.clone())
+            let reporter = reporter.clone();
+            tokio::spawn(port.serve("metrics", metrics::TOO_MANY_CLIENTS, move |wire| {
+                metrics::serve(wire, reporter.clone())
             }));
         }
         tracing::info!("{} listens at {}", self.name, self.listener.address());
         let mut terminate = signal(SignalKind::terminate())?;
-        let asked_to_end = async {
+        let shutdown = async {
             tokio::select! {
                 _ = terminate.recv() => {}
                 interrupted = tokio::signal::ctrl_c() => interrupted?,
             }
-            close(&self.answering).await;
+            drain_clients(&self.shutdown_lock).await;
             self.persister.close().await;
             anyhow::Ok(())
         };
         tokio::select! {
             () = self.listener.serve(services) => {}
-            ended = asked_to_end => ended?,
+            ended = shutdown => ended?,
             mismatch = raft.mismatch() => return Err(mismatch.into()),
-            error = self.persister.failure() => anyhow::bail!("the disk has failed, and nothing is certain there: {error}"),
+            error = self.persister.failure() => anyhow::bail!("the disk has failed, so the stored state is uncertain: {error}"),
         }
-        tracing::info!("ends");
+        tracing::info!("shutting down");
         Ok(())
     }
 }
 
-/// What is under way is answered, unless that takes too long, and nothing else is begun: or clients would repeat what
-/// has been done.
-async fn close(answering: &Answering) {
-    tokio::time::timeout(resp::READ_MAX, answering.write()).await.map(mem::forget).ok();
+/// Waits a limited time for the Redis commands in flight, and blocks new ones. Clients that get no
+/// reply would retry commands that have already been executed.
+async fn drain_clients(shutdown_lock: &ShutdownLock) {
+    tokio::time::timeout(READ_TIMEOUT, shutdown_lock.write()).await.map(mem::forget).ok();
 }
 
-/// Where clients find a port of this server. One that listens everywhere has the host by which the other servers find
-/// it.
-fn reachable(listens: SocketAddr, own: &str) -> String {
+/// Returns the address at which clients reach a port. If the port listens on all interfaces, uses
+/// the host from this server's address in `--peers`.
+fn advertised_address(listens: SocketAddr, own: &str) -> String {
     match own.rsplit_once(':') {
         Some((host, _)) if listens.ip().is_unspecified() => format!("{host}:{}", listens.port()),
         _ => listens.to_string(),
     }
 }
 
-/// Where this server listens.
+/// Returns the address at which this server listens for RPCs.
 fn own_address(settings: &Settings) -> Result<String, Usage> {
     let (id, count) = (settings.id, settings.peers.len());
     let own = settings.peers.get(id);
@@ -217,27 +226,27 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a client that does not read its answers cannot keep a server from ending, and none is answered by one
-    /// that ends.
+    /// A client that does not read its replies must not delay the shutdown forever, and no command
+    /// may start during the shutdown.
     #[tokio::test(start_paused = true)]
-    async fn a_server_that_ends_waits_for_answers_but_not_for_ever() {
-        let (answering, start) = (Answering::default(), Instant::now());
-        let one = answering.read().await;
-        close(&answering).await;
-        assert!(start.elapsed() >= resp::READ_MAX);
-        drop(one);
-        close(&answering).await;
-        assert!(answering.try_read().is_err(), "a command would be begun");
+    async fn a_shutdown_waits_a_limited_time_for_replies() {
+        let (shutdown_lock, start) = (ShutdownLock::default(), Instant::now());
+        let in_flight = shutdown_lock.read().await;
+        drain_clients(&shutdown_lock).await;
+        assert!(start.elapsed() >= READ_TIMEOUT);
+        drop(in_flight);
+        drain_clients(&shutdown_lock).await;
+        assert!(shutdown_lock.try_read().is_err(), "a new command could start");
     }
 
     #[test]
-    fn clients_are_sent_where_they_can_go() {
+    fn the_advertised_address_is_reachable() {
         for (listens, own, expected) in [
             ("10.0.0.7:6379", "kv-0.example:7100", "10.0.0.7:6379"),
             ("0.0.0.0:6379", "kv-0.example:7100", "kv-0.example:6379"),
             ("[::]:6379", "[fd00::7]:7100", "[fd00::7]:6379"),
         ] {
-            assert_eq!(reachable(listens.parse().expect("an address"), own), expected);
+            assert_eq!(advertised_address(listens.parse().expect("an address"), own), expected);
         }
     }
 }

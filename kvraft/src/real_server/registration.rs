@@ -1,9 +1,10 @@
-//! The RPC by which a group of Lab 4 tells the controller its id. It is declared here because
-//! `ctrlerd` and `shardserver` both need it, and it is not part of either lab.
+//! The RPC with which a group of Lab 4 registers its ID with the controller. It is declared here
+//! because `ctrlerd` and `shardserver` both need it, and it is not part of either lab.
 
 use labrpc::ClientEnd;
 
-/// Lets the controller notice a group that has lost all its directories and was founded again.
+/// Lets the controller detect a group that has lost all its data directories and was started
+/// afresh.
 #[tarpc::service]
 pub trait RegistrationService {
     /// Records `id` as the [id](raft::Raft::group_id) of group `gid`. Returns `Some(false)` if the

@@ -7,30 +7,31 @@ use clap::{
     builder::{PathBufValueParser, TypedValueParser},
 };
 
-/// The name of a cluster that was given none.
+/// The default name of a cluster.
 pub const CLUSTER: &str = "lab";
 
-/// The largest state that fits into one message, with some room for what is under way: a follower may need all of it.
+/// The largest store whose snapshot fits into one message, with a margin for writes in flight. A
+/// follower may need the whole snapshot.
 const STORE_BYTES_MAX: usize = labgob::ENCODED_BYTES_MAX - (64 << 20);
 
-/// The shortest time-out after which a usual client repeats a command is the second of redis-rb. The answer has to
-/// travel, too.
+/// The default time limit for a write. Of the common clients, redis-rb retries soonest, after one
+/// second, and the reply needs some time to reach it.
 pub(super) const ANSWER_MS_MAX: u64 = 800;
 
-/// The settings of the servers of all labs.
+/// The settings that all server programs share.
 #[derive(Args, Clone, Debug)]
 pub struct Settings {
-    /// A TOML file with the names of these flags as keys; a flag counts more
+    /// A TOML file whose keys are the names of these flags; a flag overrides the file
     #[arg(long, value_name = "FILE", value_parser = paths())]
     config: Option<PathBuf>,
-    /// Which of the peers this server is, from 0
+    /// This server's position in --peers, starting at 0
     #[arg(long, value_name = "N")]
     pub(super) id: usize,
-    /// Addresses of all servers of the group, itself among them, in the same order for all of them:
-    /// HOST:PORT,HOST:PORT,…
+    /// The addresses of all servers of the group, including this one, in the same order on every
+    /// server: HOST:PORT,HOST:PORT,…
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = address)]
     pub(super) peers: Vec<String>,
-    /// Where to keep its state; without it, the server remembers nothing when it ends
+    /// The data directory; without it, the server loses its state when it exits
     #[arg(long, value_name = "FOLDER", value_parser = paths())]
     pub(super) data: Option<PathBuf>,
     /// The data directory was restored from a copy: wait for all other servers before voting. Pass
@@ -41,78 +42,79 @@ pub struct Settings {
     /// Acknowledged writes may be gone
     #[arg(long)]
     pub(super) accept_loss: bool,
-    /// How much keys and values may have together, in bytes: then only what needs no room is done
+    /// The size limit for all keys and values, in bytes; writes beyond it are refused
     #[arg(long, value_name = "BYTES", default_value_t = STORE_BYTES_MAX, value_parser = store_bytes_max)]
     pub(super) store_bytes_max: usize,
-    /// Where to listen, if that is not its address among the peers
+    /// The address to listen on, if it differs from this server's address in --peers
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     pub(super) listen: Option<String>,
-    /// The name of the cluster: servers and clients of different clusters do not talk to each other
+    /// The name of the cluster; servers and clients of different clusters reject each other
     #[arg(long, value_name = "NAME", default_value = CLUSTER)]
     pub(super) cluster: String,
-    /// Where to listen for Redis clients
+    /// The address to listen on for Redis clients
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     pub(super) redis: Option<String>,
-    /// Where Redis clients reach this server, if that is neither where it listens nor, for a server that listens
-    /// everywhere, its host among the peers
+    /// The address at which Redis clients reach this server. The default is --redis; if that
+    /// listens on all interfaces, its host is taken from --peers
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     pub(super) advertise: Option<String>,
-    /// What a server that does not lead does with Redis clients
+    /// How a server that is not the leader handles Redis commands
     #[arg(long, value_name = "HOW", default_value = "forward")]
-    pub(super) elsewhere: Elsewhere,
-    /// How long a Redis client waits for its answer at most, in milliseconds, if its command changes something: less
-    /// than the time-out after which it repeats a command
+    pub(super) elsewhere: FollowerMode,
+    /// The time limit for a Redis write, in milliseconds; keep it below the timeout after which
+    /// your clients retry
     #[arg(long, value_name = "MILLISECONDS", default_value_t = ANSWER_MS_MAX)]
     pub(super) answer_ms_max: u64,
-    /// Where to answer Prometheus, at /metrics
+    /// The address at which to serve /metrics for Prometheus
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
     pub(super) metrics: Option<String>,
-    /// A folder with ca.pem, cert.pem and key.pem: from then on, nobody is talked to who has no certificate of that
-    /// authority
+    /// A folder with ca.pem, cert.pem and key.pem; all connections then need a certificate from
+    /// that authority
     #[arg(long, value_name = "FOLDER", value_parser = paths())]
     pub(super) tls: Option<PathBuf>,
-    /// Let everybody in who can reach this server from other machines
+    /// Accept connections from other machines without TLS
     #[arg(long)]
     pub(super) insecure: bool,
 }
 
-/// What becomes of a Redis client's command at a server that cannot carry it out.
+/// How a server handles a Redis command for which it is not the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Elsewhere {
-    /// It is passed on, and the answer brought back: any tool works with any server
+pub(super) enum FollowerMode {
+    /// Forward the command to the leader; this works with every client
     Forward,
-    /// The client is redirected by -MOVED: saves a hop for clients that understand it
+    /// Redirect the client with -MOVED; this saves a hop for cluster-aware clients
     Moved,
 }
 
-fn store_bytes_max(word: &str) -> Result<usize, String> {
-    let bytes: usize = word.parse().map_err(|error| format!("{error}"))?;
+fn store_bytes_max(text: &str) -> Result<usize, String> {
+    let bytes: usize = text.parse().map_err(|error| format!("{error}"))?;
     if bytes > STORE_BYTES_MAX { Err(format!("at most {STORE_BYTES_MAX}")) } else { Ok(bytes) }
 }
 
-/// An address as people write it in a list: blanks around it do not count.
+/// Parses an address, ignoring the white space around it.
 ///
 /// # Errors
-/// If it is not `HOST:PORT`.
-pub fn address(word: &str) -> Result<String, String> {
-    let word = word.trim();
-    let (host, port) = word.rsplit_once(':').ok_or("it has no port: HOST:PORT")?;
-    port.parse::<u16>().map_err(|_| format!("{port:?} is no port: HOST:PORT"))?;
+/// Returns an error if the address does not have the form `HOST:PORT`.
+pub fn address(text: &str) -> Result<String, String> {
+    let text = text.trim();
+    let (host, port) = text.rsplit_once(':').ok_or("the port is missing; expected HOST:PORT")?;
+    port.parse::<u16>().map_err(|_| format!("{port:?} is not a port; expected HOST:PORT"))?;
     if host.is_empty() || host.contains(char::is_whitespace) {
-        return Err(format!("{host:?} is no host: HOST:PORT"));
+        return Err(format!("{host:?} is not a host; expected HOST:PORT"));
     }
-    Ok(word.into())
+    Ok(text.into())
 }
 
-/// Reads paths with `~` for the home folder: in files and after a `=`, no shell replaces it.
+/// Returns a parser for paths that expands `~`. The shell does not expand it after `=`, or in a
+/// configuration file.
 pub fn paths() -> impl TypedValueParser<Value = PathBuf> {
-    PathBufValueParser::new().try_map(at_home)
+    PathBufValueParser::new().try_map(expand_tilde)
 }
 
-pub(super) fn at_home(path: PathBuf) -> Result<PathBuf, &'static str> {
+pub(super) fn expand_tilde(path: PathBuf) -> Result<PathBuf, &'static str> {
     match path.strip_prefix("~") {
         Ok(rest) => {
-            Ok(env::home_dir().ok_or("there is no home folder: write the path in full")?.join(rest))
+            Ok(env::home_dir().ok_or("the home folder is unknown; write the full path")?.join(rest))
         }
         Err(_) => Ok(path),
     }
@@ -124,23 +126,23 @@ mod tests {
 
     #[test]
     fn an_address_has_a_host_and_a_port() {
-        for word in ["a:1", " b:2 ", "[::1]:7000", "kv-0.example:7100"] {
-            assert_eq!(address(word), Ok(word.trim().to_owned()));
+        for text in ["a:1", " b:2 ", "[::1]:7000", "kv-0.example:7100"] {
+            assert_eq!(address(text), Ok(text.trim().to_owned()));
         }
-        for word in ["", "nonsense", "a:", "a:b", ":1", "a:70000", "a b:1"] {
-            assert!(address(word).is_err(), "{word:?}");
+        for text in ["", "nonsense", "a:", "a:b", ":1", "a:70000", "a b:1"] {
+            assert!(address(text).is_err(), "{text:?}");
         }
     }
 
     #[test]
-    fn only_a_tilde_alone_is_the_home_folder() {
+    fn only_a_lone_tilde_is_expanded() {
         let home = env::home_dir().expect("tests have one");
-        let said = |path: &str| at_home(path.into()).expect("there is one");
-        assert_eq!((said("~/x"), said("~")), (home.join("x"), home.join("")));
-        assert_eq!((said("~x"), said("a/~")), ("~x".into(), "a/~".into()));
+        let expand = |path: &str| expand_tilde(path.into()).expect("there is one");
+        assert_eq!((expand("~/x"), expand("~")), (home.join("x"), home.join("")));
+        assert_eq!((expand("~x"), expand("a/~")), ("~x".into(), "a/~".into()));
     }
 
-    /// Goal: a follower that has fallen behind can always be sent the whole store.
+    /// It must always be possible to send the whole store to a follower that has fallen behind.
     #[test]
     fn a_store_fits_into_one_message() {
         assert_eq!(store_bytes_max(&STORE_BYTES_MAX.to_string()), Ok(STORE_BYTES_MAX));

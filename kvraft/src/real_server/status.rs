@@ -1,4 +1,5 @@
-//! What a server says of itself: to its peers, who pass clients on to the leader, to `kvctl status`, and to Prometheus.
+//! A server's status. It is used to redirect clients to the leader, by `kvctl status`, and for the
+//! Prometheus metrics.
 
 use std::{
     collections::HashMap,
@@ -12,61 +13,61 @@ use raft::{Index, Persister, Raft, Term};
 use serde::{Deserialize, Serialize};
 use tarpc::{context, server::Serve};
 
-/// Who has not said how it is within this time is taken for dead.
-const ANSWER_MAX: Duration = Duration::from_millis(500);
+/// A server that does not report its status within this time is considered down.
+const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// With less room than this, a store is called full.
+/// A store with less free space than this is reported as full.
 const FULL_BYTES: usize = 4 << 10;
 
 /// The role of a member that does not answer.
 pub(super) const SILENT: &str = "silent";
 
-/// A server at a glance.
+/// The status of one server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ServerStatus {
-    /// Its name in the cluster.
+    /// The server's name in the cluster.
     pub name: String,
-    /// Its process, on its machine.
+    /// The server's process ID.
     pub pid: u32,
-    /// `follower`, `candidate` or `leader`; of a server that lacks data, `waiting` for the others, `learner`, or
-    /// `lost` if most of its group have lost some.
+    /// `follower`, `candidate` or `leader`. A server that lacks data is `waiting` for the others, a
+    /// `learner`, or `lost` if most of its group have lost data.
     pub role: String,
-    /// Latest term it has seen.
+    /// The latest term that the server has seen.
     pub term: Term,
-    /// Highest entry it knows to be committed.
+    /// The highest index that the server knows to be committed.
     pub commit_index: Index,
-    /// Highest entry it has handed to its service: what it lags behind shows here.
+    /// The highest index that Raft has delivered to the service. It shows how far a server lags.
     pub last_applied: Index,
-    /// Entries in its log.
+    /// The number of entries in the log.
     pub log_entries: u64,
-    /// Size of its Raft state, log included.
+    /// The size of Raft's state, including the log.
     pub raft_state_bytes: u64,
-    /// Size of its last snapshot.
+    /// The size of the last snapshot.
     pub snapshot_bytes: u64,
-    /// Whether it is about to refuse writes, for want of room.
+    /// Whether the store has almost reached its size limit.
     pub is_full: bool,
-    /// Where it talks to Redis clients, if it does.
+    /// The address for Redis clients, if the server accepts them.
     pub redis: Option<String>,
 }
 
 impl ServerStatus {
-    /// Whether it believes it is the leader.
+    /// Returns whether the server believes that it is the leader.
     pub fn leads(&self) -> bool {
         self.role == "leader"
     }
 }
 
-/// What a server answers about itself.
+/// The RPC that reports a server's status.
 #[tarpc::service]
 pub trait StatusService {
-    /// How it is now.
+    /// Returns the current status.
     async fn status() -> ServerStatus;
 }
 
-/// A port to one server.
+/// An endpoint for requesting one server's status.
 pub type StatusEnd = ClientEnd<StatusServiceRequest, StatusServiceResponse>;
 
-/// What is known of a server.
+/// Produces the status reports of one server.
 #[derive(Clone, Debug)]
 pub struct Informant {
     pub(super) name: String,
@@ -76,9 +77,9 @@ pub struct Informant {
 }
 
 impl Informant {
-    /// How the server is now.
+    /// Returns the server's current status.
     pub async fn tell(&self) -> ServerStatus {
-        // It says nothing while it is at work.
+        // `Raft::status` returns `None` while Raft is locked.
         let status = loop {
             match self.raft.status() {
                 Some(status) => break status,
@@ -100,11 +101,11 @@ impl Informant {
         }
     }
 
-    /// By which others can ask.
+    /// Returns the RPC service through which others request the status.
     pub(super) fn service(&self) -> Service {
-        let informant = self.clone();
+        let reporter = self.clone();
         Service::new("StatusService", move |ctx, request| {
-            informant.clone().serve().serve(ctx, request)
+            reporter.clone().serve().serve(ctx, request)
         })
     }
 }
@@ -115,12 +116,13 @@ impl StatusService for Informant {
     }
 }
 
-/// Asks several servers at a time; `None` for those that do not answer.
+/// Requests the status of several servers concurrently. A server that does not answer gives `None`.
 pub async fn ask(servers: &[End]) -> Vec<Option<ServerStatus>> {
-    ask_within(servers, ANSWER_MAX).await
+    ask_within(servers, STATUS_TIMEOUT).await
 }
 
-/// The same with more or less patience: a first call may have to shake hands, which takes a busy machine half a second.
+/// Like [`ask`], but with a given timeout. A first call may need a TLS handshake, which can take
+/// half a second on a busy machine.
 pub async fn ask_within(servers: &[End], patience: Duration) -> Vec<Option<ServerStatus>> {
     join_all(servers.iter().map(|server| async {
         let client = StatusServiceClient::from(server.client());
@@ -129,27 +131,28 @@ pub async fn ask_within(servers: &[End], patience: Duration) -> Vec<Option<Serve
     .await
 }
 
-/// What the members of groups have said last, by their names here. One that is silent is still a member: a client
-/// that never heard of it would have nobody to ask when the others die.
+/// A cache of the last known status of each server. Servers that are down are still reported,
+/// because a client that never hears of a server cannot turn to it when the others fail.
 #[derive(Debug, Default)]
 pub struct Members(Mutex<HashMap<String, Member>>);
 
 #[derive(Debug)]
 struct Member {
     status: ServerStatus,
-    /// The last term in which it has led, as far as anybody has asked.
-    led: Term,
+    /// The last term in which the server was seen to be the leader.
+    leader_term: Term,
 }
 
 impl Members {
-    /// Asks those of a group. Who is silent comes as it was, and leads nobody. The last leader comes first, whatever
-    /// it is now; the silent ones last.
+    /// Requests the status of a group's servers. A server that does not answer is reported with its
+    /// last known status and the role `silent`. The most recent leader comes first, whatever its
+    /// role is now, and the other silent servers come last.
     pub async fn ask(&self, group: Vec<(String, End)>) -> Vec<ServerStatus> {
         let (names, ends): (Vec<_>, Vec<_>) = group.into_iter().unzip();
-        self.completed(names.into_iter().zip(ask(&ends).await).collect())
+        self.merge_with_cache(names.into_iter().zip(ask(&ends).await).collect())
     }
 
-    fn completed(&self, answers: Vec<(String, Option<ServerStatus>)>) -> Vec<ServerStatus> {
+    fn merge_with_cache(&self, answers: Vec<(String, Option<ServerStatus>)>) -> Vec<ServerStatus> {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mut members = Vec::new();
         for (name, answer) in answers {
@@ -158,20 +161,24 @@ impl Members {
             let Some(status) = answer.or_else(|| Some(before.as_ref()?.status.clone())) else {
                 continue;
             };
-            let led =
-                if status.leads() { status.term } else { before.map_or(0, |before| before.led) };
-            known.insert(name, Member { status: status.clone(), led });
+            let leader_term = if status.leads() {
+                status.term
+            } else {
+                before.map_or(0, |before| before.leader_term)
+            };
+            known.insert(name, Member { status: status.clone(), leader_term });
             let role = if is_silent { SILENT.into() } else { status.role };
-            members.push((led, is_silent, ServerStatus { role, ..status }));
+            members.push((leader_term, is_silent, ServerStatus { role, ..status }));
         }
-        let last_led = members.iter().map(|(led, ..)| *led).max();
-        members
-            .sort_by_key(|(led, is_silent, _)| (*led == 0 || Some(*led) != last_led, *is_silent));
+        let latest_leader_term = members.iter().map(|(leader_term, ..)| *leader_term).max();
+        members.sort_by_key(|(leader_term, is_silent, _)| {
+            (*leader_term == 0 || Some(*leader_term) != latest_leader_term, *is_silent)
+        });
         members.into_iter().map(|(.., status)| status).collect()
     }
 }
 
-/// The leader among them: of two that believe they are, the one of the later term.
+/// Returns the leader among `servers`. If several claim to be the leader, the latest term wins.
 pub fn leader<'a>(servers: impl IntoIterator<Item = &'a ServerStatus>) -> Option<&'a ServerStatus> {
     servers.into_iter().filter(|server| server.leads()).max_by_key(|server| server.term)
 }
@@ -202,10 +209,10 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn a_member_that_is_silent_leads_nobody_and_is_named_last_unless_it_was_the_leader() {
+    fn a_silent_member_is_listed_last_unless_it_was_the_leader() {
         let (members, names) = (Members::default(), ["0", "1", "2"].map(String::from));
         let answer = |answers: [Option<ServerStatus>; 3]| {
-            let answer = members.completed(names.iter().cloned().zip(answers).collect());
+            let answer = members.merge_with_cache(names.iter().cloned().zip(answers).collect());
             answer
                 .iter()
                 .map(|server| format!("{} {} {}", server.name, server.role, server.term))
@@ -233,10 +240,9 @@ pub(super) mod tests {
         );
     }
 
-    /// Goal: clients are sent to the leader, and not to one that was cut off and does not know that there is another
-    /// (§5.1).
+    /// Clients must not be sent to a partitioned leader that has been replaced (§5.1).
     #[test]
-    fn of_two_that_claim_to_lead_the_later_term_counts() {
+    fn the_leader_with_the_later_term_wins() {
         let mut servers = [
             server("cut off", "leader", 3),
             server("new", "leader", 4),
@@ -246,13 +252,13 @@ pub(super) mod tests {
         assert_eq!(found(&servers).as_deref(), Some("new"));
         servers.reverse();
         assert_eq!(found(&servers).as_deref(), Some("new"));
-        assert_eq!(found(&servers[..1]), None, "a follower leads nobody, whatever its term");
+        assert_eq!(found(&servers[..1]), None, "a follower is not the leader, whatever its term");
     }
 
-    /// Goal: members that stand still hold up nobody who asks for all. Method: two that never answer, and between
-    /// them a leader with three entries.
+    /// Two servers never answer, and the third is a leader with three entries. The request must
+    /// take only one timeout.
     #[tokio::test(start_paused = true)]
-    async fn all_are_asked_at_a_time_and_not_for_long() {
+    async fn servers_are_asked_concurrently_with_one_timeout() {
         let net = Network::new(1, Latency::None);
         let end = |name: &str, service| {
             net.add_server(name, Server::new().with(service));
@@ -271,11 +277,15 @@ pub(super) mod tests {
                 std::future::pending::<Result<StatusServiceResponse, ServerError>>()
             })
         };
-        let informant = Informant { name: "b".into(), raft: raft.clone(), persister, redis: None };
-        let ends = [end("a", silent()), end("b", informant.service()), end("c", silent())];
+        let reporter = Informant { name: "b".into(), raft: raft.clone(), persister, redis: None };
+        let ends = [end("a", silent()), end("b", reporter.service()), end("c", silent())];
         let start = Instant::now();
         let answer = ask(&ends).await;
-        assert!(start.elapsed() <= ANSWER_MAX + Duration::from_millis(1), "{:?}", start.elapsed());
+        assert!(
+            start.elapsed() <= STATUS_TIMEOUT + Duration::from_millis(1),
+            "{:?}",
+            start.elapsed()
+        );
         let entries: Vec<_> =
             answer.iter().map(|server| Some(server.as_ref()?.log_entries)).collect();
         assert_eq!(entries, [None, Some(3), None]);

@@ -1,99 +1,46 @@
-//! What Redis clients ask of the map, beyond the three commands of the labs. All steps of one command are in one
-//! entry of the log: nobody sees some of them done and others not.
+//! Executes the steps of Redis commands on the map. All steps of one command or transaction are in
+//! one log entry, so they are atomic.
 
 use std::{iter, ops::Range};
 
-use serde::{Deserialize, Serialize};
-
-use super::{
-    SLOTS,
-    answer::Answer,
+use redis_front_end::{
+    Batch, Condition, Frame, SLOTS, Step,
     limits::{
         PIPELINED_REPLY_BYTES_MAX, REPLY_BYTES_MAX, REPLY_TOO_LARGE, VALUE_BYTES_MAX,
         VALUE_TOO_LARGE,
     },
     slot, text,
 };
+use serde::{Deserialize, Serialize};
+
 use crate::values::Values;
 
-/// About so many keys make a part of a scan.
+/// The approximate number of keys in one page of a scan.
 const SCAN_KEYS: usize = 10_000;
-const SCAN_PARTS_MAX: usize = 64;
-/// What each name in a list of keys counts in addition to its length.
+const SCAN_PAGES_MAX: usize = 64;
+/// The overhead of each key in a list of keys, in bytes.
 const NAME_BYTES: usize = 8;
-/// The longest value that [`Step::Add`] can make.
+/// The longest value that [`Step::Add`] can produce.
 const NUMBER_BYTES: usize = 20;
 
 const NO_INTEGER: &str = "ERR value is not an integer or out of range";
 const OVERFLOW: &str = "ERR increment or decrement would overflow";
 
-/// Steps that are carried out together. They are stored in logs: new kinds of steps go to the end of the list.
+/// A list of operations from Redis clients that are executed atomically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Steps {
-    /// Tells Lab 4 which shard they are about: one of their keys, or another key of that shard.
+    /// A key that tells Lab 4 which shard the steps belong to.
     pub(crate) place: String,
-    pub(super) steps: Vec<Step>,
+    steps: Vec<Step>,
 }
 
-/// One step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Step {
-    /// The value of a key.
-    Get(String),
-    /// The values of several keys.
-    GetAll(Vec<String>),
-    /// Replaces values: all of them, or none if the condition does not hold.
-    Set { pairs: Vec<(String, String)>, only: Only, give_old: bool },
-    /// Appends to a value, and tells its new length.
-    Append(String, String),
-    /// Adds to a number.
-    Add(String, i64),
-    /// Deletes keys, and tells how many there were.
-    Delete(Vec<String>),
-    /// Deletes a key, and gives its value.
-    Take(String),
-    /// A part of a value, from one byte to another; those below 0 count from the end.
-    Part(String, i64, i64),
-    /// How many bytes a value has.
-    Length(String),
-    /// How many of these keys there are.
-    Count(Vec<String>),
-    /// How many keys there are in all.
-    Size,
-    /// All keys, in their order.
-    Keys,
-    /// Some of the keys, those of the slots from this one on; and before them the slot to go on with, 0 at the end.
-    Scan(u16),
-    /// How many bytes all keys and values have.
-    Bytes,
-    /// Comes first and has no answer. A later write that would exceed a limit is refused.
-    ///
-    /// Logs of data format 2 lack this step. Their writes may have been acknowledged, so they take
-    /// effect whatever their size, and only the reply is limited.
-    Limits {
-        /// If true and the reply could exceed [`PIPELINED_REPLY_BYTES_MAX`], no step is carried out
-        /// and the only answer is [`Answer::postponed`].
-        is_pipelined: bool,
-    },
-}
-
-/// On what condition values are replaced.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) enum Only {
-    /// None.
-    Always,
-    /// None of the keys has a value.
-    New,
-    /// All of them have.
-    Present,
+impl From<Batch> for Steps {
+    fn from(Batch { routing_key, steps }: Batch) -> Steps {
+        Steps { place: routing_key, steps }
+    }
 }
 
 impl Steps {
-    /// Changes nothing, and is in the log all the same.
-    pub(super) fn nothing(place: &str) -> Steps {
-        Steps { place: place.into(), steps: vec![Step::Delete(Vec::new())] }
-    }
-
     /// Appends to a value, unless it would grow too large. See [`Steps::refusal`].
     pub fn append(key: String, value: String) -> Steps {
         Steps {
@@ -104,237 +51,184 @@ impl Steps {
 
     /// Returns the error message in the service's output for a single step, if it was refused.
     pub fn refusal(mut output: &str) -> Option<String> {
-        let Answer::Error(message) = Answer::read(&mut output)? else { return None };
+        let Frame::Error(message) = Frame::read(&mut output)? else { return None };
         Some(message)
     }
 
-    /// Whether the map stays as it is.
+    /// Returns whether the steps leave the map unchanged.
     pub(crate) fn is_read(&self) -> bool {
         self.steps.iter().all(Step::is_read)
     }
 
-    /// How many bytes of keys and values they bring along.
+    /// Returns how many bytes of keys and values the steps can add to the store.
     pub(crate) fn new_bytes(&self) -> usize {
         self.steps.iter().map(Step::new_bytes).sum()
     }
 
-    /// Carries them out, and tells the answer to each.
-    pub(crate) fn carry_out(self, values: &mut Values) -> String {
+    /// Executes the steps, and returns their results in the compact encoding of [`Frame`].
+    pub(crate) fn execute(self, values: &mut Values) -> String {
         let mut answers = String::new();
         let limits = self.steps.first().filter(|step| matches!(step, Step::Limits { .. }));
         if limits == Some(&Step::Limits { is_pipelined: true })
             && self.reply_bound(values) > PIPELINED_REPLY_BYTES_MAX
         {
-            Answer::postponed().write(&mut answers);
+            Frame::postponed().write(&mut answers);
             return answers;
         }
         let (refuses_writes, mut replied) = (limits.is_some(), 0);
         for step in self.steps.into_iter().skip(usize::from(refuses_writes)) {
-            let bytes = step.reply_bytes(values);
+            let bytes = reply_bytes(&step, values);
             // A larger value from an older log can still be read by itself.
             let is_only_value = replied == 0 && step.values_returned() == 1;
             let answer = if replied + bytes > REPLY_BYTES_MAX && bytes > 0 && !is_only_value {
                 if !refuses_writes && !step.is_read() {
-                    step.carry_out(values);
+                    execute_step(step, values);
                 }
-                Answer::Error(REPLY_TOO_LARGE.into())
-            } else if refuses_writes && step.outgrows_value(values) {
-                Answer::Error(VALUE_TOO_LARGE.into())
+                Frame::Error(REPLY_TOO_LARGE.into())
+            } else if refuses_writes && outgrows_value(&step, values) {
+                Frame::Error(VALUE_TOO_LARGE.into())
             } else {
                 replied += bytes;
-                step.carry_out(values)
+                execute_step(step, values)
             };
             answer.write(&mut answers);
         }
         answers
     }
 
-    /// An upper bound for the bytes of values in the reply. Earlier steps may grow each of them.
+    /// Returns an upper bound for the size of the values in the reply. Earlier steps may enlarge
+    /// each value.
     fn reply_bound(&self, values: &Values) -> usize {
         let growth = self.new_bytes() + NUMBER_BYTES;
         let bound = |step: &Step| {
-            step.values_returned().saturating_mul(growth).saturating_add(step.reply_bytes(values))
+            step.values_returned().saturating_mul(growth).saturating_add(reply_bytes(step, values))
         };
         self.steps.iter().map(bound).fold(0, usize::saturating_add)
     }
 }
 
-impl Step {
-    pub(super) fn is_read(&self) -> bool {
-        match self {
-            Step::Get(_) | Step::GetAll(_) | Step::Part(..) | Step::Length(_) => true,
-            Step::Count(_) | Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes => true,
-            Step::Limits { .. } => true,
-            Step::Set { .. }
-            | Step::Append(..)
-            | Step::Add(..)
-            | Step::Delete(_)
-            | Step::Take(_) => false,
+/// Returns the size of the keys and values in a step's result. A scan enforces its own limit.
+fn reply_bytes(step: &Step, values: &Values) -> usize {
+    match step {
+        Step::Get(key) | Step::Take(key) => values.length(key),
+        Step::GetAll(keys) => keys.iter().map(|key| values.length(key)).sum(),
+        Step::Set { pairs, give_old: true, .. } => {
+            pairs.first().map_or(0, |(key, _)| values.length(key))
         }
-    }
-
-    /// The keys that it is about.
-    pub(super) fn keys(&mut self) -> Vec<&mut String> {
-        match self {
-            Step::Get(key) | Step::Append(key, _) | Step::Add(key, _) => vec![key],
-            Step::Take(key) | Step::Part(key, ..) | Step::Length(key) => vec![key],
-            Step::GetAll(keys) | Step::Delete(keys) | Step::Count(keys) => {
-                keys.iter_mut().collect()
-            }
-            Step::Set { pairs, .. } => pairs.iter_mut().map(|(key, _)| key).collect(),
-            Step::Size | Step::Keys | Step::Scan(_) | Step::Bytes | Step::Limits { .. } => {
-                Vec::new()
-            }
-        }
-    }
-
-    /// How many bytes of values it brings along.
-    pub(super) fn new_bytes(&self) -> usize {
-        match self {
-            Step::Set { pairs, .. } => {
-                pairs.iter().map(|(key, value)| key.len() + value.len()).sum()
-            }
-            Step::Append(key, value) => key.len() + value.len(),
-            Step::Add(key, _) => key.len(),
-            _ => 0,
-        }
-    }
-
-    /// How many bytes the client has sent for its keys and values.
-    pub(super) fn argument_bytes(&mut self) -> usize {
-        let bytes = |text: &String| text.chars().count();
-        let values = match self {
-            Step::Set { pairs, .. } => pairs.iter().map(|(_, value)| bytes(value)).sum(),
-            Step::Append(_, value) => bytes(value),
-            _ => 0,
-        };
-        values + self.keys().into_iter().map(|key| bytes(key)).sum::<usize>()
-    }
-
-    /// How many stored values its answer contains.
-    pub(super) fn values_returned(&self) -> usize {
-        match self {
-            Step::Get(_) | Step::Take(_) | Step::Part(..) | Step::Set { give_old: true, .. } => 1,
-            Step::GetAll(keys) => keys.len(),
-            _ => 0,
-        }
-    }
-
-    /// How many bytes of keys and values its answer would contain. A scan limits itself.
-    fn reply_bytes(&self, values: &Values) -> usize {
-        match self {
-            Step::Get(key) | Step::Take(key) => values.length(key),
-            Step::GetAll(keys) => keys.iter().map(|key| values.length(key)).sum(),
-            Step::Set { pairs, give_old: true, .. } => {
-                pairs.first().map_or(0, |(key, _)| values.length(key))
-            }
-            Step::Part(key, first, last) => part(values.length(key), *first, *last).len(),
-            Step::Keys => values.keys().map(name_bytes).sum(),
-            _ => 0,
-        }
-    }
-
-    /// Whether it would make a value too large. All other values fit into one command.
-    fn outgrows_value(&self, values: &Values) -> bool {
-        matches!(self, Step::Append(key, more) if values.length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
-    }
-
-    fn carry_out(self, values: &mut Values) -> Answer {
-        let count = |count: usize| Answer::Number(count as i64);
-        match self {
-            Step::Get(key) => Answer::maybe(values.get(&key).map(str::to_owned)),
-            Step::GetAll(keys) => Answer::List(
-                keys.iter().map(|key| Answer::maybe(values.get(key).map(str::to_owned))).collect(),
-            ),
-            Step::Set { pairs, only, give_old } => set(values, pairs, only, give_old),
-            Step::Append(key, value) => {
-                values.append(&key, &value);
-                count(values.length(&key))
-            }
-            Step::Add(key, number) => add(values, key, number),
-            Step::Delete(keys) => {
-                count(keys.iter().filter(|key| values.remove(key).is_some()).count())
-            }
-            Step::Take(key) => Answer::maybe(values.remove(&key)),
-            Step::Part(key, first, last) => {
-                let value = values.get(&key).map_or_else(Default::default, text::to_bytes);
-                Answer::Text(text::from_bytes(
-                    value.get(part(value.len(), first, last)).unwrap_or_default(),
-                ))
-            }
-            Step::Length(key) => count(values.length(&key)),
-            Step::Count(keys) => count(keys.iter().filter(|key| values.contains_key(key)).count()),
-            Step::Size => count(values.len()),
-            Step::Keys => {
-                let mut keys: Vec<&str> = values.keys().collect();
-                keys.sort_unstable();
-                Answer::List(keys.into_iter().map(Answer::text).collect())
-            }
-            Step::Scan(first) => scan(values, first),
-            Step::Bytes => count(values.bytes()),
-            Step::Limits { .. } => Answer::OK,
-        }
+        Step::Part(key, first, last) => byte_range(values.length(key), *first, *last).len(),
+        Step::Keys => values.keys().map(name_bytes).sum(),
+        _ => 0,
     }
 }
 
-fn set(values: &mut Values, pairs: Vec<(String, String)>, only: Only, give_old: bool) -> Answer {
-    let is_there = |(key, _): &(String, String)| values.contains_key(key);
+/// Returns whether a step would make a value too large. Only an append can, because the size of
+/// a command is limited.
+fn outgrows_value(step: &Step, values: &Values) -> bool {
+    matches!(step, Step::Append(key, more) if values.length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
+}
+
+fn execute_step(step: Step, values: &mut Values) -> Frame {
+    let count = |count: usize| Frame::Integer(count as i64);
+    match step {
+        Step::Get(key) => Frame::bulk_or_null(values.get(&key).map(str::to_owned)),
+        Step::GetAll(keys) => Frame::Array(
+            keys.iter()
+                .map(|key| Frame::bulk_or_null(values.get(key).map(str::to_owned)))
+                .collect(),
+        ),
+        Step::Set { pairs, only, give_old } => set(values, pairs, only, give_old),
+        Step::Append(key, value) => {
+            values.append(&key, &value);
+            count(values.length(&key))
+        }
+        Step::Add(key, number) => add(values, key, number),
+        Step::Delete(keys) => count(keys.iter().filter(|key| values.remove(key).is_some()).count()),
+        Step::Take(key) => Frame::bulk_or_null(values.remove(&key)),
+        Step::Part(key, first, last) => {
+            let value = values.get(&key).map_or_else(Default::default, text::to_bytes);
+            Frame::Bulk(text::from_bytes(
+                value.get(byte_range(value.len(), first, last)).unwrap_or_default(),
+            ))
+        }
+        Step::Length(key) => count(values.length(&key)),
+        Step::Count(keys) => count(keys.iter().filter(|key| values.contains_key(key)).count()),
+        Step::Size => count(values.len()),
+        Step::Keys => {
+            let mut keys: Vec<&str> = values.keys().collect();
+            keys.sort_unstable();
+            Frame::Array(keys.into_iter().map(Frame::bulk).collect())
+        }
+        Step::Scan(first) => scan(values, first),
+        Step::Bytes => count(values.bytes()),
+        Step::Limits { .. } => Frame::OK,
+    }
+}
+
+fn set(
+    values: &mut Values,
+    pairs: Vec<(String, String)>,
+    only: Condition,
+    give_old: bool,
+) -> Frame {
+    let exists = |(key, _): &(String, String)| values.contains_key(key);
     let holds = match only {
-        Only::Always => true,
-        Only::New => !pairs.iter().any(is_there),
-        Only::Present => pairs.iter().all(is_there),
+        Condition::Always => true,
+        Condition::New => !pairs.iter().any(exists),
+        Condition::Present => pairs.iter().all(exists),
     };
     let old =
         pairs.first().filter(|_| give_old).and_then(|(key, _)| values.get(key).map(str::to_owned));
     if holds {
         pairs.iter().for_each(|(key, value)| values.insert(key, value));
     }
-    if give_old || !holds { Answer::maybe(old) } else { Answer::OK }
+    if give_old || !holds { Frame::bulk_or_null(old) } else { Frame::OK }
 }
 
-fn add(values: &mut Values, key: String, number: i64) -> Answer {
+fn add(values: &mut Values, key: String, number: i64) -> Frame {
     let value = values.get(&key).unwrap_or("0");
     let Some(old) = text::number(value.as_bytes()) else {
-        return Answer::Error(NO_INTEGER.into());
+        return Frame::Error(NO_INTEGER.into());
     };
-    let Some(sum) = old.checked_add(number) else { return Answer::Error(OVERFLOW.into()) };
+    let Some(sum) = old.checked_add(number) else { return Frame::Error(OVERFLOW.into()) };
     values.insert(&key, &sum.to_string());
-    Answer::Number(sum)
+    Frame::Integer(sum)
 }
 
-/// The bytes from `first` to `last` in a value of this length. Negative ones count from the end.
-fn part(length: usize, first: i64, last: i64) -> Range<usize> {
+/// Returns the range from `first` to `last` in a value of this length. Negative offsets count from
+/// the end.
+fn byte_range(length: usize, first: i64, last: i64) -> Range<usize> {
     let length = length as i64;
-    let place = |place: i64| {
-        if place < 0 { length.saturating_add(place).max(0) } else { place.min(length) }
+    let resolve = |offset: i64| {
+        if offset < 0 { length.saturating_add(offset).max(0) } else { offset.min(length) }
     };
-    let end = place(last).saturating_add(1).min(length);
+    let end = resolve(last).saturating_add(1).min(length);
     if first < 0 && last < 0 && first > last {
         return 0..0;
     }
-    place(first) as usize..end as usize
+    resolve(first) as usize..end as usize
 }
 
 fn name_bytes(key: &str) -> usize {
     key.len() + NAME_BYTES
 }
 
-/// A map has no place at which one could go on after it has changed. So each part goes through all of it, and takes
-/// the keys of some slots: of more if there are many keys, or the parts would be too many.
-fn scan(values: &Values, first: u16) -> Answer {
-    let parts = (values.len() / SCAN_KEYS).clamp(1, SCAN_PARTS_MAX) as u16;
-    let mut end = first.saturating_add(SLOTS / parts);
+/// Returns one page of a scan. The map has no stable order to resume from, so each page iterates
+/// over all keys and selects those in a range of slots. A large map has more keys per page, to
+/// limit the number of pages.
+fn scan(values: &Values, first: u16) -> Frame {
+    let pages = (values.len() / SCAN_KEYS).clamp(1, SCAN_PAGES_MAX) as u16;
+    let mut end = first.saturating_add(SLOTS / pages);
     let in_slots = |slots: Range<u16>| values.keys().filter(move |key| slots.contains(&slot(key)));
     let is_small_store = values.bytes() <= REPLY_BYTES_MAX;
     while !is_small_store && in_slots(first..end).map(name_bytes).sum::<usize>() > REPLY_BYTES_MAX {
         if end == first + 1 {
-            return Answer::Error(REPLY_TOO_LARGE.into());
+            return Frame::Error(REPLY_TOO_LARGE.into());
         }
         end = first + (end - first) / 2;
     }
     let next = if end < SLOTS { end } else { 0 };
     let keys = in_slots(first..end);
-    Answer::List(iter::once(Answer::Number(next.into())).chain(keys.map(Answer::text)).collect())
+    Frame::Array(iter::once(Frame::Integer(next.into())).chain(keys.map(Frame::bulk)).collect())
 }
 
 #[cfg(test)]
@@ -342,24 +236,24 @@ mod tests {
     use super::*;
     use crate::{Kv, StateMachine, kv::Command};
 
-    fn one(values: &mut Values, step: Step) -> Answer {
-        let text = Steps { place: String::new(), steps: vec![step] }.carry_out(values);
-        Answer::read(&mut text.as_str()).expect("an answer")
+    fn execute_one(values: &mut Values, step: Step) -> Frame {
+        let text = Steps { place: String::new(), steps: vec![step] }.execute(values);
+        Frame::read(&mut text.as_str()).expect("an answer")
     }
 
-    fn set(key: &str, value: &str, only: Only, give_old: bool) -> Step {
+    fn set(key: &str, value: &str, only: Condition, give_old: bool) -> Step {
         Step::Set { pairs: vec![(key.into(), value.into())], only, give_old }
     }
 
-    /// Goal: what changes something goes through the log, or the other servers never hear of it. Method: each step,
-    /// where it finds what it needs.
+    /// A step that changes the map must not count as a read, or it would bypass the log and never
+    /// reach the other servers.
     #[test]
-    fn a_read_changes_nothing_and_all_else_does() {
+    fn exactly_the_reads_leave_the_map_unchanged() {
         let (k, keys) = (|| "k".to_owned(), || vec!["k".to_owned()]);
         let steps = [
             Step::Get(k()),
             Step::GetAll(keys()),
-            set("k", "2", Only::Always, true),
+            set("k", "2", Condition::Always, true),
             Step::Append(k(), "2".into()),
             Step::Add(k(), 1),
             Step::Delete(keys()),
@@ -378,20 +272,20 @@ mod tests {
             let before = values.clone();
             let command = Command::Steps(Steps { place: k(), steps: vec![step.clone()] });
             let (is_read, answer) = (Kv::is_read(&command), format!("{step:?}"));
-            one(&mut values, step);
+            execute_one(&mut values, step);
             assert_eq!(values == before, is_read, "{answer}");
         }
-        let steps = vec![Step::Get(k()), set("k", "2", Only::Always, false)];
-        assert!(!Steps { place: k(), steps }.is_read(), "one of them changes something");
+        let steps = vec![Step::Get(k()), set("k", "2", Condition::Always, false)];
+        assert!(!Steps { place: k(), steps }.is_read(), "one of the steps is a write");
     }
 
-    fn all(values: &mut Values, steps: Vec<Step>) -> Vec<Answer> {
-        let text = Steps { place: String::new(), steps }.carry_out(values);
+    fn execute_all(values: &mut Values, steps: Vec<Step>) -> Vec<Frame> {
+        let text = Steps { place: String::new(), steps }.execute(values);
         let mut rest = text.as_str();
-        iter::from_fn(|| Answer::read(&mut rest)).collect()
+        iter::from_fn(|| Frame::read(&mut rest)).collect()
     }
 
-    /// A map in which `k` has just over half of what a value or a reply may have.
+    /// Returns a map in which the value of `k` is just over half the size limit, and that value.
     fn half_full() -> (Values, String) {
         let (mut values, half) = (Values::default(), "x".repeat(REPLY_BYTES_MAX / 2 + 1));
         values.insert("k", &half);
@@ -406,24 +300,24 @@ mod tests {
             Step::GetAll(vec![k(); 300]),
             Step::Part(k(), 0, -1),
             Step::Take(k()),
-            set("k", "new", Only::Always, true),
+            set("k", "new", Condition::Always, true),
         ];
         let before = [Step::Limits { is_pipelined: false }, Step::Get(k())];
         let after = [Step::Append(k(), half.clone()), Step::Part(k(), 0, 0), Step::Length(k())];
-        let answers = all(&mut values, [&before[..], &refused, &after].concat());
+        let answers = execute_all(&mut values, [&before[..], &refused, &after].concat());
         let expected = [
-            vec![Answer::text(&half)],
-            vec![Answer::Error(REPLY_TOO_LARGE.into()); refused.len()],
+            vec![Frame::bulk(&half)],
+            vec![Frame::Error(REPLY_TOO_LARGE.into()); refused.len()],
             vec![
-                Answer::Error(VALUE_TOO_LARGE.into()),
-                Answer::text("x"),
-                Answer::Number(half.len() as i64),
+                Frame::Error(VALUE_TOO_LARGE.into()),
+                Frame::bulk("x"),
+                Frame::Integer(half.len() as i64),
             ],
         ];
         assert!(
             answers == expected.concat(),
             "{:?}",
-            answers.iter().map(Answer::size).collect::<Vec<_>>()
+            answers.iter().map(Frame::size).collect::<Vec<_>>()
         );
     }
 
@@ -436,9 +330,9 @@ mod tests {
             vec![Step::Get(k()); 20],
             vec![Step::Take(k())],
         ];
-        let answers = all(&mut values, steps.concat());
-        assert!(answers[1] == Answer::Text(half.repeat(2)), "a value beyond the limit can be read");
-        assert!(answers[2..].iter().all(|answer| *answer == Answer::Error(REPLY_TOO_LARGE.into())));
+        let answers = execute_all(&mut values, steps.concat());
+        assert!(answers[1] == Frame::Bulk(half.repeat(2)), "a value beyond the limit can be read");
+        assert!(answers[2..].iter().all(|answer| *answer == Frame::Error(REPLY_TOO_LARGE.into())));
         assert_eq!(values.len(), 0);
     }
 
@@ -448,67 +342,124 @@ mod tests {
         let steps = |reads| {
             let write = [
                 Step::Limits { is_pipelined: true },
-                set("k", &"x".repeat(1000), Only::Always, false),
+                set("k", &"x".repeat(1000), Condition::Always, false),
             ];
             [write.to_vec(), vec![Step::Get("k".into()); reads]].concat()
         };
-        assert_eq!((all(values, steps(100)), values.len()), (vec![Answer::postponed()], 0));
-        assert_eq!((all(values, steps(10)).len(), values.len()), (11, 1));
+        assert_eq!((execute_all(values, steps(100)), values.len()), (vec![Frame::postponed()], 0));
+        assert_eq!((execute_all(values, steps(10)).len(), values.len()), (11, 1));
     }
 
     #[test]
-    fn long_keys_are_scanned_in_more_parts() {
+    fn long_keys_are_scanned_in_more_pages() {
         let values = &mut Values::default();
         for tag in ["{a}", "{b}"] {
             values.insert(&(tag.to_owned() + &"k".repeat(REPLY_BYTES_MAX / 2)), "");
         }
-        assert!(one(values, Step::Keys) == Answer::Error(REPLY_TOO_LARGE.into()));
-        let Answer::List(page) = one(values, Step::Scan(0)) else { panic!("no list") };
-        assert!(page.len() == 2 && page[0] == Answer::Number((SLOTS / 2).into()));
+        assert!(execute_one(values, Step::Keys) == Frame::Error(REPLY_TOO_LARGE.into()));
+        let Frame::Array(page) = execute_one(values, Step::Scan(0)) else { panic!("no list") };
+        assert!(page.len() == 2 && page[0] == Frame::Integer((SLOTS / 2).into()));
     }
 
     #[test]
     fn an_empty_value_is_a_value_until_it_is_deleted() {
         let values = &mut Values::default();
-        assert_eq!(one(values, Step::Get("k".into())), Answer::Nothing);
-        assert_eq!(one(values, set("k", "", Only::Always, false)), Answer::OK);
-        assert_eq!(one(values, Step::Get("k".into())), Answer::text(""));
+        assert_eq!(execute_one(values, Step::Get("k".into())), Frame::Null);
+        assert_eq!(execute_one(values, set("k", "", Condition::Always, false)), Frame::OK);
+        assert_eq!(execute_one(values, Step::Get("k".into())), Frame::bulk(""));
         assert_eq!(
-            one(values, Step::Count(vec!["k".into(), "k".into(), "j".into()])),
-            Answer::Number(2)
+            execute_one(values, Step::Count(vec!["k".into(), "k".into(), "j".into()])),
+            Frame::Integer(2)
         );
-        assert_eq!(one(values, Step::Delete(vec!["k".into(), "k".into()])), Answer::Number(1));
-        assert_eq!(one(values, Step::Size), Answer::Number(0));
+        assert_eq!(
+            execute_one(values, Step::Delete(vec!["k".into(), "k".into()])),
+            Frame::Integer(1)
+        );
+        assert_eq!(execute_one(values, Step::Size), Frame::Integer(0));
     }
 
     #[test]
     fn a_condition_concerns_all_pairs_and_the_old_value_is_returned_either_way() {
         let values = &mut Values::default();
-        assert_eq!(one(values, set("k", "1", Only::Present, false)), Answer::Nothing);
-        assert_eq!(one(values, set("k", "1", Only::New, true)), Answer::Nothing);
-        assert_eq!(one(values, set("k", "2", Only::New, true)), Answer::text("1"));
-        assert_eq!(one(values, set("k", "3", Only::Present, true)), Answer::text("1"));
+        assert_eq!(execute_one(values, set("k", "1", Condition::Present, false)), Frame::Null);
+        assert_eq!(execute_one(values, set("k", "1", Condition::New, true)), Frame::Null);
+        assert_eq!(execute_one(values, set("k", "2", Condition::New, true)), Frame::bulk("1"));
+        assert_eq!(execute_one(values, set("k", "3", Condition::Present, true)), Frame::bulk("1"));
         let pairs = vec![("j".into(), "9".into()), ("k".into(), "9".into())];
         assert_eq!(
-            one(values, Step::Set { pairs, only: Only::New, give_old: false }),
-            Answer::Nothing
+            execute_one(values, Step::Set { pairs, only: Condition::New, give_old: false }),
+            Frame::Null
         );
-        assert_eq!(one(values, Step::Keys), Answer::List(vec![Answer::text("k")]));
-        assert_eq!(one(values, Step::Take("k".into())), Answer::text("3"));
+        assert_eq!(execute_one(values, Step::Keys), Frame::Array(vec![Frame::bulk("k")]));
+        assert_eq!(execute_one(values, Step::Take("k".into())), Frame::bulk("3"));
     }
 
     #[test]
-    fn numbers_are_what_redis_takes_for_numbers() {
+    fn integers_are_parsed_as_in_redis() {
         let values = &mut Values::default();
-        assert_eq!(one(values, Step::Add("n".into(), -3)), Answer::Number(-3));
-        assert_eq!(one(values, Step::Add("n".into(), i64::MIN)), Answer::Error(OVERFLOW.into()));
+        assert_eq!(execute_one(values, Step::Add("n".into(), -3)), Frame::Integer(-3));
+        assert_eq!(
+            execute_one(values, Step::Add("n".into(), i64::MIN)),
+            Frame::Error(OVERFLOW.into())
+        );
         for wrong in ["", "01", "+1", " 1", "1.0", "9223372036854775808"] {
-            one(values, set("n", wrong, Only::Always, false));
+            execute_one(values, set("n", wrong, Condition::Always, false));
             assert_eq!(
-                one(values, Step::Add("n".into(), 1)),
-                Answer::Error(NO_INTEGER.into()),
+                execute_one(values, Step::Add("n".into(), 1)),
+                Frame::Error(NO_INTEGER.into()),
                 "{wrong:?}"
             );
+        }
+    }
+
+    /// The expected replies are those of Redis 7.
+    #[test]
+    fn commands_behave_as_in_redis() {
+        let values = &mut Values::default();
+        let mut answer = |line: &str| {
+            let args: Vec<_> = line.split(' ').map(|arg| arg.to_owned().into()).collect();
+            let Ok(redis_front_end::Command::Data(step, format)) = redis_front_end::parse(&args)
+            else {
+                panic!("{line} is not a data command")
+            };
+            let answer = Steps { place: String::new(), steps: vec![step] }.execute(values);
+            format.apply(Frame::read(&mut answer.as_str()).expect("an answer"))
+        };
+        let (number, text) = (Frame::Integer, |text: &str| Frame::bulk(text));
+        let list = |answers: &[Option<&str>]| {
+            Frame::Array(
+                answers
+                    .iter()
+                    .map(|answer| Frame::bulk_or_null(answer.map(str::to_owned)))
+                    .collect(),
+            )
+        };
+        for (line, expected) in [
+            ("SET n 10", Frame::OK),
+            ("INCR n", number(11)),
+            ("DECR n", number(10)),
+            ("INCRBY n 5", number(15)),
+            ("DECRBY n 20", number(-5)),
+            ("APPEND n 0", number(3)),
+            ("STRLEN n", number(3)),
+            ("GETRANGE n -2 -1", text("50")),
+            ("GETRANGE n 1 99", text("50")),
+            ("GETRANGE n 3 5", text("")),
+            ("GETSET n x", text("-50")),
+            ("SETNX n y", number(0)),
+            ("SETNX m y", number(1)),
+            ("SET n z XX GET", text("x")),
+            ("TTL n", number(-1)),
+            ("TYPE gone", Frame::Simple("none")),
+            ("GETDEL n", text("z")),
+            ("GET n", Frame::Null),
+            ("MSET a 1 b 2", Frame::OK),
+            ("MGET a gone b", list(&[Some("1"), None, Some("2")])),
+            ("EXISTS a b gone a", number(3)),
+            ("DEL a b gone", number(2)),
+            ("UNLINK m", number(1)),
+        ] {
+            assert_eq!(answer(line), expected, "{line}");
         }
     }
 
@@ -518,40 +469,45 @@ mod tests {
         for number in 0..3 * SCAN_KEYS {
             values.insert(&number.to_string(), "");
         }
-        let (mut next, mut found, mut parts) = (0, 0, 0);
+        let (mut next, mut found, mut pages) = (0, 0, 0);
         loop {
-            let Answer::List(part) = one(values, Step::Scan(next)) else { panic!("no list") };
-            let [Answer::Number(place), keys @ ..] = &part[..] else {
-                panic!("no place to go on with")
+            let Frame::Array(page) = execute_one(values, Step::Scan(next)) else {
+                panic!("no list")
             };
-            (found, parts) = (found + keys.len(), parts + 1);
-            next = u16::try_from(*place).expect("a slot");
+            let [Frame::Integer(cursor), keys @ ..] = &page[..] else {
+                panic!("the page has no cursor")
+            };
+            (found, pages) = (found + keys.len(), pages + 1);
+            next = u16::try_from(*cursor).expect("a slot");
             if next == 0 {
                 break;
             }
         }
-        assert_eq!((found, parts), (values.len(), 4));
+        assert_eq!((found, pages), (values.len(), 4));
     }
 
     #[test]
     fn a_value_has_as_many_bytes_as_were_appended() {
         let values = &mut Values::default();
         let mut bytes = 0;
-        // Short ones, and long ones.
+        // The value starts inline and is later stored separately.
         for step in 0..3000 {
             let more = ["é", "x", "日", "\0"][step % 4].as_bytes();
             bytes += more.len();
-            let appended = one(values, Step::Append("k".into(), text::from_bytes(more)));
-            assert_eq!(appended, Answer::Number(bytes as i64));
+            let appended = execute_one(values, Step::Append("k".into(), text::from_bytes(more)));
+            assert_eq!(appended, Frame::Integer(bytes as i64));
         }
-        assert_eq!(one(values, Step::Length("k".into())), Answer::Number(bytes as i64));
+        assert_eq!(execute_one(values, Step::Length("k".into())), Frame::Integer(bytes as i64));
     }
 
     #[test]
-    fn parts_are_counted_in_bytes_from_either_end() {
+    fn ranges_are_counted_in_bytes_from_either_end() {
         let values = &mut Values::default();
-        one(values, set("k", &text::from_bytes("Grüße".as_bytes()), Only::Always, false));
-        assert_eq!(one(values, Step::Length("k".into())), Answer::Number(7));
+        execute_one(
+            values,
+            set("k", &text::from_bytes("Grüße".as_bytes()), Condition::Always, false),
+        );
+        assert_eq!(execute_one(values, Step::Length("k".into())), Frame::Integer(7));
         for (first, last, expected) in [
             (0, -1, "Grüße"),
             (0, 1, "Gr"),
@@ -565,10 +521,10 @@ mod tests {
             (6, i64::MAX, "e"),
             (i64::MIN, i64::MIN, "G"),
         ] {
-            let answer = one(values, Step::Part("k".into(), first, last));
+            let answer = execute_one(values, Step::Part("k".into(), first, last));
             assert_eq!(
                 answer,
-                Answer::Text(text::from_bytes(expected.as_bytes())),
+                Frame::Bulk(text::from_bytes(expected.as_bytes())),
                 "{first} {last}"
             );
         }

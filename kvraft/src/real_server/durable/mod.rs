@@ -16,9 +16,9 @@ use std::{
 
 use bytes::Bytes;
 use raft::{ApplyMsg, ApplyReceiver, Index, Persister, Term};
+use redis_front_end::block_if_large;
 use tokio::{sync::oneshot, task::JoinHandle};
 
-use super::work;
 use crate::{
     backend::{Append, ApplyLoop, Backend, report_size},
     machine::StateMachine,
@@ -80,7 +80,7 @@ impl Durable {
                 let Some(message) = receiver.try_take() else { break };
                 if let ApplyMsg::Command { index, command, .. } = &message {
                     applied = *index;
-                    work(command.len(), || self.apply(server, message));
+                    block_if_large(command.len(), || self.apply(server, message));
                     self.pending_calls().forget_up_to(applied);
                 } else {
                     let server = server.clone();

@@ -1,51 +1,52 @@
-//! Some pairs of a map, in a row: with memory of its own for each string, a million of them would take twice as much,
-//! and every snapshot would have to look for each.
+//! One bucket of the map. Its short pairs are stored inline in a single string. A separate
+//! allocation for each key and value would double the memory use and make snapshots slower.
 
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-/// Longer pairs are kept apart, or each change in the row would move them.
-const IN_ROW_BYTES_MAX: usize = 4096;
+/// Longer pairs are stored separately, because each change to the inline text would move them.
+const INLINE_BYTES_MAX: usize = 4096;
 
-/// A part of the map. Callers bring the hash of each key.
+/// One bucket of the map. Callers supply the hash of each key.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Part {
-    /// Key, value, key, value, …
+pub(super) struct Bucket {
+    /// The inline pairs, concatenated as key, value, key, value and so on.
     text: String,
     pairs: Vec<Pair>,
-    long: BTreeMap<Arc<str>, Arc<Long>>,
+    long: BTreeMap<Arc<str>, Arc<LongValue>>,
 }
 
-/// A value that is kept apart. To append to it costs no more than what is appended: a log may have a million of
-/// these, and a restart does them all again.
+/// A value that is stored separately. Appending to it takes amortised constant time per byte, which
+/// matters because a restart may replay a million appends.
 #[derive(Clone, Debug, Default)]
-struct Long {
+struct LongValue {
     text: String,
-    latin: usize,
+    two_byte_chars: usize,
 }
 
-impl Long {
+impl LongValue {
     fn append(&mut self, more: &str) {
         let length = self.text.len() + more.len();
         if length > self.text.capacity() {
-            self.text.reserve_exact(with_room(length) - self.text.len());
+            self.text.reserve_exact(grown_capacity(length) - self.text.len());
         }
         self.text.push_str(more);
-        self.latin += latin(more);
+        self.two_byte_chars += two_byte_chars(more);
     }
 }
 
-/// How much memory a text of this length gets when it grows. A vector would double its room, and half of a large
-/// store would be empty.
-fn with_room(length: usize) -> usize {
+/// Returns the capacity for a growing string of this length. `String` would double its capacity,
+/// which could waste half the memory of a large store.
+fn grown_capacity(length: usize) -> usize {
     length + length / 8
 }
 
-/// How many characters stand for one byte of a Redis value and take two here: U+0080 to U+00FF.
-fn latin(text: &str) -> usize {
+/// Counts the characters from U+0080 to U+00FF. Each stands for one byte of a Redis value, but
+/// takes two bytes in UTF-8.
+fn two_byte_chars(text: &str) -> usize {
     text.bytes().filter(|byte| matches!(byte, 0xC2 | 0xC3)).count()
 }
 
-/// A pair in the row: half of its key's hash, and two lengths.
+/// Describes an inline pair: the upper half of its key's hash, and the two lengths.
 #[derive(Clone, Copy, Debug)]
 struct Pair {
     hash: u32,
@@ -55,7 +56,7 @@ struct Pair {
 
 impl Pair {
     fn new(hash: u64, key: &str, value_bytes: usize) -> Option<Pair> {
-        let is_short = key.len() + value_bytes <= IN_ROW_BYTES_MAX;
+        let is_short = key.len() + value_bytes <= INLINE_BYTES_MAX;
         is_short.then_some(Pair {
             hash: (hash >> 32) as u32,
             key: key.len() as u16,
@@ -64,38 +65,41 @@ impl Pair {
     }
 }
 
-impl Part {
-    /// The value of a key.
+impl Bucket {
+    /// Returns the value of a key.
     pub(super) fn get(&self, hash: u64, key: &str) -> Option<&str> {
         match self.find(hash, key) {
-            Some((_, place)) => Some(&self.text[place]),
+            Some((_, range)) => Some(&self.text[range]),
             None => self.long.get(key).map(|value| &*value.text),
         }
     }
 
-    /// How many characters of a value are Latin ones beyond ASCII.
-    pub(super) fn latin(&self, hash: u64, key: &str) -> usize {
-        self.long.get(key).map_or_else(|| self.get(hash, key).map_or(0, latin), |value| value.latin)
+    /// Returns how many characters of a value take two bytes here but one in Redis.
+    pub(super) fn two_byte_chars(&self, hash: u64, key: &str) -> usize {
+        self.long.get(key).map_or_else(
+            || self.get(hash, key).map_or(0, two_byte_chars),
+            |value| value.two_byte_chars,
+        )
     }
 
-    /// Appends to a value, if it is one that is kept apart.
+    /// Appends to a value if it is stored separately, and returns whether it is.
     pub(super) fn append_to_long(&mut self, key: &str, more: &str) -> bool {
         let value = self.long.get_mut(key);
         value.map(|value| Arc::make_mut(value).append(more)).is_some()
     }
 
-    /// Replaces a value. How many bytes the old one had, if there was one.
+    /// Sets the value of a key. Returns the length of the old value, if there was one.
     pub(super) fn insert(&mut self, hash: u64, key: &str, value: &str) -> Option<usize> {
         let Some(pair) = Pair::new(hash, key, value.len()) else {
             let before = self.remove(hash, key);
-            let mut long = Long::default();
+            let mut long = LongValue::default();
             long.append(value);
             self.long.insert(key.into(), long.into());
             return before;
         };
-        if let Some((number, place)) = self.find(hash, key) {
-            let before = place.len();
-            self.replace(place, value);
+        if let Some((number, range)) = self.find(hash, key) {
+            let before = range.len();
+            self.replace(range, value);
             self.pairs[number] = pair;
             return Some(before);
         }
@@ -107,13 +111,13 @@ impl Part {
         self.long.remove(key).map(|value| value.text.len())
     }
 
-    /// Removes a key. How many bytes its value had, if there was one.
+    /// Removes a key. Returns the length of its value, if there was one.
     pub(super) fn remove(&mut self, hash: u64, key: &str) -> Option<usize> {
-        let Some((number, place)) = self.find(hash, key) else {
+        let Some((number, range)) = self.find(hash, key) else {
             return self.long.remove(key).map(|value| value.text.len());
         };
-        let before = place.len();
-        self.replace(place.start - key.len()..place.end, "");
+        let before = range.len();
+        self.replace(range.start - key.len()..range.end, "");
         self.pairs.remove(number);
         Some(before)
     }
@@ -122,19 +126,19 @@ impl Part {
         self.pairs.len() + self.long.len()
     }
 
-    /// All pairs, in any order.
+    /// Returns all pairs, in no particular order.
     pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
         let mut rest = &self.text[..];
-        let in_row = self.pairs.iter().map(move |pair| {
+        let inline = self.pairs.iter().map(move |pair| {
             let (key, after) = rest.split_at(pair.key.into());
             let (value, after) = after.split_at(pair.value.into());
             rest = after;
             (key, value)
         });
-        in_row.chain(self.long.iter().map(|(key, value)| (&**key, &*value.text)))
+        inline.chain(self.long.iter().map(|(key, value)| (&**key, &*value.text)))
     }
 
-    /// Which pair of the row has this key, and where its value stands.
+    /// Returns the position of an inline pair in `pairs`, and the range of its value in `text`.
     fn find(&self, hash: u64, key: &str) -> Option<(usize, Range<usize>)> {
         let mut start = 0;
         for (number, pair) in self.pairs.iter().enumerate() {
@@ -150,32 +154,32 @@ impl Part {
         None
     }
 
-    /// Puts `new` into the place of some of the text.
-    fn replace(&mut self, place: Range<usize>, new: &str) {
-        let length = self.text.len() - place.len() + new.len();
+    /// Replaces a range of the inline text with `new`.
+    fn replace(&mut self, range: Range<usize>, new: &str) {
+        let length = self.text.len() - range.len() + new.len();
         if length > self.text.capacity() {
-            self.text.reserve_exact(with_room(length) - self.text.len());
+            self.text.reserve_exact(grown_capacity(length) - self.text.len());
         }
-        // `replace_range` goes byte by byte.
-        let start = place.start;
-        self.text.drain(place);
+        // This is faster than `replace_range`, which copies byte by byte.
+        let start = range.start;
+        self.text.drain(range);
         self.text.insert_str(start, new);
     }
 }
 
-/// Whatever the order.
-impl PartialEq for Part {
-    fn eq(&self, other: &Part) -> bool {
-        let pairs = |part: &Part| {
-            part.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+/// Buckets are equal if they hold the same pairs, in any order.
+impl PartialEq for Bucket {
+    fn eq(&self, other: &Bucket) -> bool {
+        let pairs = |bucket: &Bucket| {
+            bucket.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
         };
-        let (ours, its): (BTreeMap<String, String>, BTreeMap<String, String>) =
+        let (ours, theirs): (BTreeMap<String, String>, BTreeMap<String, String>) =
             (pairs(self), pairs(other));
-        ours == its
+        ours == theirs
     }
 }
 
-impl Eq for Part {}
+impl Eq for Bucket {}
 
 #[cfg(test)]
 mod tests {
@@ -183,35 +187,35 @@ mod tests {
 
     use super::*;
 
-    /// Goal: it is a map, whatever is long or short, and however often that changes. Method: the same steps with the
-    /// standard library's; few hashes, so that many keys have the same.
+    /// Applies the same random operations to a bucket and to a `BTreeMap`. Values switch between
+    /// inline and separate storage, and many keys have the same hash.
     #[test]
-    fn it_is_a_map() {
-        let (mut part, mut map) = (Part::default(), BTreeMap::<String, String>::new());
+    fn a_bucket_behaves_like_a_map() {
+        let (mut bucket, mut map) = (Bucket::default(), BTreeMap::<String, String>::new());
         let mut rng = SmallRng::seed_from_u64(1);
         for step in 0..20_000 {
             let key = "kä".repeat(rng.random_range(0..9));
             let hash = (key.len() as u64 % 2) << 32;
-            let length = if rng.random_ratio(1, 5) { IN_ROW_BYTES_MAX - 20 } else { 0 }
+            let length = if rng.random_ratio(1, 5) { INLINE_BYTES_MAX - 20 } else { 0 }
                 + rng.random_range(0..40);
-            let (ours, its) = if rng.random_ratio(1, 3) {
-                (part.remove(hash, &key), map.remove(&key))
-            } else if rng.random_ratio(1, 2) && part.append_to_long(&key, "ü") {
+            let (ours, theirs) = if rng.random_ratio(1, 3) {
+                (bucket.remove(hash, &key), map.remove(&key))
+            } else if rng.random_ratio(1, 2) && bucket.append_to_long(&key, "ü") {
                 map.get_mut(&key).expect("it is there, too").push('ü');
                 continue;
             } else {
                 let value = char::from(b'a' + (step % 26) as u8).to_string().repeat(length);
-                (part.insert(hash, &key, &value), map.insert(key.clone(), value))
+                (bucket.insert(hash, &key, &value), map.insert(key.clone(), value))
             };
-            assert_eq!(ours, its.map(|value| value.len()));
-            assert_eq!(part.get(hash, &key), map.get(&key).map(String::as_str));
+            assert_eq!(ours, theirs.map(|value| value.len()));
+            assert_eq!(bucket.get(hash, &key), map.get(&key).map(String::as_str));
             assert!(
-                part.len() == map.len() && part.text.capacity() <= 9 * IN_ROW_BYTES_MAX * 9 / 8
+                bucket.len() == map.len() && bucket.text.capacity() <= 9 * INLINE_BYTES_MAX * 9 / 8
             );
             if step % 100 == 0 {
-                assert!(part.iter().eq(part.clone().iter()));
+                assert!(bucket.iter().eq(bucket.clone().iter()));
                 let all: BTreeMap<String, String> =
-                    part.iter().map(|(key, value)| (key.into(), value.into())).collect();
+                    bucket.iter().map(|(key, value)| (key.into(), value.into())).collect();
                 assert_eq!(all, map);
             }
         }

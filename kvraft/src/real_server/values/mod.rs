@@ -1,8 +1,8 @@
-//! The map of the key/value service. A copy of it costs little: a real server makes its snapshots from one while the
-//! service goes on.
+//! The map of a real server. It is cheap to clone, so that a snapshot can be made from a clone
+//! while the service keeps running.
 //!
-//! A hash divides the keys into parts, and copies share them. If somebody else has a part too, a change copies it
-//! first: some hundred pairs.
+//! Keys are hashed into buckets, which clones share. A write first copies its bucket if that is
+//! shared, which means copying up to a few hundred pairs.
 
 mod bucket;
 
@@ -15,27 +15,27 @@ use serde::{
     ser::SerializeMap,
 };
 
-use bucket::Part;
+use bucket::Bucket;
 
-/// With a million keys, a part has 61 of them.
-pub(crate) const PARTS: u64 = 1 << 14;
-/// What a snapshot has in addition to the text of a pair, at most: two lengths.
+/// The number of buckets. With a million keys, each bucket holds about 61.
+pub(crate) const BUCKETS: u64 = 1 << 14;
+/// The most bytes that a snapshot needs for the two lengths of a pair.
 const PAIR_BYTES: usize = 10;
 
-/// What a snapshot has them under: as the `HashMap` that they were in the first release.
+/// The type tag of the map in a snapshot. It names `HashMap`, because existing snapshots do.
 const VALUES: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 
 /// Keys and their values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Values {
-    /// By number. None is empty.
-    parts: BTreeMap<u64, Arc<Part>>,
+    /// The non-empty buckets, by number.
+    buckets: BTreeMap<u64, Arc<Bucket>>,
     bytes: usize,
 }
 
-/// FNV-1a. Its last bits say which part a key is in, whatever else there is. The same on every server, for ever: one
-/// may be asked for the parts that another has left out.
+/// Returns the FNV-1a hash of a key, whose low bits select the bucket. This must never change,
+/// because the chunks of one shard may come from different servers.
 fn hash_of(key: &str) -> u64 {
     key.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x100_0000_01b3)
@@ -43,48 +43,48 @@ fn hash_of(key: &str) -> u64 {
 }
 
 impl Values {
-    /// The value of a key.
+    /// Returns the value of a key.
     pub(crate) fn get(&self, key: &str) -> Option<&str> {
         let hash = hash_of(key);
-        self.parts.get(&(hash % PARTS))?.get(hash, key)
+        self.buckets.get(&(hash % BUCKETS))?.get(hash, key)
     }
 
-    /// Replaces a value.
+    /// Sets the value of a key.
     pub(crate) fn insert(&mut self, key: &str, value: &str) {
         let hash = hash_of(key);
-        let part = Arc::make_mut(self.parts.entry(hash % PARTS).or_default());
-        match part.insert(hash, key, value) {
+        let bucket = Arc::make_mut(self.buckets.entry(hash % BUCKETS).or_default());
+        match bucket.insert(hash, key, value) {
             Some(before) => self.bytes -= before,
             None => self.bytes += key.len() + PAIR_BYTES,
         }
         self.bytes += value.len();
     }
 
-    /// Appends to a value. A missing key gets this one.
+    /// Appends to the value of a key, creating the key if it does not exist.
     pub(crate) fn append(&mut self, key: &str, more: &str) {
         let hash = hash_of(key);
-        let part = Arc::make_mut(self.parts.entry(hash % PARTS).or_default());
-        if part.append_to_long(key, more) {
+        let bucket = Arc::make_mut(self.buckets.entry(hash % BUCKETS).or_default());
+        if bucket.append_to_long(key, more) {
             self.bytes += more.len();
         } else {
-            let value = [part.get(hash, key).unwrap_or_default(), more].concat();
+            let value = [bucket.get(hash, key).unwrap_or_default(), more].concat();
             self.insert(key, &value);
         }
     }
 
-    /// How many bytes a snapshot of it has, at most.
+    /// Returns an upper bound for the size of a snapshot, in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 
-    /// How many keys there are.
+    /// Returns the number of keys.
     pub(crate) fn len(&self) -> usize {
-        self.parts.values().map(|part| part.len()).sum()
+        self.buckets.values().map(|bucket| bucket.len()).sum()
     }
 
-    /// All keys with their values, in any order.
+    /// Returns all keys and their values, in no particular order.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (&str, &str)> {
-        self.parts.values().flat_map(|part| part.iter())
+        self.buckets.values().flat_map(|bucket| bucket.iter())
     }
 
     /// Appends the map to a snapshot.
@@ -98,56 +98,56 @@ impl Values {
     }
 }
 
-/// What only Redis clients ask for.
+/// The operations that only Redis commands and shard transfers need.
 impl Values {
     /// Deletes a key, and returns its value.
     pub(crate) fn remove(&mut self, key: &str) -> Option<String> {
         let value = self.get(key)?.to_owned();
         let hash = hash_of(key);
-        let part = Arc::make_mut(self.parts.get_mut(&(hash % PARTS))?);
-        part.remove(hash, key);
-        if part.len() == 0 {
-            self.parts.remove(&(hash % PARTS));
+        let bucket = Arc::make_mut(self.buckets.get_mut(&(hash % BUCKETS))?);
+        bucket.remove(hash, key);
+        if bucket.len() == 0 {
+            self.buckets.remove(&(hash % BUCKETS));
         }
         self.bytes -= key.len() + value.len() + PAIR_BYTES;
         Some(value)
     }
 
-    /// How many bytes a value has for Redis clients.
+    /// Returns the length of a value in bytes, as a Redis client sees it.
     pub(crate) fn length(&self, key: &str) -> usize {
         let hash = hash_of(key);
-        self.parts.get(&(hash % PARTS)).map_or(0, |part| {
-            part.get(hash, key).map_or(0, |value| value.len() - part.latin(hash, key))
+        self.buckets.get(&(hash % BUCKETS)).map_or(0, |bucket| {
+            bucket.get(hash, key).map_or(0, |value| value.len() - bucket.two_byte_chars(hash, key))
         })
     }
 
-    /// How many bytes a snapshot of one part has, at most.
-    pub(crate) fn part_bytes(&self, number: u64) -> usize {
-        let bytes = |part: &Arc<Part>| {
-            part.iter().map(|(key, value)| key.len() + value.len() + PAIR_BYTES).sum()
+    /// Returns an upper bound for the size of one bucket in a snapshot.
+    pub(crate) fn bucket_bytes(&self, number: u64) -> usize {
+        let bytes = |bucket: &Arc<Bucket>| {
+            bucket.iter().map(|(key, value)| key.len() + value.len() + PAIR_BYTES).sum()
         };
-        self.parts.get(&number).map_or(0, bytes)
+        self.buckets.get(&number).map_or(0, bytes)
     }
 
-    /// Some of the parts.
-    pub(crate) fn some(&self, numbers: Range<u64>) -> Values {
-        let bytes = numbers.clone().map(|number| self.part_bytes(number)).sum();
+    /// Returns a map that shares the buckets with these numbers.
+    pub(crate) fn select_buckets(&self, numbers: Range<u64>) -> Values {
+        let bytes = numbers.clone().map(|number| self.bucket_bytes(number)).sum();
         Values {
-            parts: self
-                .parts
+            buckets: self
+                .buckets
                 .range(numbers)
-                .map(|(number, part)| (*number, part.clone()))
+                .map(|(number, bucket)| (*number, bucket.clone()))
                 .collect(),
             bytes,
         }
     }
 
-    /// Whether there is such a key.
+    /// Returns whether the key exists.
     pub(crate) fn contains_key(&self, key: &str) -> bool {
         self.get(key).is_some()
     }
 
-    /// All keys, in any order.
+    /// Returns all keys, in no particular order.
     pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
         self.iter().map(|(key, _)| key)
     }
@@ -165,13 +165,13 @@ impl Serialize for Values {
 
 impl<'de> Deserialize<'de> for Values {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_map(Pairs)
+        deserializer.deserialize_map(ValuesVisitor)
     }
 }
 
-struct Pairs;
+struct ValuesVisitor;
 
-impl<'de> Visitor<'de> for Pairs {
+impl<'de> Visitor<'de> for ValuesVisitor {
     type Value = Values;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_stays_as_it_was_and_shares_what_has_not_changed() {
+    fn a_clone_is_unaffected_by_writes_and_shares_unchanged_buckets() {
         let mut values = numbers(50_000);
         let copy = values.clone();
         values.append("7", "x");
@@ -211,43 +211,43 @@ mod tests {
             (Some("14x"), Some(""), 50_001)
         );
         let shared = values
-            .parts
+            .buckets
             .values()
-            .zip(copy.parts.values())
-            .filter(|(ours, its)| Arc::ptr_eq(ours, its));
-        assert_eq!(shared.count(), copy.parts.len() - 2);
+            .zip(copy.buckets.values())
+            .filter(|(ours, theirs)| Arc::ptr_eq(ours, theirs));
+        assert_eq!(shared.count(), copy.buckets.len() - 2);
     }
 
     #[test]
-    fn a_snapshot_has_the_bytes_of_a_map_and_no_more_than_counted() {
+    fn a_snapshot_is_encoded_like_a_hash_map() {
         let values = numbers(1000);
         let map: HashMap<String, String> =
             values.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
-        let (mut ours, its) = (Vec::new(), labgob::encode(&map).expect("text can be encoded"));
+        let (mut ours, theirs) = (Vec::new(), labgob::encode(&map).expect("text can be encoded"));
         values.write(&mut ours).expect("text can be encoded");
-        assert!(ours.len() == its.len() && ours.len() < values.bytes());
+        assert!(ours.len() == theirs.len() && ours.len() < values.bytes());
         assert_eq!(labgob::decode(&ours).as_ref(), Ok(&map));
-        assert_eq!(Values::read(&mut Decoder::new(&its)).as_ref(), Ok(&values));
+        assert_eq!(Values::read(&mut Decoder::new(&theirs)).as_ref(), Ok(&values));
     }
 
-    /// Goal: a restart does all appends of the log again, and must not copy a long value for each. Method: see how
-    /// often it has moved.
+    /// A restart replays every append in the log, so an append must not copy the whole value. The
+    /// test counts how many addresses the value has had.
     #[test]
     fn a_long_value_is_not_copied_for_each_append() {
         let mut values = numbers(1);
-        let mut places = std::collections::BTreeSet::new();
+        let mut addresses = std::collections::BTreeSet::new();
         for _ in 0..100_000 {
             values.append("0", "more,");
-            places.insert(values.get("0").map(str::as_ptr));
+            addresses.insert(values.get("0").map(str::as_ptr));
         }
-        let moved = places.len();
-        // Below some kilobytes it is a neighbour of others.
-        assert!(moved < 200, "it has been in {moved} places");
+        let moved = addresses.len();
+        // Below a few kilobytes, the value is stored inline and moves more often.
+        assert!(moved < 200, "the value had {moved} addresses");
         assert_eq!(values.bytes(), numbers(1).bytes() + 500_000);
     }
 
     #[test]
-    fn what_is_deleted_takes_no_room() {
+    fn deleting_all_keys_frees_everything() {
         let mut values = numbers(1000);
         values.append("7", "more");
         assert_eq!(values.remove("1000"), None);

@@ -77,6 +77,7 @@ fn every_library_can_be_packed() {
         "labrpc",
         "raft-storage",
         "raft",
+        "redis-front-end",
         "kvraft",
         "shardctrler",
         "shardkv",

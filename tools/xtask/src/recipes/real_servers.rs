@@ -58,7 +58,7 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
     let tests = || {
         let mut cargo = build.cargo("test");
         let packages =
-            ["labrpc", "raft-storage", "raft", "kvraft", "shardctrler", "shardkv", "torture"];
+            ["labrpc", "raft-storage", "raft", "redis-front-end", "kvraft", "shardctrler", "shardkv", "torture"];
         cargo
             .args(packages.map(|name| option("package", name)))
             .arg(option("features", REAL_FEATURES));

@@ -1,45 +1,46 @@
-//! Patterns of names, as `KEYS` and `SCAN` take them.
+//! The glob patterns of `KEYS` and `SCAN`.
 
-/// Whether a name fits a pattern: `?` is any byte, `*` any number of them, `[a-c]` one of these, `[^a]` none, and `\`
-/// takes what follows as it is.
-pub(super) fn fits(pattern: &[u8], name: &[u8]) -> bool {
+/// Returns whether a name matches a pattern. `?` matches any byte, `*` any number of bytes, `[a-c]`
+/// a byte in the set, and `[^a]` a byte outside it. `\` escapes the next byte.
+pub(crate) fn matches(pattern: &[u8], name: &[u8]) -> bool {
     let (mut rest, mut left) = (pattern, name);
-    // Behind the last `*`, and what of the name it has not swallowed yet.
+    // The pattern after the last `*`, and the part of the name that this `*` has not consumed.
     let mut retry: Option<(&[u8], &[u8])> = None;
     loop {
-        if let [b'*', behind @ ..] = rest {
-            (rest, retry) = (behind, Some((behind, left)));
+        if let [b'*', after @ ..] = rest {
+            (rest, retry) = (after, Some((after, left)));
             continue;
         }
         if rest.is_empty() && left.is_empty() {
             return true;
         }
-        if let Some((&byte, behind)) = left.split_first()
-            && let Some(next) = one(rest, byte)
+        if let Some((&byte, after)) = left.split_first()
+            && let Some(next) = match_byte(rest, byte)
         {
-            (rest, left) = (next, behind);
+            (rest, left) = (next, after);
             continue;
         }
-        let Some((behind, [_, swallowed @ ..])) = retry else { return false };
-        (rest, left, retry) = (behind, swallowed, Some((behind, swallowed)));
+        let Some((after, [_, unconsumed @ ..])) = retry else { return false };
+        (rest, left, retry) = (after, unconsumed, Some((after, unconsumed)));
     }
 }
 
-/// What of the pattern is left when its beginning fits a byte.
-fn one(pattern: &[u8], byte: u8) -> Option<&[u8]> {
+/// If the pattern's first element matches `byte`, returns the rest of the pattern.
+fn match_byte(pattern: &[u8], byte: u8) -> Option<&[u8]> {
     match pattern {
         [b'?', rest @ ..] => Some(rest),
         [b'[', rest @ ..] => {
-            let (is_not, set) = rest.strip_prefix(b"^").map_or((false, rest), |set| (true, set));
+            let (is_negated, set) =
+                rest.strip_prefix(b"^").map_or((false, rest), |set| (true, set));
             let (is_in, rest) = is_in(set, byte);
-            (is_in != is_not).then_some(rest)
+            (is_in != is_negated).then_some(rest)
         }
         [b'\\', literal, rest @ ..] | [literal, rest @ ..] => (*literal == byte).then_some(rest),
         [] => None,
     }
 }
 
-/// Whether a byte is in a set; and what stands behind the set.
+/// Returns whether a byte is in a `[…]` set, and the pattern after the set.
 fn is_in(mut set: &[u8], byte: u8) -> (bool, &[u8]) {
     let mut found = false;
     loop {
@@ -67,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn patterns_fit_what_redis_says() {
+    fn patterns_match_as_in_redis() {
         for (pattern, name, expected) in [
             ("*", "", true),
             ("h?llo", "hello", true),
@@ -85,12 +86,12 @@ mod tests {
             ("a", "ab", false),
             ("", "", true),
         ] {
-            assert_eq!(fits(pattern.as_bytes(), name.as_bytes()), expected, "{pattern} {name}");
+            assert_eq!(matches(pattern.as_bytes(), name.as_bytes()), expected, "{pattern} {name}");
         }
     }
 
     #[test]
-    fn many_stars_take_no_longer() {
-        assert!(!fits("*a".repeat(50).as_bytes(), "b".repeat(5000).as_bytes()));
+    fn many_stars_do_not_cause_exponential_backtracking() {
+        assert!(!matches("*a".repeat(50).as_bytes(), "b".repeat(5000).as_bytes()));
     }
 }

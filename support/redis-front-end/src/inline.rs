@@ -1,26 +1,27 @@
-//! A line as people type it, with the quotation marks of `redis-cli`.
+//! Parses inline commands, which are lines of text with the quoting rules of `redis-cli`.
 
 use bytes::Bytes;
 
-/// The words of a line. `None` if a quotation mark has no partner, or no blank behind that.
-pub(super) fn words(mut line: &[u8]) -> Option<Vec<Bytes>> {
-    let mut words = Vec::new();
+/// Splits a line into arguments. Returns `None` if a quote is not closed, or if a closing quote is
+/// not followed by white space.
+pub(crate) fn split(mut line: &[u8]) -> Option<Vec<Bytes>> {
+    let mut args = Vec::new();
     loop {
         line = line.trim_ascii_start();
         if line.is_empty() {
-            return Some(words);
+            return Some(args);
         }
-        words.push(word(&mut line)?);
+        args.push(argument(&mut line)?);
     }
 }
 
-/// Takes one word from the front of a line.
-fn word(line: &mut &[u8]) -> Option<Bytes> {
-    let (mut word, mut quote) = (Vec::new(), None);
+/// Removes one argument from the front of `line` and returns it.
+fn argument(line: &mut &[u8]) -> Option<Bytes> {
+    let (mut argument, mut quote) = (Vec::new(), None);
     loop {
         let (byte, rest) = match (quote, *line) {
-            (None, []) => return Some(word.into()),
-            (None, [blank, ..]) if blank.is_ascii_whitespace() => return Some(word.into()),
+            (None, []) => return Some(argument.into()),
+            (None, [space, ..]) if space.is_ascii_whitespace() => return Some(argument.into()),
             (None, [mark @ (b'"' | b'\''), rest @ ..]) => {
                 (quote, *line) = (Some(*mark), rest);
                 continue;
@@ -29,19 +30,19 @@ fn word(line: &mut &[u8]) -> Option<Bytes> {
             (Some(mark), [end, rest @ ..]) if *end == mark => {
                 *line = rest;
                 let is_end = rest.first().is_none_or(u8::is_ascii_whitespace);
-                return is_end.then(|| word.into());
+                return is_end.then(|| argument.into());
             }
             (Some(b'\''), [b'\\', b'\'', rest @ ..]) => (b'\'', rest),
-            (Some(b'"'), [b'\\', rest @ ..]) if !rest.is_empty() => meant(rest),
+            (Some(b'"'), [b'\\', rest @ ..]) if !rest.is_empty() => unescape(rest),
             (_, [byte, rest @ ..]) => (*byte, rest),
         };
-        word.push(byte);
+        argument.push(byte);
         *line = rest;
     }
 }
 
-/// The byte that is meant by what stands behind a backslash, and what follows.
-fn meant(escaped: &[u8]) -> (u8, &[u8]) {
+/// Decodes the escape sequence after a backslash. Returns its byte and the remaining input.
+fn unescape(escaped: &[u8]) -> (u8, &[u8]) {
     let digit = |byte: u8| char::from(byte).to_digit(16).map(|digit| digit as u8);
     if let [b'x', high, low, rest @ ..] = escaped
         && let (Some(high), Some(low)) = (digit(*high), digit(*low))
@@ -63,9 +64,9 @@ fn meant(escaped: &[u8]) -> (u8, &[u8]) {
 mod tests {
     use super::*;
 
-    /// Method: lines, and what Redis 7 takes them for.
+    /// The expected arguments are those that Redis 7 produces.
     #[test]
-    fn quotation_marks_mean_what_they_mean_to_redis() {
+    fn quoting_works_as_in_redis() {
         for (line, expected) in [
             (r#"SET name "Ada Lovelace""#, Some(&["SET", "name", "Ada Lovelace"][..])),
             (r#" "" '' "#, Some(&["", ""])),
@@ -79,10 +80,10 @@ mod tests {
             (r#""abc"def"#, None),
             ("'abc", None),
         ] {
-            let expected: Option<Vec<Bytes>> = expected.map(|words| {
-                words.iter().map(|word| Bytes::from_static(word.as_bytes())).collect()
+            let expected: Option<Vec<Bytes>> = expected.map(|args| {
+                args.iter().map(|argument| Bytes::from_static(argument.as_bytes())).collect()
             });
-            assert_eq!(words(line.as_bytes()), expected, "{line}");
+            assert_eq!(split(line.as_bytes()), expected, "{line}");
         }
     }
 }

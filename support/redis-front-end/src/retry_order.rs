@@ -1,5 +1,8 @@
-//! Commands that come at once are under way together, in the order of this server's log. If it stops leading, they are
-//! asked again elsewhere: one after the other, or they could overtake each other.
+//! Keeps a client's pipelined commands in order when the leader changes.
+//!
+//! While this server is the leader, its log orders the commands, so they can run concurrently. If
+//! it stops being the leader, they are retried at another server. They must then be retried one at
+//! a time, or they could overtake each other.
 
 use std::{
     future::poll_fn,
@@ -14,28 +17,28 @@ use futures::{
 };
 use tokio::sync::Notify;
 
-/// The turns of one client's commands.
+/// Makes the failed commands of one client retry in their original order.
 #[derive(Default)]
-pub(super) struct Turns {
-    /// One of them waits for its turn.
+pub(crate) struct RetryOrder {
+    /// Notified when a command starts to wait for its turn.
     is_waiting: Notify,
-    /// Whether all commands before the one that is polled now are done.
+    /// Whether all commands before the one being polled have completed.
     is_first: AtomicBool,
 }
 
-impl Turns {
-    /// Waits until all commands before this one are done, which this server has failed to carry out.
-    pub(super) async fn come(&self) {
+impl RetryOrder {
+    /// Waits until all earlier commands have completed. A command calls this before it is retried.
+    pub(crate) async fn wait_for_turn(&self) {
         self.is_waiting.notify_one();
-        // `wait_for` polls all commands as soon as one is done.
+        // No waker is needed, because `wait_for` polls every command whenever one completes.
         poll_fn(|_| {
             if self.is_first.load(Ordering::Relaxed) { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
     }
 
-    /// Waits for commands that are under way in this order.
-    pub(super) async fn wait_for<'a, F: Future + Unpin + 'a>(
+    /// Drives the commands to completion. They must be given in the order in which they arrived.
+    pub(crate) async fn wait_for<'a, F: Future + Unpin + 'a>(
         &self,
         commands: impl Iterator<Item = &'a mut MaybeDone<F>>,
     ) {
@@ -45,7 +48,7 @@ impl Turns {
             _ = join_all(&mut commands) => return,
             () = self.is_waiting.notified() => {}
         }
-        // All are polled, also those that have to wait: one may hold what another needs.
+        // Poll even the commands whose turn has not come, because one may hold what another needs.
         poll_fn(|context| {
             let mut is_first = true;
             for command in &mut commands {
@@ -56,7 +59,7 @@ impl Turns {
             if is_first { Poll::Ready(()) } else { Poll::Pending }
         })
         .await;
-        // The next commands have not failed.
+        // Clear the notification, so that it does not affect the next commands.
         self.is_waiting.notified().now_or_never();
     }
 }

@@ -1,0 +1,273 @@
+//! A pool of the service's clerks. A clerk runs one command at a time, so the pool grows to the
+//! largest number of concurrent commands. Clerks are reused because the service keeps the session
+//! of each one forever.
+//!
+//! A client whose write has timed out must be able to find out what happened to it. The pool
+//! therefore *settles* that write before it starts another command on the same shard: the write's
+//! clerk submits a no-op as its next call. Once the no-op is in the log, the write either precedes
+//! it there, or is outdated and will be ignored whenever it arrives.
+
+use std::{
+    collections::BTreeMap,
+    iter,
+    sync::{Arc, Mutex, PoisonError},
+};
+
+use tokio::{
+    sync::{Semaphore, watch},
+    time::{Instant, timeout_at},
+};
+
+use crate::{
+    Batch, Frame, Step, Store, Term, block_if_large, limits::PIPELINED_REPLY_BYTES_MAX,
+    retry_order::RetryOrder,
+};
+
+/// The reply when it is unknown whether a write was executed. Unlike `TRYAGAIN`, this code does not
+/// make any client retry automatically.
+const UNCERTAIN: &str = "UNCERTAIN no majority answered in time; the write may or may not take effect, and the \
+     next successful reply from this server shows which";
+/// The reply when a command was not executed. Many clients retry on this code, which is safe.
+pub(crate) const NOT_DONE: &str =
+    "CLUSTERDOWN no majority answered in time; the command was not executed";
+/// The most writes that are settled concurrently. Without a majority, each retries indefinitely.
+const SETTLING_MAX: usize = 16;
+
+/// The idle clerks, and the number of writes that still have to be settled.
+pub(crate) struct ClerkPool<C> {
+    /// Idle clerks that have never had a reply from another server, and so try this server first.
+    local: Mutex<Vec<C>>,
+    remote: Mutex<Vec<C>>,
+    /// For each shard, the number of timed-out writes that may still be executed.
+    unsettled: watch::Sender<BTreeMap<usize, usize>>,
+    settling: Semaphore,
+}
+
+impl<C> Default for ClerkPool<C> {
+    fn default() -> Self {
+        ClerkPool {
+            local: Mutex::default(),
+            remote: Mutex::default(),
+            unsettled: watch::Sender::default(),
+            settling: Semaphore::new(SETTLING_MAX),
+        }
+    }
+}
+
+impl<C: Send + 'static> ClerkPool<C> {
+    fn idle(&self, is_local: bool) -> std::sync::MutexGuard<'_, Vec<C>> {
+        let idle = if is_local { &self.local } else { &self.remote };
+        idle.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns whether no write is unsettled, so that a command starts on its future's first poll.
+    pub(crate) fn are_settled(&self) -> bool {
+        self.unsettled.borrow().is_empty()
+    }
+
+    /// Executes a batch on one shard, and returns the result of each step. If this server is that
+    /// shard's leader, `local` holds one of the batch's slots, the term, and the client's retry
+    /// order.
+    ///
+    /// # Errors
+    /// Returns the error reply for the client if the service does not answer by `deadline`.
+    pub(crate) async fn execute<S: Store<Clerk = C>>(
+        self: &Arc<Self>,
+        store: &S,
+        (shard, local): (usize, Option<(u16, Term, &RetryOrder)>),
+        batch: Batch,
+        deadline: Instant,
+    ) -> Result<Vec<Frame>, Frame> {
+        if !self.are_settled() {
+            let mut unsettled = self.unsettled.subscribe();
+            let settled = unsettled.wait_for(|shards| !shards.contains_key(&shard));
+            if timeout_at(deadline, settled).await.is_err() {
+                return Err(Frame::Error(NOT_DONE.into()));
+            }
+        }
+        let reused = self.idle(local.is_some()).pop();
+        let mut clerk = reused.unwrap_or_else(|| store.clerk());
+        let is_read = batch.steps.iter().all(Step::is_read);
+        let no_op = (!is_read).then(|| Batch::no_op(&batch.routing_key));
+        let turn = async {
+            if let Some((.., retry_order)) = local {
+                retry_order.wait_for_turn().await;
+            }
+        };
+        let Ok(output) = timeout_at(deadline, S::submit_in_turn(&mut clerk, batch, turn)).await
+        else {
+            let Some(no_op) = no_op else {
+                self.idle(false).push(clerk);
+                return Err(Frame::Error(NOT_DONE.into()));
+            };
+            self.unsettled.send_modify(|shards| *shards.entry(shard).or_default() += 1);
+            tokio::spawn(self.clone().settle::<S>(shard, clerk, no_op));
+            return Err(Frame::Error(UNCERTAIN.into()));
+        };
+        if let Some(no_op) = no_op.filter(|_| output.len() > PIPELINED_REPLY_BYTES_MAX) {
+            // Every server keeps the reply to a clerk's last write, so make that a short one.
+            let clerks = self.clone();
+            tokio::spawn(async move {
+                S::submit(&mut clerk, no_op).await;
+                clerks.idle(false).push(clerk);
+            });
+        } else {
+            self.idle(local.is_some_and(|(slot, term, _)| store.leader_term(slot) == Some(term)))
+                .push(clerk);
+        }
+        let mut rest = output.as_str();
+        Ok(block_if_large(output.len(), || iter::from_fn(|| Frame::read(&mut rest)).collect()))
+    }
+
+    async fn settle<S: Store<Clerk = C>>(
+        self: Arc<Self>,
+        shard: usize,
+        mut clerk: C,
+        no_op: Batch,
+    ) {
+        let turn = self.settling.acquire().await;
+        S::submit(&mut clerk, no_op).await;
+        drop(turn);
+        self.idle(false).push(clerk);
+        self.unsettled.send_modify(|shards| {
+            let count = shards.get_mut(&shard).expect("the write was counted");
+            *count -= 1;
+            if *count == 0 {
+                shards.remove(&shard);
+            }
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::{
+        sync::atomic::{AtomicI64, AtomicU64, Ordering},
+        time::Duration,
+    };
+
+    use tokio::sync::Notify;
+
+    use super::*;
+    use crate::{Group, Node};
+
+    /// A store whose clerks reply with their own number. A batch for the key `wait` blocks until
+    /// the test releases it.
+    #[derive(Default)]
+    struct NumberingStore {
+        clerks: AtomicI64,
+        release: Arc<Notify>,
+        /// The executed batches, each with the number of its clerk.
+        executed: Executed,
+        term: AtomicU64,
+    }
+
+    type Executed = Arc<Mutex<Vec<(i64, Batch)>>>;
+
+    impl Store for NumberingStore {
+        type Clerk = (i64, Arc<Notify>, Executed);
+        const TRIES_LOCAL_FIRST: bool = true;
+
+        fn clerk(&self) -> Self::Clerk {
+            (
+                self.clerks.fetch_add(1, Ordering::Relaxed),
+                self.release.clone(),
+                self.executed.clone(),
+            )
+        }
+
+        async fn submit((number, release, executed): &mut Self::Clerk, batch: Batch) -> String {
+            if batch.routing_key == "wait" {
+                release.notified().await;
+            }
+            executed.lock().expect("not poisoned").push((*number, batch));
+            let mut answer = String::new();
+            Frame::Integer(*number).write(&mut answer);
+            answer
+        }
+
+        fn leader_term(&self, _: u16) -> Option<Term> {
+            Some(self.term.load(Ordering::Relaxed))
+        }
+
+        async fn groups(&self) -> Vec<Group> {
+            Vec::new()
+        }
+
+        async fn status(&self) -> Node {
+            Node::default()
+        }
+    }
+
+    fn write(key: &str) -> Batch {
+        Batch { routing_key: key.into(), steps: vec![Step::Take(key.into())] }
+    }
+
+    async fn execute(
+        store: &NumberingStore,
+        clerks: &Arc<ClerkPool<<NumberingStore as Store>::Clerk>>,
+        route: (usize, Option<(u16, Term, &RetryOrder)>),
+        batch: Batch,
+    ) -> Result<i64, String> {
+        let deadline = Instant::now() + Duration::from_secs(1);
+        match clerks
+            .execute(store, route, batch, deadline)
+            .await
+            .map(|mut answers| answers.remove(0))
+        {
+            Ok(Frame::Integer(number)) => Ok(number),
+            Err(Frame::Error(error_reply)) => Err(error_reply),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// After a write has timed out, its clerk submits a no-op, which makes the write outdated.
+    /// Until then no command starts on that shard, while other shards continue.
+    #[tokio::test(start_paused = true)]
+    async fn an_uncertain_write_is_settled_before_the_next_command() {
+        let (store, clerks) = (NumberingStore::default(), Arc::default());
+        let execute_write = |shard, key| execute(&store, &clerks, (shard, None), write(key));
+        assert_eq!(execute_write(0, "wait").await, Err(UNCERTAIN.into()));
+        assert_eq!(execute_write(0, "k").await, Err(NOT_DONE.into()));
+        assert_eq!(execute_write(1, "k").await, Ok(1));
+        store.release.notify_one();
+        assert_eq!(execute_write(0, "k").await, Ok(0), "the clerk is idle again");
+        let no_op = Batch::no_op("wait");
+        assert_eq!(
+            *store.executed.lock().expect("not poisoned"),
+            [(1, write("k")), (0, no_op), (0, write("k"))]
+        );
+    }
+
+    /// A read changes nothing, so its outcome is never uncertain.
+    #[tokio::test(start_paused = true)]
+    async fn a_read_that_times_out_needs_no_settling() {
+        let (store, clerks) = (NumberingStore::default(), Arc::default());
+        let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
+        assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_DONE.into()));
+        assert_eq!(execute(&store, &clerks, (0, None), write("k")).await, Ok(0));
+    }
+
+    /// Pipelined commands keep their order only if their clerks try this server first, so a clerk
+    /// that may have found another leader must not be used for them.
+    #[tokio::test(start_paused = true)]
+    async fn a_clerk_that_may_know_another_leader_is_pooled_separately() {
+        let (store, clerks) = (NumberingStore::default(), Arc::default());
+        let retry_order = RetryOrder::default();
+        let execute_write = |term: Option<Term>| {
+            execute(&store, &clerks, (0, term.map(|term| (0, term, &retry_order))), write("k"))
+        };
+        // The term has ended by the time the reply arrives.
+        store.term.store(2, Ordering::Relaxed);
+        assert_eq!(execute_write(Some(1)).await, Ok(0));
+        assert_eq!(execute_write(Some(2)).await, Ok(1), "clerk 0 may try another server first");
+        for _ in 0..2 {
+            assert_eq!(
+                execute_write(None).await,
+                Ok(0),
+                "a clerk must be reused, because its session is kept forever"
+            );
+        }
+        assert_eq!(execute_write(Some(2)).await, Ok(1));
+    }
+}

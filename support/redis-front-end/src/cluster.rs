@@ -1,0 +1,245 @@
+//! Describes the servers in Redis Cluster's terms: slots, and the addresses of their owners.
+
+use std::{fmt::Write, time::Duration};
+
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::{Frame, Group, Node, Store, text};
+
+/// The number of slots into which Redis Cluster divides all keys.
+pub const SLOTS: u16 = 16384;
+
+/// How often to check whether a leader has been elected.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Returns the Redis Cluster slot of a key. If the key has a `{hash tag}`, only the tag counts.
+pub fn slot(key: &str) -> u16 {
+    redis_protocol::redis_keyslot(&text::to_bytes(key))
+}
+
+/// Returns a `MOVED` redirect to the slot's leader. Waits until `deadline` for one to be elected.
+pub(crate) async fn moved<S: Store>(store: &S, slot: u16, deadline: Instant) -> Frame {
+    let has_slot = |group: &Group| group.slots.iter().any(|slots| slots.contains(&slot));
+    let groups = groups_with_leaders(store, has_slot, deadline).await;
+    let leader =
+        groups.iter().find(|group| has_slot(group)).and_then(|group| redis_address(leader(group)?));
+    Frame::Error(match leader {
+        Some((host, port)) => format!("MOVED {slot} {host}:{port}"),
+        None => {
+            "CLUSTERDOWN the group of this key has no leader; the command was not executed".into()
+        }
+    })
+}
+
+/// Returns the groups once every relevant group has a leader, or as they are at `deadline`. Some
+/// clients never ask again after a reply without a leader, so it is better to wait for the
+/// election.
+pub(crate) async fn groups_with_leaders<S: Store>(
+    store: &S,
+    is_relevant: impl Fn(&Group) -> bool,
+    deadline: Instant,
+) -> Vec<Group> {
+    let have_leaders = |groups: &[Group]| {
+        let mut relevant = groups.iter().filter(|group| is_relevant(group)).peekable();
+        relevant.peek().is_some() && relevant.all(|group| leader(group).is_some())
+    };
+    let mut groups = store.groups().await;
+    let poll_again = async || {
+        sleep(POLL_INTERVAL).await;
+        store.groups().await
+    };
+    while !have_leaders(&groups)
+        && let Ok(newer) = timeout_at(deadline, poll_again()).await
+    {
+        groups = newer;
+    }
+    groups
+}
+
+/// Answers `CLUSTER SLOTS`: each range's first and last slot, and its servers with the leader
+/// first.
+pub(crate) fn slots(groups: &[Group]) -> Frame {
+    let ranges = groups.iter().flat_map(|group| {
+        let servers = || {
+            master_first(group).filter_map(|server| {
+                let (host, port) = redis_address(server)?;
+                Some(Frame::Array(vec![
+                    Frame::bulk(host),
+                    Frame::Integer(port),
+                    Frame::bulk(server.name.clone()),
+                ]))
+            })
+        };
+        group.slots.iter().map(move |slots| {
+            let bounds = [slots.start(), slots.end()].map(|&slot| Frame::Integer(slot.into()));
+            Frame::Array(bounds.into_iter().chain(servers()).collect())
+        })
+    });
+    Frame::Array(ranges.collect())
+}
+
+/// Answers `CLUSTER SHARDS`: each group's slots, and a description of its servers.
+pub(crate) fn shards(groups: &[Group]) -> Frame {
+    let groups = groups.iter().map(|group| {
+        let bounds = group.slots.iter().flat_map(|slots| [*slots.start(), *slots.end()]);
+        let bounds = bounds.map(|slot| Frame::Integer(slot.into())).collect();
+        let servers = master_first(group).enumerate();
+        let servers =
+            servers.filter_map(|(position, node)| describe(node, position == 0)).collect();
+        Frame::map([("slots", Frame::Array(bounds)), ("nodes", Frame::Array(servers))])
+    });
+    Frame::Array(groups.collect())
+}
+
+/// Answers `CLUSTER NODES` with one line per server. `own` is the name of this server.
+pub(crate) fn nodes(groups: &[Group], own: &str) -> Frame {
+    let mut lines = String::new();
+    for group in groups {
+        for server in &group.servers {
+            let Some((host, port)) = redis_address(server) else { continue };
+            let (name, term) = (&server.name, server.term);
+            let myself = if name == own { "myself," } else { "" };
+            let master = master(group).map_or("-", |master| &master.name);
+            let (role, master_name) =
+                if name == master { ("master", "-") } else { ("slave", master) };
+            let link = if server.is_down { "disconnected" } else { "connected" };
+            write!(
+                lines,
+                "{name} {host}:{port}@{port} {myself}{role} {master_name} 0 0 {term} {link}"
+            )
+            .expect("writing to memory cannot fail");
+            for slots in group.slots.iter().filter(|_| role == "master") {
+                write!(lines, " {}-{}", slots.start(), slots.end())
+                    .expect("writing to memory cannot fail");
+            }
+            lines.push('\n');
+        }
+    }
+    Frame::Bulk(lines)
+}
+
+/// Answers `CLUSTER INFO`, which reports whether all slots are served.
+pub(crate) fn info(groups: &[Group]) -> Frame {
+    let served =
+        groups.iter().filter(|group| leader(group).is_some()).flat_map(|group| &group.slots);
+    let served: usize = served.map(ExactSizeIterator::len).sum();
+    let state = if served == usize::from(SLOTS) { "ok" } else { "fail" };
+    let servers: usize = groups.iter().map(|group| group.servers.len()).sum();
+    let groups = groups.iter().filter(|group| !group.slots.is_empty()).count();
+    let term = groups.iter().filter_map(|group| Some(leader(group)?.term)).max().unwrap_or(0);
+    Frame::Bulk(format!(
+        "cluster_state:{state}\r\ncluster_slots_assigned:{served}\r\ncluster_slots_ok:{served}\r\n\
+         cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{servers}\r\ncluster_size:{groups}\r\n\
+         cluster_current_epoch:{term}\r\ncluster_my_epoch:{term}\r\n"
+    ))
+}
+
+fn describe(server: &Node, is_master: bool) -> Option<Frame> {
+    let (host, port) = redis_address(server)?;
+    let role = if is_master { "master" } else { "replica" };
+    let fields = [
+        ("id", Frame::bulk(server.name.clone())),
+        ("port", Frame::Integer(port)),
+        ("ip", Frame::bulk(host.clone())),
+        ("endpoint", Frame::bulk(host)),
+        ("role", Frame::bulk(role)),
+        ("replication-offset", Frame::Integer(server.last_applied as i64)),
+        ("health", Frame::bulk(if server.is_down { "fail" } else { "online" })),
+    ];
+    Some(Frame::map(fields))
+}
+
+fn leader(group: &Group) -> Option<&Node> {
+    group.servers.iter().filter(|server| server.is_leader()).max_by_key(|server| server.term)
+}
+
+/// Returns the leader or, during an election, the previous one. Redis does the same, and some
+/// clients give up if a group has no master.
+fn master(group: &Group) -> Option<&Node> {
+    leader(group).or(group.servers.first())
+}
+
+/// Returns the group's servers, with the master first.
+fn master_first(group: &Group) -> impl Iterator<Item = &Node> {
+    let master = master(group);
+    let is_master = move |server: &&Node| master.is_some_and(|master| master.name == server.name);
+    master.into_iter().chain(group.servers.iter().filter(move |server| !is_master(server)))
+}
+
+fn redis_address(server: &Node) -> Option<(String, i64)> {
+    split_address(server.address.as_deref()?)
+}
+
+/// Splits an address into host and port. Clients expect an IPv6 address without brackets.
+fn split_address(address: &str) -> Option<(String, i64)> {
+    let (host, port) = address.rsplit_once(':')?;
+    Some((host.trim_matches(['[', ']']).to_owned(), port.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_address_has_no_brackets() {
+        assert_eq!(split_address("[fd00::7]:6379"), Some(("fd00::7".into(), 6379)));
+        assert_eq!(split_address("kv-0.example:6379"), Some(("kv-0.example".into(), 6379)));
+    }
+
+    fn server(name: &str, role: &str) -> Node {
+        Node::for_test(name, role, "10.0.0.7:6379")
+    }
+
+    /// The replies show which slots are not served, and which server is down.
+    #[test]
+    fn a_group_without_a_leader_fails() {
+        let groups =
+            [(0..=9999, "leader"), (10000..=SLOTS - 1, "follower")].map(|(slots, role)| {
+                let servers = vec![server("a", role), server("b", "down")];
+                Group { slots: vec![slots], servers }
+            });
+        let Frame::Bulk(answer) = info(&groups) else { panic!("expected a bulk string") };
+        assert!(answer.contains("state:fail") && answer.contains("slots_ok:10000"), "{answer}");
+        let Frame::Bulk(answer) = info(&groups[..1]) else { panic!("expected a bulk string") };
+        assert!(answer.contains("state:fail"), "some slots have no owner: {answer}");
+        assert!(answer.contains("cluster_size:1"), "{answer}");
+        let answer = format!("{:?}", shards(&groups[..1]));
+        let health = answer.split("Bulk(\"health\"), Bulk(\"").skip(1);
+        let health: Vec<_> = health.filter_map(|rest| rest.split('"').next()).collect();
+        assert_eq!(health, ["online", "fail"], "the leader comes first: {answer}");
+    }
+
+    /// Clients must send the commands for a slot to its leader only.
+    #[test]
+    fn only_the_leader_has_slots() {
+        let group = |servers: [(&str, &str); 3]| {
+            let servers = servers.map(|(name, role)| server(name, role)).into();
+            Group { slots: vec![0..=99], servers }
+        };
+        // During an election, the previous leader is reported as the master.
+        let Frame::Bulk(answer) =
+            nodes(&[group([("b", "down"), ("a", "candidate"), ("c", "follower")])], "a")
+        else {
+            panic!("expected a bulk string")
+        };
+        assert!(
+            answer.contains("b 10.0.0.7:6379@6379 master - 0 0 3 disconnected 0-99\n"),
+            "{answer}"
+        );
+        let group = group([("a", "follower"), ("b", "leader"), ("c", "down")]);
+        let answer = format!("{:?}", slots(std::slice::from_ref(&group)));
+        let names: Vec<_> =
+            ["b", "a", "c"].iter().filter_map(|name| answer.find(&format!("{name:?}"))).collect();
+        assert!(
+            names.len() == 3 && names.is_sorted(),
+            "clients treat the first server as the leader: {answer}"
+        );
+        let Frame::Bulk(answer) = nodes(&[group], "a") else { panic!("expected a bulk string") };
+        let lines = [
+            "a 10.0.0.7:6379@6379 myself,slave b 0 0 3 connected",
+            "b 10.0.0.7:6379@6379 master - 0 0 3 connected 0-99",
+            "c 10.0.0.7:6379@6379 slave b 0 0 3 disconnected",
+        ];
+        assert!(answer.lines().eq(lines), "{answer}");
+    }
+}

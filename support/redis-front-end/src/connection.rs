@@ -1,0 +1,181 @@
+//! Serves one client's connection: reads its commands, pipelines them, and sends the replies.
+
+#[cfg(test)]
+mod tests;
+
+use std::{collections::HashMap, io, iter, mem, pin::Pin, sync::Arc, time::Duration};
+
+use bytes::{Bytes, BytesMut};
+use futures::{
+    future::{MaybeDone, maybe_done},
+    poll,
+};
+use tokio::{
+    io::{AsyncRead, AsyncWrite, AsyncWriteExt, ReadHalf, WriteHalf, split},
+    sync::RwLockReadGuard,
+};
+
+use crate::{
+    Frame, Store, block_if_large,
+    client::Client,
+    dispatcher::{Dispatcher, LocalOrder, Pending, Reply, Retry},
+    encode::{self, Version},
+    reader::CommandReader,
+    retry_order::RetryOrder,
+};
+
+/// The most commands of one client that are in flight at a time.
+const IN_FLIGHT_MAX: usize = 1024;
+/// How long to keep reading after a protocol error, so that the client can finish sending and then
+/// read the error.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A reply that may not be ready yet.
+type Awaited<'a> = MaybeDone<Pending<'a>>;
+
+/// The commands of one client whose replies have not been sent yet.
+struct Pipeline<'a, S: Store, W> {
+    dispatcher: &'a Dispatcher<S>,
+    writer: WriteHalf<W>,
+    output: BytesMut,
+    replies: Vec<(Awaited<'a>, Version, Option<Retry<'a>>)>,
+    retry_order: &'a RetryOrder,
+    /// The slots that have commands in flight, and how those commands are ordered.
+    slots: HashMap<u16, LocalOrder>,
+    /// Delays the server's shutdown until the replies have been sent.
+    shutdown_lock: Option<RwLockReadGuard<'a, ()>>,
+}
+
+impl<S: Store> Dispatcher<S> {
+    /// Serves a client until it disconnects. Its commands run concurrently whenever that cannot
+    /// change their results.
+    ///
+    /// # Errors
+    /// Returns an error if the connection fails or the client violates the protocol.
+    pub async fn serve(self: Arc<Self>, stream: impl AsyncRead + AsyncWrite) -> io::Result<()> {
+        let (reader, writer) = split(stream);
+        let (mut reader, mut client) = (CommandReader::new(reader), Client::new());
+        let retry_order = RetryOrder::default();
+        let mut pipeline = Pipeline {
+            dispatcher: &*self,
+            writer,
+            output: BytesMut::new(),
+            replies: Vec::new(),
+            retry_order: &retry_order,
+            slots: HashMap::new(),
+            shutdown_lock: None,
+        };
+        loop {
+            let next = reader.next();
+            match next {
+                Ok(Some((args, _))) if args.is_empty() => {}
+                Ok(Some((args, since))) if !client.has_quit => {
+                    let bytes = args.iter().map(|word| word.len() + size_of::<Bytes>()).sum();
+                    let is_pipelined = !pipeline.slots.is_empty();
+                    let (slots, reply) = block_if_large(bytes, || {
+                        self.begin((&mut client, &retry_order), &args, since, is_pipelined)
+                    });
+                    pipeline.add(&mut reader, slots, (reply, client.version)).await?;
+                }
+                // More input may arrive while the replies are sent.
+                Ok(_) if !pipeline.replies.is_empty() => pipeline.finish(&mut reader).await?,
+                Ok(_) => {
+                    if client.has_quit || !reader.read().await? {
+                        return Ok(());
+                    }
+                }
+                Err(error) => {
+                    let error_reply = MaybeDone::Done(Frame::Error(error.0.clone()));
+                    pipeline.replies.push((error_reply, client.version, None));
+                    pipeline.finish(&mut reader).await?;
+                    reader.drain(DRAIN_TIMEOUT).await;
+                    return Err(io::Error::new(io::ErrorKind::InvalidData, error));
+                }
+            }
+        }
+    }
+}
+
+impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
+    /// Starts a command, after waiting for any earlier commands that it could overtake.
+    async fn add(
+        &mut self,
+        reader: &mut CommandReader<ReadHalf<W>>,
+        slots: Vec<(u16, LocalOrder)>,
+        (reply, version): (Reply<'a>, Version),
+    ) -> io::Result<()> {
+        // Two writes to one slot keep their order if this server appends both to its own log. If
+        // they are forwarded, or if one of them is a read, one could overtake the other.
+        let may_overtake = |(slot, local_order): &(u16, LocalOrder)| {
+            self.slots
+                .get(slot)
+                .is_some_and(|before| before != local_order || local_order.is_none())
+        };
+        let is_alone = matches!(reply, Reply::Alone(_));
+        if is_alone || self.replies.len() == IN_FLIGHT_MAX || slots.iter().any(may_overtake) {
+            self.finish(reader).await?;
+        }
+        self.slots.extend(slots);
+        if self.shutdown_lock.is_none() {
+            self.shutdown_lock = Some(self.dispatcher.shutdown_lock.read().await);
+        }
+        let (mut reply, retry) = match reply {
+            Reply::Ready(answer) => (MaybeDone::Done(answer), None),
+            Reply::Pending(future) | Reply::Alone(future) => (maybe_done(future), None),
+            Reply::Pipelined(future, retry) => (maybe_done(future), Some(retry)),
+        };
+        // If this server is the leader, the first poll appends the command to the log.
+        let is_started = !is_alone && self.dispatcher.clerks.are_settled();
+        if is_started {
+            _ = poll!(&mut reply);
+        }
+        self.replies.push((reply, version, retry));
+        if !is_started {
+            self.wait(reader).await;
+        }
+        Ok(())
+    }
+
+    async fn wait(&mut self, reader: &mut CommandReader<ReadHalf<W>>) {
+        reader
+            .read_during(
+                self.retry_order.wait_for(self.replies.iter_mut().map(|(reply, ..)| reply)),
+            )
+            .await;
+    }
+
+    /// Waits for all replies, and sends them.
+    async fn finish(&mut self, reader: &mut CommandReader<ReadHalf<W>>) -> io::Result<()> {
+        self.wait(reader).await;
+        let mut has_retried = false;
+        for (mut reply, version, retry) in mem::take(&mut self.replies) {
+            let is_postponed =
+                Pin::new(&mut reply).output_mut().is_some_and(|answer| answer.is_postponed());
+            // A later read is repeated too, so that it does not return an older value than the
+            // retry.
+            if let Some(retry) = retry.filter(|retry| is_postponed || has_retried && retry.is_read)
+            {
+                has_retried = true;
+                self.send(reader).await?;
+                reply = maybe_done(retry.command);
+                reader.read_during(self.retry_order.wait_for(iter::once(&mut reply))).await;
+            }
+            let answer = Pin::new(&mut reply).take_output().expect("the reply was awaited above");
+            let output = &mut self.output;
+            block_if_large(answer.size(), move || encode::write(&answer, version, output));
+        }
+        self.slots.clear();
+        self.send(reader).await?;
+        self.shutdown_lock = None;
+        Ok(())
+    }
+
+    /// Sends the answers that have been encoded so far.
+    async fn send(&mut self, reader: &mut CommandReader<ReadHalf<W>>) -> io::Result<()> {
+        let send = async {
+            self.writer.write_all_buf(&mut self.output).await?;
+            self.writer.flush().await
+        };
+        reader.read_during(send).await
+    }
+}

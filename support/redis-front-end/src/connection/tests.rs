@@ -1,0 +1,364 @@
+//! Tests of pipelining, against a store in which each command takes a given time.
+
+use std::{collections::VecDeque, future::ready, sync::Mutex};
+
+use tokio::{
+    io::{AsyncReadExt, duplex},
+    time::Instant,
+};
+
+use super::*;
+use crate::{Batch, ClientOptions, Group, Node, ShutdownLock, Term};
+
+const SECOND: Duration = Duration::from_secs(1);
+/// The time limit for a write in these tests.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
+
+/// A store in which each command takes the next duration from `times`. `SHARDED` makes it behave
+/// like Lab 4.
+#[derive(Clone, Default)]
+struct SlowStore<const SHARDED: bool> {
+    times: Arc<Mutex<VecDeque<Duration>>>,
+    /// The completed commands. Each is identified by the number of durations that remained after
+    /// it.
+    done: Arc<Mutex<Vec<usize>>>,
+    term: Option<Term>,
+    /// Whether every command fails locally and has to be retried at another server.
+    fails: bool,
+    size_limit: Option<usize>,
+    /// The successive results of `groups`. After the last one, there are no groups.
+    groups: Arc<Mutex<VecDeque<Vec<Group>>>>,
+}
+
+impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
+    type Clerk = Self;
+    const TRIES_LOCAL_FIRST: bool = true;
+    const IS_SHARDED: bool = SHARDED;
+
+    fn clerk(&self) -> Self {
+        self.clone()
+    }
+
+    async fn submit(clerk: &mut Self, batch: Batch) -> String {
+        Self::submit_in_turn(clerk, batch, ready(())).await
+    }
+
+    async fn submit_in_turn(
+        SlowStore { times, done, fails, .. }: &mut Self,
+        _: Batch,
+        turn: impl Future<Output = ()> + Send,
+    ) -> String {
+        let (number, time) = {
+            let mut times = times.lock().expect("not poisoned");
+            let time = times.pop_front().expect("no more commands than times");
+            (times.len(), time)
+        };
+        tokio::time::sleep(time).await;
+        if *fails {
+            turn.await;
+        }
+        done.lock().expect("not poisoned").push(number);
+        "+".into()
+    }
+
+    fn leader_term(&self, _: u16) -> Option<Term> {
+        self.term
+    }
+
+    async fn groups(&self) -> Vec<Group> {
+        self.groups.lock().expect("not poisoned").pop_front().unwrap_or_default()
+    }
+
+    async fn status(&self) -> Node {
+        Node::default()
+    }
+
+    fn size_limit(&self) -> Option<usize> {
+        self.size_limit
+    }
+
+    fn has_room(&self, bytes: usize) -> bool {
+        self.size_limit.is_none_or(|limit| bytes <= limit)
+    }
+}
+
+fn dispatcher<const SHARDED: bool>(
+    store: SlowStore<SHARDED>,
+) -> Arc<Dispatcher<SlowStore<SHARDED>>> {
+    dispatcher_with(store, false)
+}
+
+fn dispatcher_with<const SHARDED: bool>(
+    store: SlowStore<SHARDED>,
+    redirect: bool,
+) -> Arc<Dispatcher<SlowStore<SHARDED>>> {
+    let options = ClientOptions { redirect, write_timeout: WRITE_TIMEOUT };
+    Arc::new(Dispatcher::new(store, options, ShutdownLock::default()))
+}
+
+/// Sends the commands in one pipeline, and returns the lines of the replies.
+async fn answers<const SHARDED: bool>(store: SlowStore<SHARDED>, commands: &[&str]) -> Vec<String> {
+    answers_of(dispatcher(store), commands).await
+}
+
+async fn answers_of<const SHARDED: bool>(
+    dispatcher: Arc<Dispatcher<SlowStore<SHARDED>>>,
+    commands: &[&str],
+) -> Vec<String> {
+    let (mut client, server) = duplex(1 << 20);
+    tokio::spawn(dispatcher.serve(server));
+    client
+        .write_all((commands.join("\r\n") + "\r\nQUIT\r\n").as_bytes())
+        .await
+        .expect("the buffer has room");
+    let mut answers = String::new();
+    let result =
+        tokio::time::timeout(10 * WRITE_TIMEOUT, client.read_to_string(&mut answers)).await;
+    result.expect("the server disconnects").expect("the server replies");
+    answers.lines().map(str::to_owned).collect()
+}
+
+/// Pipelines commands that take the given times, and returns the order in which they complete.
+async fn order(term: Option<Term>, commands: &[&str], seconds: &[u32]) -> Vec<usize> {
+    let times = Arc::new(Mutex::new(seconds.iter().map(|&seconds| seconds * SECOND).collect()));
+    let store = SlowStore::<false> { times, term, ..SlowStore::default() };
+    answers(store.clone(), commands).await;
+    let left = store.done.lock().expect("not poisoned").clone();
+    left.into_iter().map(|left| commands.len() - 1 - left).collect()
+}
+
+/// Earlier commands take longer here, so they would be overtaken if they ran concurrently.
+#[tokio::test(start_paused = true)]
+async fn commands_for_one_key_keep_their_order() {
+    let (set, get) = ("SET k v", "GET k");
+    assert_eq!(order(Some(1), &[set, get, get], &[1, 0, 0]).await, [0, 1, 2]);
+    assert_eq!(order(Some(1), &[set, get, set], &[2, 1, 0]).await, [0, 1, 2]);
+    assert_eq!(order(None, &[set, set], &[1, 0]).await, [0, 1], "at a follower");
+    assert_eq!(
+        order(Some(1), &["MSET j v k v", get], &[1, 0]).await,
+        [0, 1],
+        "the second of two keys"
+    );
+    assert_eq!(order(Some(1), &[set, "DBSIZE", set], &[2, 1, 0]).await, [0, 1, 2], "all keys");
+}
+
+/// All three commands fail locally, in reverse order, and must be retried in their original order.
+#[tokio::test(start_paused = true)]
+async fn commands_keep_their_order_when_the_leader_changes() {
+    let times = Arc::new(Mutex::new([3, 2, 1].map(|seconds| seconds * SECOND).into()));
+    let store = SlowStore::<false> { times, term: Some(1), fails: true, ..SlowStore::default() };
+    assert_eq!(answers(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await.len(), 4);
+    assert_eq!(*store.done.lock().expect("not poisoned"), [2, 1, 0], "the commands were reordered");
+}
+
+/// A large command does not reach the log on its first poll, so a later command must wait for it.
+#[tokio::test(start_paused = true)]
+async fn nothing_overtakes_a_large_command() {
+    let large = format!("*3\r\n$6\r\nAPPEND\r\n$1\r\nk\r\n$300000\r\n{}", "v".repeat(300_000));
+    let order = order(Some(1), &[&large, "APPEND k x"], &[1, 0]).await;
+    assert_eq!(order, [0, 1]);
+}
+
+/// Each command takes a second, so the total time shows how many ran concurrently.
+#[tokio::test(start_paused = true)]
+async fn independent_commands_run_concurrently() {
+    for (commands, seconds) in [
+        (&["SET a 1", "SET b 1", "GET c"][..], 1),
+        (&["SET a 1", "SET a 2"], 1),
+        (&["SET a 1", "SET b 1", "GET b", "GET a"], 2),
+    ] {
+        let times = Arc::new(Mutex::new(vec![SECOND; commands.len()].into()));
+        let start = Instant::now();
+        answers(SlowStore::<false> { times, term: Some(1), ..SlowStore::default() }, commands)
+            .await;
+        assert_eq!(start.elapsed().as_secs(), seconds, "{commands:?}");
+    }
+}
+
+/// The client sends another megabyte after a protocol error, and never disconnects. It must receive
+/// the error, and the server must eventually close the connection.
+#[tokio::test(start_paused = true)]
+async fn a_client_can_read_a_protocol_error_after_it_has_finished_sending() {
+    let (mut client, server) = duplex(1 << 10);
+    let connection = tokio::spawn(dispatcher(SlowStore::<false>::default()).serve(server));
+    client.write_all(b"*1\r\n:1\r\n").await.expect("the server reads");
+    client.write_all(&[0; 1 << 20]).await.expect("the server keeps reading");
+    let (mut answer, start) = (String::new(), Instant::now());
+    let result = tokio::time::timeout(2 * DRAIN_TIMEOUT, client.read_to_string(&mut answer)).await;
+    result.expect("the server hangs up").expect("it is text");
+    assert!(answer.starts_with("-ERR Protocol error"), "{answer}");
+    assert!(start.elapsed() <= DRAIN_TIMEOUT);
+    connection.await.expect("not poisoned").expect_err("the connection ends with a protocol error");
+}
+
+/// A command that is rejected for lack of time must not be executed, because the client may retry
+/// it. Here an earlier command uses up all the time.
+#[tokio::test(start_paused = true)]
+async fn a_command_past_its_deadline_is_not_started() {
+    // The second duration is for the no-op that settles the write.
+    let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT, Duration::ZERO].into()));
+    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let answers = answers(store.clone(), &["SET k v", "GET k"]).await;
+    assert!(answers[0].starts_with("-UNCERTAIN "), "{answers:?}");
+    assert!(answers[1].starts_with("-CLUSTERDOWN "), "{answers:?}");
+    // The same must hold after reads, which need no settling.
+    let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT; 4].into()));
+    let store = SlowStore::<false> { times: times.clone(), ..SlowStore::default() };
+    let answers = self::answers(store, &["GET k", "GET k", "SET k v"]).await;
+    assert!(answers[2].starts_with("-CLUSTERDOWN "), "{answers:?}");
+    assert_eq!(times.lock().expect("not poisoned").len(), 2, "only the reads should have started");
+}
+
+/// A follower forwards one command at a time. The second arrives after one second and waits for the
+/// first, and that wait must count towards its deadline.
+#[tokio::test(start_paused = true)]
+async fn a_deadline_is_measured_from_the_arrival_of_the_command() {
+    let times = Arc::new(Mutex::new([3 * SECOND, 3 * SECOND, Duration::ZERO].into()));
+    let (mut client, server) = duplex(1 << 10);
+    tokio::spawn(dispatcher(SlowStore::<false> { times, ..SlowStore::default() }).serve(server));
+    let start = Instant::now();
+    client.write_all(b"SET k 1\r\n").await.expect("the buffer has room");
+    tokio::time::sleep(SECOND).await;
+    client.write_all(b"SET k 2\r\n").await.expect("the buffer has room");
+    let mut answers = [0; "+OK\r\n-UNCERTAIN".len()];
+    client.read_exact(&mut answers).await.expect("the server replies");
+    assert_eq!(
+        (&answers, start.elapsed().as_secs()),
+        (b"+OK\r\n-UNCERTAIN", (SECOND + WRITE_TIMEOUT).as_secs())
+    );
+}
+
+/// The connection's buffer is too small for both the commands and the replies, so the server must
+/// keep reading while it sends.
+#[tokio::test(start_paused = true)]
+async fn a_client_may_send_everything_before_it_reads() {
+    let (mut client, server) = duplex(1 << 10);
+    tokio::spawn(dispatcher(SlowStore::<false>::default()).serve(server));
+    let input = "PING abc\r\n".repeat(10_000) + "QUIT\r\n";
+    let wrote = tokio::time::timeout(SECOND, client.write_all(input.as_bytes())).await;
+    wrote.expect("client and server are deadlocked").expect("the server reads");
+    let mut answers = String::new();
+    client.read_to_string(&mut answers).await.expect("the server replies");
+    assert_eq!(answers, "$3\r\nabc\r\n".repeat(10_000) + "+OK\r\n");
+}
+
+/// A huge pipeline must not use unlimited memory and clerks. Each command takes a second.
+#[tokio::test(start_paused = true)]
+async fn the_number_of_commands_in_flight_is_limited() {
+    let times = Arc::new(Mutex::new(vec![SECOND; 2 * IN_FLIGHT_MAX + 1].into()));
+    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    // Writes to one key run concurrently. The first batch contains only the input of the first
+    // read.
+    let (commands, start) = (["SET a 1"; 2 * IN_FLIGHT_MAX + 1], Instant::now());
+    assert_eq!(answers(store, &commands).await.len(), commands.len() + 1);
+    assert_eq!(start.elapsed().as_secs(), 3, "the last one waits for the others");
+}
+
+/// A transaction is atomic, so it is rejected if one command spans two slots, or if two commands
+/// use different slots.
+#[tokio::test(start_paused = true)]
+async fn a_transaction_across_slots_is_rejected() {
+    let store = SlowStore::<true> { term: Some(1), ..SlowStore::default() };
+    let refused = answers(store.clone(), &["MULTI", "SET a 1", "MSET a 1 b 2", "EXEC"]).await;
+    assert_eq!(refused[..2], ["+OK", "+QUEUED"]);
+    assert!(
+        refused[2].starts_with("-CROSSSLOT ") && refused[3].starts_with("-EXECABORT "),
+        "{refused:?}"
+    );
+    let refused = answers(store, &["MULTI", "SET a 1", "SET b 2", "EXEC"]).await;
+    assert!(refused[3].starts_with("-CROSSSLOT "), "{refused:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_transaction_may_have_no_keys() {
+    let answers =
+        answers(SlowStore::<true>::default(), &["MULTI", "EXEC", "MULTI", "PING", "EXEC"]).await;
+    assert_eq!(answers, ["+OK", "*0", "+OK", "+QUEUED", "*1", "+PONG", "+OK"]);
+}
+
+/// The second of three writes seems to exceed the size limit, and checking that takes a second. The
+/// third write must wait for it.
+#[tokio::test(start_paused = true)]
+async fn nothing_overtakes_a_write_to_a_store_that_seems_full() {
+    let times = Arc::new(Mutex::new([0, 1, 0, 0].map(|seconds| seconds * SECOND).into()));
+    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let commands = ["SET a 12345", "SET k 12345", "SET k x"];
+    let answers = answers_of(
+        dispatcher_with(SlowStore { size_limit: Some(10), ..store.clone() }, false),
+        &commands,
+    )
+    .await;
+    assert_eq!(answers, ["+OK"; 4]);
+    assert_eq!(
+        *store.done.lock().expect("not poisoned"),
+        [3, 2, 1, 0],
+        "the commands were reordered"
+    );
+}
+
+/// Each reply uses the protocol version that applied when its command arrived, and commands after
+/// `QUIT` are ignored.
+#[tokio::test(start_paused = true)]
+async fn hello_and_quit_affect_only_later_commands() {
+    let times = Arc::new(Mutex::new([Duration::ZERO].into()));
+    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let answers =
+        answers(store, &["CONFIG GET x", "HELLO 3", "CONFIG GET x", "QUIT", "SET k v"]).await;
+    assert_eq!(
+        (&*answers[0], &answers[answers.len() - 2..]),
+        ("*0", &["%0".to_owned(), "+OK".to_owned()][..])
+    );
+}
+
+/// A shutdown must neither cut off a reply nor let a new command start, because the client would
+/// retry a command that was already executed.
+#[tokio::test(start_paused = true)]
+async fn a_shutdown_waits_for_replies_and_blocks_new_commands() {
+    let times = Arc::new(Mutex::new([Duration::ZERO].into()));
+    let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
+    let (dispatcher, (mut client, server)) = (dispatcher(store.clone()), duplex(16));
+    tokio::spawn(dispatcher.clone().serve(server));
+    client
+        .write_all(format!("PING {}\r\n", "x".repeat(100)).as_bytes())
+        .await
+        .expect("the server reads");
+    tokio::time::sleep(SECOND).await;
+    assert!(
+        dispatcher.shutdown_lock.try_write().is_err(),
+        "half of the reply has not been sent yet"
+    );
+    client.read_exact(&mut [0; "$100\r\n\r\n".len() + 100]).await.expect("an answer");
+    let shutdown = dispatcher.shutdown_lock.write().await;
+    client.write_all(b"SET k v\r\n").await.expect("the buffer has room");
+    tokio::time::sleep(SECOND).await;
+    assert!(
+        store.done.lock().expect("not poisoned").is_empty(),
+        "a command was executed during the shutdown"
+    );
+    drop(shutdown);
+    client.read_exact(&mut [0; "+OK\r\n".len()]).await.expect("an answer");
+}
+
+/// With redirects enabled, a follower executes nothing. The key's group first has a leader on the
+/// second query, then there are no groups, and finally this server is the leader.
+#[tokio::test(start_paused = true)]
+async fn a_client_is_sent_to_the_leader_of_its_key() {
+    let group = |slots, role, port| Group {
+        slots: vec![slots],
+        servers: vec![Node::for_test("a", role, &format!("10.0.0.7:{port}"))],
+    };
+    let groups_with = |role| vec![group(0..=7628, "leader", 1), group(7629..=16383, role, 2)];
+    let store = SlowStore::<true> {
+        times: Arc::new(Mutex::new([Duration::ZERO].into())),
+        groups: Arc::new(Mutex::new([groups_with("candidate"), groups_with("leader")].into())),
+        ..SlowStore::default()
+    };
+    let ask = async |term| {
+        let store = SlowStore { term, ..store.clone() };
+        answers_of(dispatcher_with(store, true), &["SET k v"]).await.remove(0)
+    };
+    assert_eq!(ask(None).await, "-MOVED 7629 10.0.0.7:2");
+    assert!(ask(None).await.starts_with("-CLUSTERDOWN "));
+    assert!(store.done.lock().expect("not poisoned").is_empty());
+    assert_eq!(ask(Some(1)).await, "+OK");
+}

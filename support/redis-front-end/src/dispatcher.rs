@@ -1,0 +1,290 @@
+//! Routes each command to this server, to the leader or to a redirect, and sets its deadline.
+
+use std::{
+    future::Future,
+    mem,
+    pin::Pin,
+    slice,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+    vec,
+};
+
+use bytes::Bytes;
+use tokio::{sync::RwLock, time::Instant};
+
+use crate::{
+    Batch, Frame, Step, Store, Term,
+    clerk_pool::{ClerkPool, NOT_DONE},
+    client::{Client, QueuedCommand, Task},
+    cluster,
+    limits::LARGE_BYTES,
+    parse,
+    retry_order::RetryOrder,
+};
+
+/// The time limit for a read. It can be generous, because a client may safely repeat a read.
+pub const READ_TIMEOUT: Duration = Duration::from_secs(4);
+/// The additional time that a write gets for each megabyte.
+const TIME_PER_MEGABYTE: Duration = Duration::from_millis(500);
+/// The reply to a write that was not executed for lack of space.
+const STORE_FULL: &str =
+    "OOM this store is full: its keys and values have reached --store-bytes-max";
+
+/// The settings that affect Redis clients.
+#[derive(Clone, Copy, Debug)]
+pub struct ClientOptions {
+    /// Whether to redirect clients to the leader with `MOVED`, instead of forwarding their
+    /// commands.
+    pub redirect: bool,
+    /// The time limit for a write. If a client times out earlier and retries, its write is executed
+    /// twice.
+    pub write_timeout: Duration,
+}
+
+/// Is read-locked while a client's commands are in flight. Taking the write lock waits for their
+/// replies, and prevents new commands from starting.
+pub type ShutdownLock = Arc<RwLock<()>>;
+
+/// Executes the commands of all Redis clients of one server.
+pub struct Dispatcher<S: Store> {
+    pub(crate) store: S,
+    pub(crate) options: ClientOptions,
+    pub(crate) clerks: Arc<ClerkPool<S::Clerk>>,
+    pub(crate) shutdown_lock: ShutdownLock,
+    /// The bytes written through this server since it last asked its group for the store's size.
+    /// The local state may not include them yet.
+    pub(crate) recently_written: AtomicUsize,
+}
+
+/// The slots of a command's keys, and the current term if this server is their leader.
+struct Route {
+    slots: Vec<u16>,
+    leader_term: Option<Term>,
+}
+
+/// If this server executes a command itself: the term, and whether the command is a read (which may
+/// bypass the log). Commands for one slot keep their order only if these are equal.
+pub(crate) type LocalOrder = Option<(Term, bool)>;
+
+/// A command that is executed when this future is polled.
+pub(crate) type Pending<'a> = Pin<Box<dyn Future<Output = Frame> + Send + 'a>>;
+
+/// A reply, or a future that produces it.
+pub(crate) enum Reply<'a> {
+    Ready(Frame),
+    Pending(Pending<'a>),
+    /// Like `Pending`, but no other command of the client may be in flight at the same time.
+    Alone(Pending<'a>),
+    /// A pipelined command, which is [postponed](Answer::postponed) if its reply is large.
+    Pipelined(Pending<'a>, Retry<'a>),
+}
+
+/// A second attempt at a postponed command, to be run after the earlier replies have been sent.
+pub(crate) struct Retry<'a> {
+    pub(crate) command: Pending<'a>,
+    pub(crate) is_read: bool,
+}
+
+impl<S: Store> Dispatcher<S> {
+    /// Creates the dispatcher of a server.
+    pub fn new(store: S, options: ClientOptions, shutdown_lock: ShutdownLock) -> Self {
+        let (clerks, recently_written) = (Arc::default(), AtomicUsize::new(0));
+        Dispatcher { store, options, clerks, shutdown_lock, recently_written }
+    }
+
+    /// Returns the deadline of a read that arrived at `since`.
+    pub(crate) fn read_deadline(&self, since: Instant) -> Instant {
+        since + READ_TIMEOUT.max(self.options.write_timeout)
+    }
+
+    /// Parses a command that arrived at `since`, and returns its slots and its reply.
+    /// `is_pipelined` means that other commands of this client are in flight.
+    pub(crate) fn begin<'a>(
+        &'a self,
+        (client, retry_order): (&mut Client, &'a RetryOrder),
+        args: &[Bytes],
+        since: Instant,
+        is_pipelined: bool,
+    ) -> (Vec<(u16, LocalOrder)>, Reply<'a>) {
+        let task = client.handle(parse(args));
+        let arrival = (since, client.reads_anywhere);
+        match task {
+            Task::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
+            Task::Global(global_command) => {
+                (Vec::new(), Reply::Alone(Box::pin(self.global_command(global_command, since))))
+            }
+            Task::Data(mut step, format) if client.is_in_transaction() => {
+                let reply = match self.route(slice::from_mut(&mut step), arrival) {
+                    Ok(_) => Reply::Ready(client.queue(QueuedCommand::Data(step, format))),
+                    Err(error_reply) => {
+                        client.abort_transaction();
+                        error_reply
+                    }
+                };
+                (Vec::new(), reply)
+            }
+            Task::Data(step, format) => self.begin_data(
+                vec![step],
+                arrival,
+                retry_order,
+                is_pipelined,
+                move |mut answers| format.apply(answers.next().unwrap_or(Frame::Null)),
+            ),
+            Task::Transaction(commands) => {
+                let (mut steps, mut rest) = (Vec::new(), Vec::new());
+                for command in commands {
+                    match command {
+                        QueuedCommand::Data(step, format) => {
+                            steps.push(step);
+                            rest.push(Ok(format));
+                        }
+                        QueuedCommand::Immediate(answer) => rest.push(Err(answer)),
+                    }
+                }
+                self.begin_data(steps, arrival, retry_order, is_pipelined, move |mut answers| {
+                    let answers = rest.into_iter().map(|command| match command {
+                        Ok(format) => format.apply(answers.next().unwrap_or(Frame::Null)),
+                        Err(answer) => answer,
+                    });
+                    Frame::Array(answers.collect())
+                })
+            }
+        }
+    }
+
+    /// Like [`Dispatcher::begin_steps`], but keeps a pipeline from holding many large replies at once.
+    fn begin_data<'a>(
+        &'a self,
+        steps: Vec<Step>,
+        arrival: (Instant, bool),
+        retry_order: &'a RetryOrder,
+        is_pipelined: bool,
+        to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Clone + Send + 'a,
+    ) -> (Vec<(u16, LocalOrder)>, Reply<'a>) {
+        let is_read = steps.iter().all(Step::is_read);
+        if !is_pipelined || !is_read && steps.iter().all(|step| step.values_returned() == 0) {
+            return self.begin_steps(steps, arrival, retry_order, false, to_reply);
+        }
+        let (mut slots, first) =
+            match self.begin_steps(steps.clone(), arrival, retry_order, true, to_reply.clone()) {
+                (slots, Reply::Pending(first)) => (slots, first),
+                answered => return answered,
+            };
+        if !is_read {
+            // Later commands for these slots must wait, or they could overtake the retry.
+            slots.iter_mut().for_each(|(_, local_order)| *local_order = None);
+        }
+        let command = Box::pin(async move {
+            match self
+                .begin_steps(steps, (Instant::now(), arrival.1), retry_order, false, to_reply)
+                .1
+            {
+                Reply::Ready(answer) => answer,
+                Reply::Pending(answer) | Reply::Alone(answer) | Reply::Pipelined(answer, _) => {
+                    answer.await
+                }
+            }
+        });
+        (slots, Reply::Pipelined(first, Retry { command, is_read }))
+    }
+
+    /// Prepares to execute `steps` atomically. `to_reply` converts their results to the reply.
+    fn begin_steps<'a>(
+        &'a self,
+        mut steps: Vec<Step>,
+        arrival: (Instant, bool),
+        retry_order: &'a RetryOrder,
+        is_pipelined: bool,
+        to_reply: impl FnOnce(vec::IntoIter<Frame>) -> Frame + Send + 'a,
+    ) -> (Vec<(u16, LocalOrder)>, Reply<'a>) {
+        if steps.is_empty() {
+            return (Vec::new(), Reply::Ready(to_reply(Vec::new().into_iter())));
+        }
+        let is_read = steps.iter().all(Step::is_read);
+        let new_bytes = steps.iter().map(Step::new_bytes).sum();
+        let deadline = match arrival {
+            (since, _) if is_read => self.read_deadline(since),
+            (since, _) => {
+                since + self.options.write_timeout + TIME_PER_MEGABYTE * (new_bytes >> 20) as u32
+            }
+        };
+        let recently_written =
+            self.recently_written.fetch_add(new_bytes, Ordering::Relaxed) + new_bytes;
+        let seems_full = new_bytes > 0 && !self.store.has_room(recently_written);
+        if Instant::now() >= deadline {
+            return (Vec::new(), Reply::Ready(Frame::Error(NOT_DONE.into())));
+        }
+        let Route { slots, leader_term } = match self.route(&mut steps, arrival) {
+            Ok(route) => route,
+            Err(error_reply) => return (Vec::new(), error_reply),
+        };
+        let slot = slots[0];
+        for key in steps.iter_mut().flat_map(Step::keys) {
+            *key = self.store.stored_key(mem::take(key), slot);
+        }
+        let routing_key = steps
+            .iter_mut()
+            .flat_map(Step::keys)
+            .next()
+            .map_or_else(String::new, |key| key.clone());
+        if is_pipelined || !is_read {
+            steps.insert(0, Step::Limits { is_pipelined });
+        }
+        let batch = Batch { routing_key, steps };
+        let appends_on_first_poll = S::TRIES_LOCAL_FIRST && !seems_full && new_bytes < LARGE_BYTES;
+        let local_order = leader_term.filter(|_| appends_on_first_poll).map(|term| (term, is_read));
+        let reply = Reply::Pending(Box::pin(async move {
+            if seems_full {
+                match self.is_full(&batch.routing_key, new_bytes, deadline).await {
+                    Some(false) => {}
+                    Some(true) => return Frame::Error(STORE_FULL.into()),
+                    None => return Frame::Error(NOT_DONE.into()),
+                }
+            }
+            let local_order = leader_term.map(|term| (slot, term, retry_order));
+            match self
+                .clerks
+                .execute(&self.store, (S::shard(slot), local_order), batch, deadline)
+                .await
+            {
+                Ok(answers) if answers.first().is_some_and(Frame::is_postponed) => {
+                    Frame::postponed()
+                }
+                Ok(answers) => to_reply(answers.into_iter()),
+                Err(error_reply) => error_reply,
+            }
+        }));
+        (slots.into_iter().map(|slot| (slot, local_order)).collect(), reply)
+    }
+
+    /// Returns the slots of the steps' keys, and whether this server is their leader.
+    ///
+    /// # Errors
+    /// Returns the reply for the client if the keys span several slots of a sharded store, or if
+    /// the client must be redirected.
+    fn route(
+        &self,
+        steps: &mut [Step],
+        (since, reads_anywhere): (Instant, bool),
+    ) -> Result<Route, Reply<'_>> {
+        let slots: Vec<u16> =
+            steps.iter_mut().flat_map(Step::keys).map(|key| cluster::slot(key)).collect();
+        let first = slots[0];
+        if S::IS_SHARDED && slots.iter().any(|slot| *slot != first) {
+            let message = "CROSSSLOT Keys in request don't hash to the same slot";
+            return Err(Reply::Ready(Frame::Error(message.into())));
+        }
+        let leader_term = self.store.leader_term(first);
+        let may_forward =
+            !self.options.redirect || (reads_anywhere && steps.iter().all(Step::is_read));
+        if leader_term.is_none() && !may_forward {
+            let deadline = self.read_deadline(since);
+            return Err(Reply::Pending(Box::pin(cluster::moved(&self.store, first, deadline))));
+        }
+        Ok(Route { slots, leader_term })
+    }
+}

@@ -1,0 +1,67 @@
+//! Serves the Redis protocol (RESP) on top of a replicated key/value store.
+//!
+//! This crate knows nothing about Raft. It translates Redis commands into [`Step`]s, and gives them
+//! to a [`Store`], which executes each [`Batch`] of steps exactly once. The real servers of Labs 3
+//! and 4 implement that trait in `kvraft::real_server`.
+//!
+//! A command such as `SET k v` passes through these modules:
+//!
+//! | module | job |
+//! | --- | --- |
+//! | `connection` | serves one client, and decides which of its commands may run concurrently |
+//! | `reader`, `parser`, `inline` | split the incoming bytes into lists of arguments |
+//! | `command`, `command_table` | [`parse`] the arguments into a [`Command`] |
+//! | `client` | tracks the connection's state, and queues the commands of a transaction |
+//! | `dispatcher` | routes the command, and sets its deadline |
+//! | `clerk_pool`, `retry_order` | submit it to the store, and handle timeouts and retries |
+//! | `frame`, `encode` | represent and encode the reply |
+//!
+//! `global` executes the commands that name no key, such as `SCAN` and `INFO`, and `cluster`
+//! describes the servers to Redis Cluster clients.
+
+#![warn(clippy::disallowed_methods)]
+
+mod clerk_pool;
+mod client;
+mod cluster;
+mod command;
+mod command_table;
+mod connection;
+mod dispatcher;
+mod encode;
+mod frame;
+mod glob;
+mod global;
+mod inline;
+pub mod limits;
+mod parser;
+mod reader;
+mod retry_order;
+mod step;
+mod store;
+pub mod text;
+
+pub use cluster::{SLOTS, slot};
+pub use command::{Command, GlobalCommand, ReplyFormat, parse};
+pub use dispatcher::{ClientOptions, Dispatcher, READ_TIMEOUT, ShutdownLock};
+pub use frame::{ErrorReply, Frame};
+pub use step::{Batch, Condition, Step};
+pub use store::{Group, Node, Store, Term};
+use tokio::{
+    runtime::{Handle, RuntimeFlavor},
+    task::block_in_place,
+};
+
+/// The reply to a client that exceeds the connection limit.
+pub const TOO_MANY_CLIENTS: &str = "-ERR max number of clients reached\r\n";
+
+/// Calls `work`, which processes `bytes` bytes. If that many take a long time, the runtime first
+/// moves this thread's other tasks to another thread.
+pub fn block_if_large<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
+    if bytes < limits::LARGE_BYTES
+        || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread
+    {
+        return work();
+    }
+    block_in_place(work)
+}

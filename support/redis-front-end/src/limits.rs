@@ -1,0 +1,28 @@
+//! The size limits of commands, values and replies. They count bytes as a Redis client sees them.
+
+/// The largest command or transaction. It becomes one log entry, of which a server holds several
+/// copies.
+pub const COMMAND_BYTES_MAX: usize = 32 << 20;
+/// The most arguments in a command or transaction. Even an empty one takes memory.
+pub const ARGUMENTS_MAX: usize = 1 << 20;
+
+/// The size from which data is large enough to keep a thread or a connection busy for a while.
+pub const LARGE_BYTES: usize = 256 << 10;
+
+// The state machine applies the next three. A change would make it replay old logs differently, so
+// it needs a new kind of step.
+
+/// The largest value.
+pub const VALUE_BYTES_MAX: usize = 32 << 20;
+/// The most bytes of keys and values in one reply.
+pub const REPLY_BYTES_MAX: usize = 32 << 20;
+/// The largest reply that is held in memory together with those of other pipelined commands.
+pub const PIPELINED_REPLY_BYTES_MAX: usize = 64 << 10;
+
+pub(crate) const TRANSACTION_TOO_LARGE: &str =
+    "ERR transaction would exceed 32 MiB or 1048576 arguments";
+/// The reply to an append that would exceed [`VALUE_BYTES_MAX`].
+pub const VALUE_TOO_LARGE: &str = "ERR value would exceed 32 MiB";
+/// The result of a step that would exceed [`REPLY_BYTES_MAX`].
+pub const REPLY_TOO_LARGE: &str = "ERR reply would exceed 32 MiB";
+pub(crate) const TOO_MANY_KEYS: &str = "ERR the names of all keys exceed 32 MiB: use SCAN";

@@ -1,0 +1,131 @@
+//! The interface between the front end and a replicated key/value service.
+
+use std::ops::RangeInclusive;
+
+use crate::Batch;
+
+/// Identifies one period of leadership. A later leader has a higher term.
+pub type Term = u64;
+
+/// One server of a replicated key/value service, which can also reach the other servers.
+///
+/// The defaults of the provided methods suit a service with a single shard and no size limit.
+pub trait Store: Send + Sync + 'static {
+    /// A client of the whole service, which executes one batch at a time.
+    type Clerk: Send + 'static;
+
+    /// Whether a clerk that has never had a reply from another server tries this server first. On
+    /// the leader, the first poll of [`Store::submit`] then appends the batch to the log, so
+    /// pipelined commands keep their order without waiting for each other.
+    const TRIES_LOCAL_FIRST: bool;
+
+    /// Whether different slots may belong to different groups. If so, all keys of a command must
+    /// have the same slot, as in Redis Cluster.
+    const IS_SHARDED: bool = false;
+
+    /// Creates a clerk.
+    fn clerk(&self) -> Self::Clerk;
+
+    /// Executes a batch exactly once, retrying forever. Returns the results of its steps, each
+    /// encoded by [`Frame::write`](crate::Frame::write).
+    fn submit(clerk: &mut Self::Clerk, batch: Batch) -> impl Future<Output = String> + Send;
+
+    /// Like [`Store::submit`], for a command in a pipeline. If [`Store::TRIES_LOCAL_FIRST`] is set,
+    /// the clerk must wait for `turn` before it tries another server, so that retries keep their
+    /// order.
+    fn submit_in_turn(
+        clerk: &mut Self::Clerk,
+        batch: Batch,
+        _turn: impl Future<Output = ()> + Send,
+    ) -> impl Future<Output = String> + Send {
+        Self::submit(clerk, batch)
+    }
+
+    /// Converts a client's key, which belongs to `slot`, to the key that the service stores.
+    fn stored_key(&self, key: String, _slot: u16) -> String {
+        key
+    }
+
+    /// Converts a stored key back to the client's key.
+    fn client_key(stored: &str) -> &str {
+        stored
+    }
+
+    /// Returns one element per shard: the prefix of its stored keys if this server's group owns the
+    /// shard, and `None` otherwise.
+    fn routing_keys(&self) -> Vec<Option<String>> {
+        vec![Some(String::new())]
+    }
+
+    /// Returns the shard of a slot, as an index into [`Store::routing_keys`].
+    fn shard(_slot: u16) -> usize {
+        0
+    }
+
+    /// Returns the current term if this server is the leader of the group that owns `slot`.
+    fn leader_term(&self, slot: u16) -> Option<Term>;
+
+    /// Returns all groups, with their slots and servers.
+    fn groups(&self) -> impl Future<Output = Vec<Group>> + Send;
+
+    /// Returns the status of this server.
+    fn status(&self) -> impl Future<Output = Node> + Send;
+
+    /// Returns the limit on the total size of this group's keys and values, in bytes.
+    fn size_limit(&self) -> Option<usize> {
+        None
+    }
+
+    /// Returns whether `bytes` more would fit, according to this server's possibly stale state.
+    fn has_room(&self, _bytes: usize) -> bool {
+        true
+    }
+}
+
+/// A group of servers that replicate the same keys.
+#[derive(Clone, Debug)]
+pub struct Group {
+    /// The slots that the group owns.
+    pub slots: Vec<RangeInclusive<u16>>,
+    /// The servers whose status is known, with the most recent leader first.
+    pub servers: Vec<Node>,
+}
+
+/// The status of one server.
+#[derive(Clone, Debug, Default)]
+pub struct Node {
+    /// The server's name in the cluster.
+    pub name: String,
+    /// The server's role, such as `leader` or `follower`.
+    pub role: String,
+    /// Whether the server has failed to answer, so that the other fields are its last known ones.
+    pub is_down: bool,
+    /// The latest term that the server has seen.
+    pub term: Term,
+    /// The highest log index that the server knows to be committed.
+    pub commit_index: u64,
+    /// The highest log index that the server has applied.
+    pub last_applied: u64,
+    /// The address for Redis clients, if the server accepts them.
+    pub address: Option<String>,
+}
+
+impl Node {
+    /// Returns whether the server believes that it is the leader.
+    pub(crate) fn is_leader(&self) -> bool {
+        self.role == "leader"
+    }
+
+    /// Creates the status of a server. The role `down` marks a server that does not answer.
+    #[cfg(test)]
+    pub(crate) fn for_test(name: &str, role: &str, address: &str) -> Node {
+        Node {
+            name: name.into(),
+            role: role.into(),
+            is_down: role == "down",
+            term: 3,
+            address: Some(address.into()),
+            ..Node::default()
+        }
+    }
+}
