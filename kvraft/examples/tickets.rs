@@ -1,4 +1,5 @@
-//! A replicated service of one's own, which hands out the numbers 1, 2, 3 …: `cargo run -p kvraft --example tickets`.
+//! An example of a custom replicated service, which hands out the numbers 1, 2, 3 and so on. Run it
+//! with `cargo run -p kvraft --example tickets`.
 
 use kvraft::{Clerk, Server, StateMachine};
 use labgob::{DecodeError, Decoder};
@@ -14,7 +15,7 @@ struct Tickets {
     last: u64,
 }
 
-/// The one command: the next number.
+/// The only command, which takes the next number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Take;
 
@@ -37,7 +38,7 @@ impl StateMachine for Tickets {
     }
 }
 
-/// A connection from a server or client to a server.
+/// Returns an endpoint through which a server or client calls server `to`.
 fn connect(net: &Network, from: &str, to: usize) -> End {
     let end = net.make_end(format!("{from} to {to}"));
     net.connect(format!("{from} to {to}"), format!("server {to}"));

@@ -74,7 +74,7 @@ pub struct Identity {
 
 impl Identity {
     /// Creates the identity of a new client, with a random ID.
-    #[expect(clippy::new_without_default, reason = "no two are the same")]
+    #[expect(clippy::new_without_default, reason = "every identity is different")]
     pub fn new() -> Self {
         Identity { id: rand::random(), serial: 0 }
     }
@@ -94,13 +94,13 @@ pub struct Group<E> {
     pub(crate) servers: Vec<E>,
     /// The server that answered last, as an index into `servers`.
     pub(crate) leader: usize,
-    patience: Patience,
+    timer: AttemptTimer,
 }
 
 impl<E: Clone> Group<E> {
     /// Creates a group from one endpoint per server, in any order.
     pub fn new(servers: Vec<E>) -> Self {
-        Group { servers, leader: 0, patience: Patience::default() }
+        Group { servers, leader: 0, timer: AttemptTimer::default() }
     }
 
     // lab: 3A
@@ -112,7 +112,7 @@ impl<E: Clone> Group<E> {
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
         for _ in 0..self.servers.len() {
-            if let Some(answer) = self.ask_patiently(&ask).await {
+            if let Some(answer) = self.ask_leader(&ask).await {
                 return Some(answer);
             }
             self.leader = (self.leader + 1) % self.servers.len();
@@ -123,12 +123,12 @@ impl<E: Clone> Group<E> {
     // lab: 3A, helper
     /// Tries the presumed leader, and tries it once more if the RPC fails. A lost message is no
     /// reason to think that the leader has changed.
-    pub(crate) async fn ask_patiently<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
+    pub(crate) async fn ask_leader<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,
     {
         for _ in 0..2 {
-            match self.patience.wait_for(pin!(ask(self.servers[self.leader].clone()))).await {
+            match self.timer.wait_for(pin!(ask(self.servers[self.leader].clone()))).await {
                 Some(Ok(Some(answer))) => return Some(answer),
                 Some(Err(_)) => {}
                 Some(Ok(None)) | None => break,
@@ -141,9 +141,9 @@ impl<E: Clone> Group<E> {
 /// The timeout timer that all of a clerk's attempts share. Resetting a timer is almost free,
 /// whereas creating one per attempt would take a tenth of the clerk's CPU time.
 #[derive(Debug, Default)]
-struct Patience(Option<Pin<Box<Sleep>>>);
+struct AttemptTimer(Option<Pin<Box<Sleep>>>);
 
-impl Patience {
+impl AttemptTimer {
     /// Returns the result of an attempt, or `None` if the server is silent for [`ANSWER_TIMEOUT`].
     async fn wait_for<T>(&mut self, attempt: Pin<&mut impl Future<Output = T>>) -> Option<T> {
         let timer = self.0.get_or_insert_with(|| Box::pin(sleep(ANSWER_TIMEOUT)));
@@ -151,7 +151,7 @@ impl Patience {
     }
 }
 
-impl Clone for Patience {
+impl Clone for AttemptTimer {
     fn clone(&self) -> Self {
         Self::default()
     }

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_commands_do() {
+    fn get_put_and_append_work() {
         let mut kv = Kv::default();
         assert_eq!(get(&mut kv, "a"), "");
         kv.apply(Command::Append { key: "a".into(), value: "1".into() });

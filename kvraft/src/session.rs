@@ -208,11 +208,11 @@ mod tests {
     }
 
     fn value(kv: &mut ExactlyOnce<Kv>) -> String {
-        kv.apply(get(99, u64::MAX)).expect("a read of the newest serial number is carried out")
+        kv.apply(get(99, u64::MAX)).expect("the highest serial number is never outdated")
     }
 
     #[test]
-    fn a_repetition_is_answered_and_not_carried_out() {
+    fn a_duplicate_is_answered_but_not_executed() {
         let mut kv = ExactlyOnce::new(Kv::default());
         assert_eq!(kv.apply(append(1, 1, "a")), kv.apply(append(1, 1, "a")));
         assert_eq!(value(&mut kv), "a");
@@ -227,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn a_very_late_repetition_is_not_carried_out() {
+    fn an_outdated_request_is_not_executed() {
         let mut kv = ExactlyOnce::new(Kv::default());
         kv.apply(append(1, 1, "a"));
         kv.apply(append(1, 2, "b"));
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repeated_read_sees_the_present_and_a_late_one_moves_nothing_back() {
+    fn a_retried_read_is_executed_again_unless_it_is_outdated() {
         let mut kv = ExactlyOnce::new(Kv::default());
         kv.apply(append(1, 1, "a"));
         assert_eq!(kv.apply(get(1, 2)).as_deref(), Some("a"));
@@ -249,12 +249,12 @@ mod tests {
     }
 
     #[test]
-    fn the_memory_survives_a_snapshot() {
+    fn the_session_table_survives_a_snapshot() {
         let mut kv = ExactlyOnce::new(Kv::default());
         kv.apply(append(1, 1, "a"));
         let mut snapshot = Vec::new();
         // Take the snapshot from a copy, as a real server does.
-        kv.copy().expect("it has copies").snapshot(&mut snapshot);
+        kv.copy().expect("the map can be copied").snapshot(&mut snapshot);
         let mut restored = ExactlyOnce::new(Kv::default());
         let mut decoder = Decoder::new(&snapshot);
         restored.restore(&mut decoder).expect("its own snapshot");

@@ -160,14 +160,14 @@ mod tests {
     }
 
     #[test]
-    fn another_command_at_the_index_is_no_answer() {
+    fn another_command_at_the_index_fails_the_caller() {
         let (mut waiting, mut receivers) = three();
         waiting.applied(4, &entry("41"), "not four");
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
     }
 
     #[test]
-    fn only_the_submitted_entry_has_its_command_here() {
+    fn only_the_submitted_entry_has_a_cached_command() {
         let (mut waiting, _receivers) = three();
         assert_eq!(waiting.command(4, &entry("41")), None);
         assert_eq!(waiting.command(5, &entry("40")), None);
@@ -203,14 +203,14 @@ mod tests {
     }
 
     #[test]
-    fn old_news_of_an_earlier_term_ends_no_wait_of_a_later_one() {
+    fn a_report_about_an_earlier_term_affects_no_caller() {
         let (mut waiting, mut receivers) = three();
         waiting.lead_changed(1, false);
         assert_eq!(answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
-    fn an_index_given_again_ends_the_waits_from_there_on() {
+    fn reusing_an_index_fails_the_callers_from_there_on() {
         let (mut waiting, mut receivers) = three();
         let mut replaced = waiting.wait((5, 4), entry("51"), None);
         assert_eq!(answers(&mut receivers), [None, Some(Err(NotLeader)), Some(Err(NotLeader))]);
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_killed_server_answers_everybody() {
+    fn a_killed_server_answers_all_callers() {
         let (mut waiting, mut receivers) = three();
         waiting.closed();
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)); 3]);

@@ -1,4 +1,4 @@
-//! What people say wrong to a server: a sentence, an exit code, and nothing lost.
+//! Tests of the `kvserver` program: its error messages, exit codes, settings and shutdown.
 
 use std::{
     fs,
@@ -21,77 +21,83 @@ use tokio::{
 };
 
 #[derive(Parser)]
-struct Line {
+struct Arguments {
     #[command(flatten)]
     settings: Settings,
 }
 
 #[track_caller]
-fn refused(arguments: &[&str], code: i32, words: &str) {
+fn assert_refused(arguments: &[&str], code: i32, message: &str) {
     let output = Command::new(env!("CARGO_BIN_EXE_kvserver"))
         .args(arguments)
         .output()
-        .expect("it can be started");
+        .expect("the program starts");
     let text = String::from_utf8_lossy(&output.stderr);
-    assert!(text.contains(words), "{arguments:?}: {text}");
-    assert!(text.lines().all(|line| line.matches(words).count() < 2), "it is said twice: {text}");
+    assert!(text.contains(message), "{arguments:?}: {text}");
+    assert!(
+        text.lines().all(|line| line.matches(message).count() < 2),
+        "the message is repeated: {text}"
+    );
     assert_eq!(output.status.code(), Some(code), "{text}");
     assert!(!text.contains("panicked"), "{text}");
 }
 
-/// Goal: each mistake is named. Method: make it.
 #[test]
-fn a_mistake_is_named_and_ends_with_its_code() {
-    let listener = TcpListener::bind("127.0.0.1:0").expect("any port");
+fn invalid_arguments_are_explained() {
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("kv.toml");
     let path = file.to_str().expect("UTF-8");
-    refused(&["--id", "3", "--peers", "a:1,b:1"], 2, "there is no peer 3");
-    refused(&["--id", "0"], 2, "--peers");
-    let taken = listener.local_addr().expect("bound").to_string();
-    refused(&["--id", "0", "--peers", &taken], 1, "in use");
-    refused(&["--id", "0", "--peers", "127.0.0.1:0", "--listen", &taken], 1, "in use");
-    refused(&["--id", "0", "--peers", "no.such.host.invalid:1"], 2, "no.such.host.invalid");
-    refused(&["--id", "0", "--peers", "0.0.0.0:0"], 2, "--insecure");
-    refused(&["--id", "0", "--peers", "127.0.0.1:0", "--redis", "0.0.0.0:0"], 2, "--insecure");
-    refused(&["--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"], 2, "no blanks");
-    refused(&["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"], 2, "ca.pem");
-    refused(&["--config", "nowhere.toml"], 2, "nowhere.toml");
-    fs::write(&file, "id = ").expect("written");
-    refused(&["--config", path], 2, "line 1");
-    fs::write(&file, "id = 0\npears = ['a:1']\n").expect("written");
-    refused(&["--config", path], 2, "--peers");
-    refused(&["--config", path], 2, &format!("{path}: unexpected argument '--pears'"));
-    fs::write(&file, "id = 'x'\npeers = ['a:1']\n").expect("written");
-    refused(&["--config", path], 2, &format!("{path}: invalid value 'x'"));
-    refused(&["--config", path, "--id", "y"], 2, "error: invalid value 'y'");
+    assert_refused(&["--id", "3", "--peers", "a:1,b:1"], 2, "there is no peer 3");
+    assert_refused(&["--id", "0"], 2, "--peers");
+    let taken = listener.local_addr().expect("the socket is bound").to_string();
+    assert_refused(&["--id", "0", "--peers", &taken], 1, "in use");
+    assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--listen", &taken], 1, "in use");
+    assert_refused(&["--id", "0", "--peers", "no.such.host.invalid:1"], 2, "no.such.host.invalid");
+    assert_refused(&["--id", "0", "--peers", "0.0.0.0:0"], 2, "--insecure");
+    assert_refused(
+        &["--id", "0", "--peers", "127.0.0.1:0", "--redis", "0.0.0.0:0"],
+        2,
+        "--insecure",
+    );
+    assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"], 2, "no blanks");
+    assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"], 2, "ca.pem");
+    assert_refused(&["--config", "nowhere.toml"], 2, "nowhere.toml");
+    fs::write(&file, "id = ").expect("the file can be written");
+    assert_refused(&["--config", path], 2, "line 1");
+    fs::write(&file, "id = 0\npears = ['a:1']\n").expect("the file can be written");
+    assert_refused(&["--config", path], 2, "--peers");
+    assert_refused(&["--config", path], 2, &format!("{path}: unexpected argument '--pears'"));
+    fs::write(&file, "id = 'x'\npeers = ['a:1']\n").expect("the file can be written");
+    assert_refused(&["--config", path], 2, &format!("{path}: invalid value 'x'"));
+    assert_refused(&["--config", path, "--id", "y"], 2, "error: invalid value 'y'");
 }
 
-/// Goal: a configuration is read as people's editors save it. Method: one with a byte order mark, in UTF-16, with
-/// Windows' ends of lines; blanks between addresses; a folder at home.
+/// The file has a byte order mark and Windows line endings, and is tried in UTF-8 and UTF-16. It
+/// also has a space between the addresses, and a path that starts with `~`.
 #[test]
-fn a_configuration_is_read_however_it_was_saved() {
+fn the_configuration_file_may_use_other_encodings() {
     let home = tempfile::tempdir().expect("a folder");
     let file = home.path().join("kv.toml");
     let text = "\u{feff}id = 0\r\npeers = '127.0.0.1:0, 127.0.0.2:1'\r\ndata = '~/kv'\r\n";
     let wide: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     for bytes in [text.as_bytes(), &wide] {
-        fs::write(&file, bytes).expect("written");
+        fs::write(&file, bytes).expect("the file can be written");
         let mut server = Command::new(env!("CARGO_BIN_EXE_kvserver"));
         server.arg("--config=~/kv.toml").env("HOME", home.path()).stderr(Stdio::piped());
-        let mut server = server.spawn().expect("it can be started");
-        let lines = BufReader::new(server.stderr.take().expect("it is piped")).lines();
+        let mut server = server.spawn().expect("the program starts");
+        let lines = BufReader::new(server.stderr.take().expect("the stream is piped")).lines();
         let lines: Vec<String> =
             lines.map_while(Result::ok).take_while(|line| !line.contains("listens at")).collect();
-        let runs = server.try_wait().expect("it was started").is_none();
-        server.kill().and_then(|()| server.wait()).expect("it was started");
+        let runs = server.try_wait().expect("the process can be waited for").is_none();
+        server.kill().and_then(|()| server.wait()).expect("the process can be waited for");
         assert!(runs, "{lines:#?}");
-        fs::remove_dir_all(home.path().join("kv")).expect("its folder is at home");
+        fs::remove_dir_all(home.path().join("kv"))
+            .expect("the data directory is in the home folder");
     }
 }
 
-/// Goal: no two servers write one log, and none takes the memory of another for its own. Method: the folder of a
-/// server that runs, and of one that ran.
+/// A data directory is refused while another server uses it, and if it belongs to another cluster.
 #[test]
 fn a_folder_belongs_to_one_server() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -99,87 +105,91 @@ fn a_folder_belongs_to_one_server() {
     let arguments = ["--id", "0", "--peers", "127.0.0.1:0", "--data", data];
     let mut first = Command::new(env!("CARGO_BIN_EXE_kvserver"));
     let mut first =
-        first.args(arguments).stderr(Stdio::piped()).spawn().expect("it can be started");
-    let lines = BufReader::new(first.stderr.take().expect("it is piped")).lines();
+        first.args(arguments).stderr(Stdio::piped()).spawn().expect("the program starts");
+    let lines = BufReader::new(first.stderr.take().expect("the stream is piped")).lines();
     let listens = lines.map_while(Result::ok).find(|line| line.contains("listens at"));
-    assert!(listens.is_some(), "it ends at once");
-    refused(&arguments, 1, "another process uses this folder");
+    assert!(listens.is_some(), "the server exited at once");
+    assert_refused(&arguments, 1, "another process uses this folder");
     first.kill().and_then(|()| first.wait()).expect("it runs");
-    refused(&[&arguments[..], &["--cluster", "other"]].concat(), 1, "this is the data of");
+    assert_refused(&[&arguments[..], &["--cluster", "other"]].concat(), 1, "this is the data of");
 }
 
-/// A server alone, and a Redis client of it. What the server says is to be read to its end.
-struct Alone {
+/// A group of one server, with a Redis client. The server's log must be read to its end.
+struct SingleServer {
     child: Child,
-    said: Lines<BufReader<ChildStderr>>,
+    log: Lines<BufReader<ChildStderr>>,
     client: BufReader<net::TcpStream>,
 }
 
-impl Alone {
-    fn start(mut command: Command, data: &Path) -> Alone {
+impl SingleServer {
+    fn start(mut command: Command, data: &Path) -> SingleServer {
         command
             .args(["--id", "0", "--peers", "127.0.0.1:0", "--redis", "127.0.0.1:0", "--data"])
             .arg(data);
-        let mut child = command.stderr(Stdio::piped()).spawn().expect("it can be started");
-        let mut said = BufReader::new(child.stderr.take().expect("it is piped")).lines();
-        let address = said.by_ref().map_while(Result::ok).find_map(|line| {
-            line.split_once("Redis clients may come to ").map(|(_, address)| address.to_owned())
+        let mut child = command.stderr(Stdio::piped()).spawn().expect("the program starts");
+        let mut log = BufReader::new(child.stderr.take().expect("the stream is piped")).lines();
+        let address = log.by_ref().map_while(Result::ok).find_map(|line| {
+            line.split_once("listening for Redis clients at ")
+                .map(|(_, address)| address.to_owned())
         });
-        let client = net::TcpStream::connect(address.expect("it says where")).expect("it listens");
-        Alone { child, said, client: BufReader::new(client) }
+        let client = net::TcpStream::connect(address.expect("the server logs its Redis address"))
+            .expect("the server is listening");
+        SingleServer { child, log, client: BufReader::new(client) }
     }
 
-    /// Whether it keeps a value of a kilobyte.
-    fn keeps_more(&mut self) -> bool {
-        let (said, mut answer) = (format!("SET k {}\r\n", "v".repeat(1000)), String::new());
-        let is_said = self.client.get_mut().write_all(said.as_bytes()).is_ok();
-        is_said && self.client.read_line(&mut answer).is_ok() && answer == "+OK\r\n"
+    /// Writes a value of one kilobyte, and returns whether that was acknowledged.
+    fn write_kilobyte(&mut self) -> bool {
+        let (request, mut answer) = (format!("SET k {}\r\n", "v".repeat(1000)), String::new());
+        let is_sent = self.client.get_mut().write_all(request.as_bytes()).is_ok();
+        is_sent && self.client.read_line(&mut answer).is_ok() && answer == "+OK\r\n"
     }
 
-    /// Its exit code, and the last that it said.
+    /// Waits for the server to exit. Returns its exit code and the last line of its log.
     fn end(mut self) -> (Option<i32>, String) {
-        let last = self.said.map_while(Result::ok).last().unwrap_or_default();
-        (self.child.wait().expect("it was started").code(), last)
+        let last = self.log.map_while(Result::ok).last().unwrap_or_default();
+        (self.child.wait().expect("the process can be waited for").code(), last)
     }
 }
 
-/// Goal: the log does not fill the disk, and Ctrl-C ends a server in good order. Method: writes, until there is a
-/// snapshot.
+/// The log must not fill the disk. This also checks that Ctrl-C causes a clean exit.
 #[test]
 fn a_long_log_becomes_a_snapshot() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut command = Command::new(env!("CARGO_BIN_EXE_kvserver"));
     command.args(["--log-bytes-max", "10000"]);
-    let mut server = Alone::start(command, folder.path());
+    let mut server = SingleServer::start(command, folder.path());
     let has_snapshot = || {
-        let mut files = fs::read_dir(folder.path()).expect("it is there");
+        let mut files = fs::read_dir(folder.path()).expect("it exists");
         files.any(|file| {
             file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-"))
         })
     };
-    assert!((0..1000).any(|_| server.keeps_more() && has_snapshot()), "a megabyte is in the log");
+    assert!(
+        (0..1000).any(|_| server.write_kilobyte() && has_snapshot()),
+        "no snapshot after a megabyte of writes"
+    );
     let answer = Command::new("kill").args(["-INT", &server.child.id().to_string()]).status();
     assert!(answer.is_ok_and(|status| status.success()));
     assert_eq!(server.end().0, Some(0));
 }
 
-/// Goal: no client hears that something is kept when it is not. Method: files that cannot grow.
+/// A file size limit makes the disk fail. The server must exit, and not acknowledge unsaved writes.
 #[test]
-fn a_server_whose_disk_fails_ends() {
+fn a_server_exits_when_its_disk_fails() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut command = Command::new("sh");
     let limited = "trap '' XFSZ; ulimit -f 100; exec \"$0\" \"$@\"";
     command.args(["-c", limited, env!("CARGO_BIN_EXE_kvserver")]);
-    let mut server = Alone::start(command, folder.path());
-    while server.keeps_more() {}
+    let mut server = SingleServer::start(command, folder.path());
+    while server.write_kilobyte() {}
     let (code, last) = server.end();
     assert!(code == Some(1) && last.contains("the disk has failed"), "{code:?}: {last}");
 }
 
-/// Goal: a server of which a part has failed does not go on without it. Method: its log has what it cannot read, so
-/// that nothing after that would be done.
+/// The log contains an entry that cannot be decoded, so the apply task panics. The server must not
+/// keep running without that task.
 #[test]
-fn a_server_that_panics_ends() {
+fn a_panic_makes_the_server_exit() {
     let folder = tempfile::tempdir().expect("a folder");
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
@@ -188,24 +198,25 @@ fn a_server_that_panics_ends() {
             Persister::open(folder.path(), "kv-0 of cluster lab").expect("a new folder");
         let end = Network::new(1, Latency::None).make_end("me").client();
         let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
-        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it lives");
+        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         raft.start("no command");
         persister.flushed().await;
         raft.kill();
     });
-    let (code, _) = Alone::start(Command::new(env!("CARGO_BIN_EXE_kvserver")), folder.path()).end();
+    let (code, _) =
+        SingleServer::start(Command::new(env!("CARGO_BIN_EXE_kvserver")), folder.path()).end();
     assert_eq!(code, Some(101));
 }
 
-/// Goal: two servers that were given each other's address do not vote for each other; clients are sent where people
-/// want them, and as they want it. Method: a server of two, of which the other says nothing; what it calls that one,
-/// what it tells of itself, and what it tells a client.
+/// Checks three settings on a server whose only peer is silent. Its endpoints expect the peers'
+/// names, so that swapped addresses are detected. It advertises the given Redis address, and it
+/// redirects clients instead of forwarding their commands.
 #[tokio::test(start_paused = true)]
-async fn a_server_is_what_its_settings_say() {
-    let ports = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").expect("any port"));
+async fn the_settings_take_effect() {
+    let ports = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
     let [silent, own, redis] =
-        ports.each_ref().map(|port| port.local_addr().expect("bound").to_string());
-    // That of the other server stays taken.
+        ports.each_ref().map(|port| port.local_addr().expect("the socket is bound").to_string());
+    // Keep the peer's port bound, so that no other process answers there.
     let [_other, free @ ..] = ports;
     drop(free);
     let line = [
@@ -216,7 +227,8 @@ async fn a_server_is_what_its_settings_say() {
         "--redis",
         &redis,
     ];
-    let line = Line::parse_from([&line[..], &["--peers", &format!("{silent},{own}")]].concat());
+    let line =
+        Arguments::parse_from([&line[..], &["--peers", &format!("{silent},{own}")]].concat());
     let mut place = Place::take(line.settings, "kv").await.expect("its ports are free");
     let names = place.peers.iter().map(|end| end.client::<(), ()>().server_name());
     assert_eq!(names.collect::<Vec<_>>(), ["kv-0", "kv-1"].map(|name| Some(name.to_owned())));
@@ -225,18 +237,19 @@ async fn a_server_is_what_its_settings_say() {
     let server = KvServer::start(peers, place.me, place.persister.clone(), None);
     let services =
         place.with_status(server.services(), server.raft()).expect("its ports are known");
-    let answer = status::ask(&[End::local(services.clone())]).await.remove(0).expect("it answers");
+    let answer =
+        status::ask(&[End::local(services.clone())]).await.remove(0).expect("the server answers");
     assert_eq!(answer.redis.as_deref(), Some("kv.example:6379"));
 
     let store = KvStore::new(server.raft().clone(), &services, place.peers.clone());
     place.open_redis(server.raft(), store).expect("its port is open");
-    let mut client = TcpStream::connect(redis).await.expect("it listens");
-    client.write_all(b"GET k\r\nQUIT\r\n").await.expect("it listens");
+    let mut client = TcpStream::connect(redis).await.expect("the server is listening");
+    client.write_all(b"GET k\r\nQUIT\r\n").await.expect("the server is listening");
     let mut answer = String::new();
-    client.read_to_string(&mut answer).await.expect("it answers, and hangs up");
+    client.read_to_string(&mut answer).await.expect("the server replies and disconnects");
     assert!(
-        answer.starts_with("-CLUSTERDOWN nobody leads "),
-        "it looks for another one by itself: {answer}"
+        answer.starts_with("-CLUSTERDOWN the group of this key has no leader"),
+        "the server forwarded the command: {answer}"
     );
     server.kill();
 }

@@ -1,4 +1,4 @@
-//! The controller as an ordinary value: no network, no Raft.
+//! Tests the controller's state machine directly, without a network or Raft.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ fn newest(ctrler: &mut ShardCtrler) -> Config {
     ctrler.apply(Command::Query { num: NEWEST }).expect("no query is refused")
 }
 
-/// Groups 1 and 2 have five shards each.
+/// Returns a controller in which groups 1 and 2 own five shards each.
 fn two_groups() -> ShardCtrler {
     let mut ctrler = ShardCtrler::default();
     ctrler.apply(join(&[1, 2])).expect("new groups");
@@ -84,13 +84,13 @@ fn a_group_must_have_servers() {
 }
 
 #[test]
-fn somebody_must_be_named() {
+fn a_join_or_leave_needs_at_least_one_group() {
     check_refused(join(&[]), Refusal::Nothing);
     check_refused(leave(&[]), Refusal::Nothing);
 }
 
 #[test]
-fn a_move_moves_one_shard_and_the_next_join_divides_again() {
+fn a_move_changes_one_shard_and_the_next_join_rebalances() {
     let mut ctrler = two_groups();
     for shard in 0..N_SHARDS {
         let before = newest(&mut ctrler);
@@ -105,7 +105,7 @@ fn a_move_moves_one_shard_and_the_next_join_divides_again() {
 }
 
 #[test]
-fn when_the_last_group_leaves_all_shards_are_nobodys() {
+fn when_the_last_group_leaves_no_shard_has_an_owner() {
     let mut ctrler = two_groups();
     ctrler.apply(leave(&[1])).expect("group 1 is there");
     let empty = ctrler.apply(leave(&[2])).expect("group 2 is there");
@@ -150,11 +150,15 @@ fn a_snapshot_holds_all_configurations() {
     restored.restore(&mut decoder).expect("its own snapshot");
     decoder.finish().expect("nothing is left over");
     assert_eq!(restored, ctrler);
-    assert_eq!(restored.apply(join(&[3])), ctrler.apply(join(&[3])), "and goes on the same way");
+    assert_eq!(
+        restored.apply(join(&[3])),
+        ctrler.apply(join(&[3])),
+        "it must behave the same afterwards"
+    );
 }
 
 #[test]
-fn who_serves_a_shard() {
+fn servers_of_returns_the_owners_servers() {
     let mut ctrler = two_groups();
     let config = newest(&mut ctrler);
     assert_eq!(config.servers_of(0), Some(&["1a".to_owned(), "1b".to_owned()][..]));

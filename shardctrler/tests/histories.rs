@@ -1,11 +1,12 @@
-//! Random commands, good and bad, to the whole controller: what holds after each of them.
+//! Applies random valid and invalid commands to the controller, and checks its invariants after
+//! each.
 
 use kvraft::StateMachine;
 use labgob::Decoder;
 use proptest::{collection::vec, prelude::*};
 use shardctrler::{Command, Gid, N_SHARDS, NO_GROUP, ShardCtrler};
 
-/// Few enough groups that most commands are good, and many enough that some are not.
+/// Uses a small range of gids, so that most commands are valid but some are not.
 fn gid() -> impl Strategy<Value = Gid> {
     prop_oneof![20 => 1..=15_u64, 1 => Just(NO_GROUP)]
 }
@@ -21,7 +22,7 @@ fn command() -> impl Strategy<Value = Command> {
     ]
 }
 
-/// A copy by way of a snapshot.
+/// Copies the controller through a snapshot.
 fn copy(ctrler: &ShardCtrler) -> ShardCtrler {
     let mut snapshot = Vec::new();
     ctrler.snapshot(&mut snapshot);
@@ -31,7 +32,7 @@ fn copy(ctrler: &ShardCtrler) -> ShardCtrler {
     restored
 }
 
-/// Applies one command, and compares before and after.
+/// Applies one command, and compares the states before and after it.
 fn step(ctrler: &mut ShardCtrler, command: Command) {
     let before = ctrler.clone();
     let newest = before.configs().last().expect("configuration 0");
@@ -39,7 +40,7 @@ fn step(ctrler: &mut ShardCtrler, command: Command) {
         Err(refusal) => assert_eq!(*ctrler, before, "{command:?} was refused: {refusal}"),
         Ok(made) => {
             let (last, earlier) = ctrler.configs().split_last().expect("configuration 0");
-            assert_eq!(earlier, before.configs(), "{command:?} changed the past");
+            assert_eq!(earlier, before.configs(), "{command:?} changed an old configuration");
             assert_eq!(*last, made);
             assert_eq!(made.num, newest.num + 1, "{command:?}");
             for gid in made.shards {
@@ -55,7 +56,7 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(2_000) })]
 
     #[test]
-    fn commands_are_carried_out_whole_or_not_at_all(commands in vec(command(), 1..30)) {
+    fn commands_take_effect_completely_or_not_at_all(commands in vec(command(), 1..30)) {
         let mut ctrler = ShardCtrler::default();
         for command in commands {
             step(&mut ctrler, command);
@@ -63,7 +64,7 @@ proptest! {
     }
 
     #[test]
-    fn a_server_that_comes_in_by_a_snapshot_goes_on_like_the_others(
+    fn a_server_restored_from_a_snapshot_behaves_like_the_others(
         commands in vec(command(), 1..30), restart_at in 0..30_usize,
     ) {
         let (mut one, mut other) = (ShardCtrler::default(), ShardCtrler::default());

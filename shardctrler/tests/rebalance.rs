@@ -1,4 +1,5 @@
-//! The division of shards against a brute-force optimum on small cases, and over long random histories.
+//! Compares `rebalance` with a brute-force optimum on small cases, and checks it over long random
+//! histories.
 
 use std::collections::BTreeSet;
 
@@ -15,26 +16,26 @@ fn moved(before: &Shards, after: &Shards) -> usize {
     before.iter().zip(after).filter(|(before, after)| before != after).count()
 }
 
-/// The fewest moves that end in an even division, by trying all ways to say which groups get one shard more than the
-/// others.
+/// Returns the fewest moves that give an even assignment, by trying every choice of the groups that
+/// get an extra shard.
 ///
-/// Once it is said how many shards each group ends with, the fewest moves are known: a group keeps what it has, up to
-/// that number, and all other shards move.
+/// Once the quotas are fixed, each group keeps its shards up to its quota, and all other shards
+/// move.
 fn fewest_moves_by_trying_all(before: &Shards, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
-    let (due, larger) = (N_SHARDS / groups.len(), (N_SHARDS % groups.len()) as u32);
+    let (quota, larger) = (N_SHARDS / groups.len(), (N_SHARDS % groups.len()) as u32);
     let counts = counts(before, groups);
     let kept = |choice: u32| -> usize {
-        let due = |place: usize| due + (choice >> place & 1) as usize;
-        counts.iter().enumerate().map(|(place, &count)| count.min(due(place))).sum()
+        let quota = |position: usize| quota + (choice >> position & 1) as usize;
+        counts.iter().enumerate().map(|(position, &count)| count.min(quota(position))).sum()
     };
     let choices = (0..1_u32 << groups.len()).filter(|choice| choice.count_ones() == larger);
     N_SHARDS - choices.map(kept).max().expect("there is a choice")
 }
 
-/// Even, of groups that are there, as few moves as possible.
+/// Rebalances, and checks that the result is even, uses only `groups`, and takes `fewest` moves.
 fn check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
     let mut after = *before;
     rebalance(&mut after, groups);
@@ -52,11 +53,11 @@ fn check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
     assert_eq!(moved(before, &after), fewest, "{before:?} to {groups:?}: {after:?}");
     let mut again = after;
     rebalance(&mut again, groups);
-    assert_eq!(again, after, "what is even stays as it is");
+    assert_eq!(again, after, "an even assignment must not change");
     after
 }
 
-/// For [`fewest_moves_by_trying_all`] itself: all 4^10 divisions among the groups, literally.
+/// Checks [`fewest_moves_by_trying_all`] itself, by listing every assignment of shards to groups.
 fn fewest_moves_by_listing_all(before: &Shards, groups: &[Gid]) -> usize {
     let base = groups.len();
     let mut fewest = N_SHARDS;
@@ -94,16 +95,16 @@ fn two_ways_to_find_the_optimum_agree() {
     }
 }
 
-/// Every way four groups and nobody can have the ten shards, up to the order of the shards; then every subset of six
-/// groups remains, two of which are new.
+/// Starts from every distribution of the ten shards among four groups and no owner, ignoring the
+/// order of the shards. Rebalances each for every subset of six groups, two of which are new.
 #[test]
 fn the_optimum_is_reached_in_all_small_cases() {
     let mut cases = 0;
-    for nobodys in 0..=N_SHARDS {
-        for of_1 in 0..=N_SHARDS - nobodys {
-            for of_2 in 0..=N_SHARDS - nobodys - of_1 {
-                for of_3 in 0..=N_SHARDS - nobodys - of_1 - of_2 {
-                    cases += check_all_subsets(&owned([nobodys, of_1, of_2, of_3]));
+    for unowned in 0..=N_SHARDS {
+        for of_1 in 0..=N_SHARDS - unowned {
+            for of_2 in 0..=N_SHARDS - unowned - of_1 {
+                for of_3 in 0..=N_SHARDS - unowned - of_1 - of_2 {
+                    cases += check_all_subsets(&owned([unowned, of_1, of_2, of_3]));
                 }
             }
         }
@@ -111,7 +112,7 @@ fn the_optimum_is_reached_in_all_small_cases() {
     assert_eq!(cases, 1001 * 64);
 }
 
-/// Nobody, group 1, 2 and 3 have so many shards each; group 4 has the rest.
+/// Assigns `counts[gid]` shards to each gid from 0 (no owner) to 3, and the rest to group 4.
 fn owned(counts: [usize; 4]) -> Shards {
     let mut shards = [4; N_SHARDS];
     let owners = (0..).zip(counts).flat_map(|(gid, count)| std::iter::repeat_n(gid, count));
@@ -144,18 +145,25 @@ fn change() -> impl Strategy<Value = Change> {
     ]
 }
 
-/// With m groups, the q + 1 shards that 10 mod m groups are due go to those that have most: no other choice keeps more.
+/// Returns the fewest moves by formula: the larger quotas go to the groups that own the most
+/// shards.
 fn fewest_moves(before: &Shards, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
     let mut counts = counts(before, groups);
     counts.sort_unstable_by(|a, b| b.cmp(a));
-    let due = |place: usize| N_SHARDS / groups.len() + usize::from(place < N_SHARDS % groups.len());
-    N_SHARDS - counts.iter().enumerate().map(|(place, &count)| count.min(due(place))).sum::<usize>()
+    let quota =
+        |position: usize| N_SHARDS / groups.len() + usize::from(position < N_SHARDS % groups.len());
+    N_SHARDS
+        - counts
+            .iter()
+            .enumerate()
+            .map(|(position, &count)| count.min(quota(position)))
+            .sum::<usize>()
 }
 
-/// Follows a history from nothing, and checks every step of it. Returns where it ends.
+/// Applies a history to an empty controller, checks every step, and returns the final assignment.
 fn follow(changes: &[Change]) -> Shards {
     let (mut groups, mut shards) = (BTreeSet::new(), [NO_GROUP; N_SHARDS]);
     for change in changes {
@@ -184,9 +192,9 @@ proptest! {
         prop_assert_eq!(follow(&changes), follow(&changes));
     }
 
-    /// In which order the groups are named, and whatever order a hash map would have, is no matter.
+    /// The order in which the groups are listed must not affect the result.
     #[test]
-    fn the_order_of_the_groups_is_no_matter(
+    fn the_order_of_the_groups_does_not_matter(
         before in proptest::array::uniform10(0..=6_u64),
         groups in Just((1..=6).collect::<Vec<Gid>>()).prop_shuffle(),
         count in select(vec![1_usize, 2, 3, 4, 5, 6]),

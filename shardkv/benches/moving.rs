@@ -1,9 +1,10 @@
-//! Five of ten shards move to another group, with a hundred thousand keys in all ten, while clients write to every
-//! shard without pause. Prints how long the move takes, from the controller's word to the last shard served, and the
-//! longest that any client had to wait.
+//! Moves five of ten shards, which together hold 100,000 keys, while clients write to every shard.
+//! Prints the time from the configuration change until the last shard is served, and the longest
+//! wait of any client.
 //!
-//! Twice: on a network that takes no time, where one sees the work; and on one whose hops take 0 to 6 ms, where one
-//! sees the waiting, in round trips (four hops: request, entry, acknowledgement, answer).
+//! It runs twice. A network without latency shows the CPU cost. A network with 0 to 6 ms per hop
+//! shows the number of round trips; one operation has four hops (request, entry, acknowledgement,
+//! reply).
 
 mod cluster;
 
@@ -23,15 +24,15 @@ use tokio::task::JoinHandle;
 const KEYS: usize = 100_000;
 const MOVES: u32 = 5;
 
-/// A client that has just been sent away needs its 100 ms before it asks again.
-const SENT_AWAY: Duration = Duration::from_millis(300);
+/// Enough time for a client that was sent to the wrong group to wait its 100 ms and retry.
+const RETRY_TIME: Duration = Duration::from_millis(300);
 
 /// The longest operation on each shard since the last reset.
 #[derive(Default)]
 struct Pauses([AtomicU64; 10]);
 
 impl Pauses {
-    fn note(&self, shard: usize, took: Duration) {
+    fn record(&self, shard: usize, took: Duration) {
         self.0[shard].fetch_max(took.as_micros() as u64, Ordering::Relaxed);
     }
 
@@ -39,7 +40,7 @@ impl Pauses {
         self.0.iter().for_each(|longest| longest.store(0, Ordering::Relaxed));
     }
 
-    /// The longest of these shards.
+    /// Returns the longest operation on the selected shards.
     fn longest(&self, of: impl Fn(usize) -> bool) -> Duration {
         let longest = (0..10)
             .filter(|&shard| of(shard))
@@ -60,11 +61,11 @@ async fn fill(cluster: &Cluster) {
         })
     });
     for task in tasks.collect::<Vec<_>>() {
-        task.await.expect("the clerk ends well");
+        task.await.expect("the clerk does not panic");
     }
 }
 
-/// One client per shard, until `stop` is set.
+/// Starts one client per shard, which writes until `stop` is set.
 fn write(cluster: &Cluster, pauses: &Arc<Pauses>, stop: &Arc<AtomicBool>) -> Vec<JoinHandle<()>> {
     let client = |digit: usize| {
         let (mut clerk, pauses, stop) = (cluster.clerk(), pauses.clone(), stop.clone());
@@ -73,7 +74,7 @@ fn write(cluster: &Cluster, pauses: &Arc<Pauses>, stop: &Arc<AtomicBool>) -> Vec
             while !stop.load(Ordering::Relaxed) {
                 let start = Instant::now();
                 clerk.put(&key, "sixteen bytes ok").await;
-                pauses.note(key2shard(&key), start.elapsed());
+                pauses.record(key2shard(&key), start.elapsed());
             }
         })
     };
@@ -89,7 +90,7 @@ async fn measure(latency: Latency) {
     let clients = write(&cluster, &pauses, &stop);
     tokio::time::sleep(Duration::from_secs(1)).await;
     for _ in 0..MOVES {
-        tokio::time::sleep(SENT_AWAY).await;
+        tokio::time::sleep(RETRY_TIME).await;
         pauses.reset();
         tokio::time::sleep(Duration::from_secs(1)).await;
         let before = pauses.longest(|_| true);
@@ -98,7 +99,7 @@ async fn measure(latency: Latency) {
         let shared = cluster.join(2).await;
         cluster.served(&shared).await;
         let took = start.elapsed();
-        tokio::time::sleep(SENT_AWAY).await;
+        tokio::time::sleep(RETRY_TIME).await;
         let moving = pauses.longest(|shard| shared.shards[shard] == 2);
         let others = pauses.longest(|shard| shared.shards[shard] == 1);
         println!(
@@ -110,13 +111,13 @@ async fn measure(latency: Latency) {
     }
     stop.store(true, Ordering::Relaxed);
     for client in clients {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     cluster.stop();
 }
 
 fn main() {
-    // Cargo calls benchmarks when it tests, too; then this is not asked for.
+    // `cargo test` runs benchmarks with `--test`, and needs no measurement.
     if std::env::args().any(|arg| arg == "--test") {
         return;
     }

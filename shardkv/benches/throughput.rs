@@ -1,6 +1,6 @@
-//! Puts per second with one, two and three groups and the same clients, in one process on all cores: clerk, encoding
-//! on every hop, Raft of three servers, sessions, apply, and the way back. Groups share the cores, so more of them
-//! are faster only as far as there are cores that one group cannot use.
+//! Measures puts per second with one, two and three groups and the same clients, in one process on
+//! all cores. The groups share those cores, so more groups help only if one group cannot use them
+//! all.
 
 mod cluster;
 
@@ -14,12 +14,12 @@ use tokio::runtime::Runtime;
 
 const CLERKS: usize = 240;
 
-/// Every clerk puts `count` times on its own key; says how long it took.
+/// Makes every clerk put its own key `count` times, and returns the elapsed time.
 fn put(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration {
     let start = Instant::now();
     let tasks = clerks.drain(..).enumerate().map(|(number, mut clerk)| {
         runtime.spawn(async move {
-            // The first character decides on the shard: clerks are spread evenly.
+            // The first character selects the shard, so the clerks are spread evenly.
             let key = format!("{} of {number}", number % 10);
             for _ in 0..count {
                 clerk.put(&key, "sixteen bytes ok").await;
@@ -28,8 +28,9 @@ fn put(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration {
         })
     });
     let tasks: Vec<_> = tasks.collect();
-    clerks
-        .extend(tasks.into_iter().map(|task| runtime.block_on(task).expect("the clerk ends well")));
+    clerks.extend(
+        tasks.into_iter().map(|task| runtime.block_on(task).expect("the clerk does not panic")),
+    );
     start.elapsed()
 }
 

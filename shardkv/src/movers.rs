@@ -17,19 +17,19 @@ use crate::{
 
 /// How often to check for unfinished transfers. Only a new leader needs this polling, to find the
 /// transfers that the previous leader left behind.
-const LOOK_INTERVAL: Duration = Duration::from_millis(100);
+const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Shared {
     // lab: 4B
     /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
     /// so that a dead group delays only its own shards.
     pub(crate) async fn move_shards(self: Arc<Self>) {
-        let mut under_way = BTreeSet::new();
+        let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();
         loop {
-            if self.leads() {
+            if self.is_leader() {
                 for (id, arrival) in self.rsm.inspect(|group| group.arrivals().clone()) {
-                    if under_way.insert(id) {
+                    if running.insert(id) {
                         let source = self.directory.group(&arrival.from);
                         tasks.spawn(self.clone().hand_over(id, source));
                     }
@@ -37,9 +37,9 @@ impl Shared {
             }
             tokio::select! {
                 biased;
-                Some(ended) = tasks.join_next() => drop(under_way.remove(&ended.expect("a hand-over ends well"))),
+                Some(ended) = tasks.join_next() => drop(running.remove(&ended.expect("a transfer task does not panic"))),
                 () = self.reconfigured.notified() => {}
-                () = tokio::time::sleep(LOOK_INTERVAL) => {}
+                () = tokio::time::sleep(CHECK_INTERVAL) => {}
             }
         }
     }
@@ -49,7 +49,7 @@ impl Shared {
     /// between steps loses nothing and duplicates nothing. The next step is always derived from the
     /// replicated state, because another leader may have performed the previous one.
     async fn hand_over(self: Arc<Self>, id: HandOver, mut source: Group<Server>) -> HandOver {
-        while self.leads()
+        while self.is_leader()
             && let Some(installed) =
                 self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
         {

@@ -24,7 +24,7 @@ pub(crate) struct Shared {
 impl Shared {
     /// Returns whether this server believes that it is the leader. It does no harm if that is out
     /// of date, because nothing takes effect until it has been committed.
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_leader(&self) -> bool {
         self.rsm.raft().get_state().1
     }
 }

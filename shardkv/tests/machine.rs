@@ -1,4 +1,4 @@
-//! What each command does to a group, one rule per test.
+//! Tests the effect of each command on a group's state machine, with one rule per test.
 
 mod groups;
 
@@ -11,7 +11,7 @@ const KEY: &str = KEYS[0];
 const A: u64 = 100;
 const B: u64 = 101;
 
-/// Two groups after configuration 1 has given everything to A, and A has taken it.
+/// Returns two groups at configuration 1, which assigns all shards to A.
 fn two() -> (ShardKv, ShardKv) {
     let (mut a, mut b) = (ShardKv::new(A), ShardKv::new(B));
     for group in [&mut a, &mut b] {
@@ -31,7 +31,7 @@ fn id(num: u64) -> HandOver {
 }
 
 fn install(to: &mut ShardKv, from: &ShardKv, id: HandOver) {
-    let contents = pull(from, id).expect("the giver has it");
+    let contents = pull(from, id).expect("the source has the shard");
     to.apply(Command::Install { id, contents });
 }
 
@@ -79,15 +79,15 @@ fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
     reconfigure([&mut a, &mut b], 2, B);
     install(&mut b, &a, id(2));
     assert!(pull(&a, id(2)).is_some());
-    assert!(a.bytes() == bytes && bytes > Some(0), "they take room as long");
+    assert!(a.bytes() == bytes && bytes > Some(0), "the data counts until it is deleted");
     a.apply(Command::Delete(id(2)));
     assert!(pull(&a, id(2)).is_none());
     assert_eq!(a.bytes(), Some(0));
 }
 
-/// Goal: a large command that its client repeats while it is under way fills no second place in the log.
+/// A real server uses `call` to recognise a retry, and so avoids logging it twice.
 #[test]
-fn a_repeated_call_is_known_before_it_is_applied() {
+fn a_client_command_exposes_its_client_and_serial_number() {
     assert_eq!(ShardKv::call(&append(7, 2, KEY, "x")), Some((7, 2)));
 }
 
@@ -95,23 +95,23 @@ fn a_repeated_call_is_known_before_it_is_applied() {
 fn a_repeated_message_changes_nothing() {
     let (mut a, mut b) = two();
     reconfigure([&mut a, &mut b], 2, B);
-    let contents = pull(&a, id(2)).expect("the giver has it");
+    let contents = pull(&a, id(2)).expect("the source has the shard");
     let late = Command::Install { id: id(2), contents };
     b.apply(late.clone());
     b.apply(append(1, 1, KEY, "x"));
     b.apply(late.clone());
-    assert_eq!(get(&mut b, KEY).as_deref(), Some("x"), "before the hand-over is settled");
+    assert_eq!(get(&mut b, KEY).as_deref(), Some("x"), "before the transfer is settled");
     b.apply(Command::Settle(id(2)));
     b.apply(late);
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"), "and after");
-    // The next hand-over of the same shard has another name.
+    // The next transfer of the same shard has another ID.
     reconfigure([&mut b, &mut a], 3, A);
     b.apply(Command::Delete(id(2)));
     assert!(pull(&b, id(3)).is_some());
 }
 
 #[test]
-fn a_retry_is_known_as_one_by_the_next_group() {
+fn the_next_owner_recognises_a_retry() {
     let (mut a, mut b) = two();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
@@ -132,24 +132,20 @@ fn a_request_at_the_wrong_group_is_not_remembered() {
 }
 
 #[test]
-fn a_shard_of_nobody_is_kept_by_its_last_group_and_served_to_nobody() {
+fn a_shard_without_an_owner_is_kept_but_not_served() {
     let (mut a, mut b) = two();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, 0);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
     let mut returned = a.clone();
     returned.apply(Command::Reconfigure(config(3, [A; 10])));
-    assert_eq!(
-        get(&mut returned, KEY).as_deref(),
-        Some("x"),
-        "it comes back to the one that has it"
-    );
+    assert_eq!(get(&mut returned, KEY).as_deref(), Some("x"), "the last owner serves it again");
     reconfigure([&mut a, &mut b], 3, B);
     install(&mut b, &a, id(3));
     assert_eq!(
         get(&mut b, KEY).as_deref(),
         Some("x"),
-        "or goes to another, from a group in no configuration"
+        "another group gets it from a group that has left"
     );
 }
 
@@ -160,7 +156,7 @@ fn a_shard_given_away_before_it_has_arrived_passes_through() {
     for (num, gid) in [(2, B), (3, A), (4, B)] {
         reconfigure([&mut a, &mut b], num, gid);
     }
-    assert!(pull(&b, id(3)).is_none(), "it has not got it itself");
+    assert!(pull(&b, id(3)).is_none(), "B has not received the shard itself");
     install(&mut b, &a, id(2));
     assert!(!serves(&b, 0), "the first arrival is not the last");
     install(&mut a, &b, id(3));
@@ -169,7 +165,7 @@ fn a_shard_given_away_before_it_has_arrived_passes_through() {
 }
 
 #[test]
-fn a_shard_that_becomes_nobodys_on_its_way_is_kept_where_it_arrives() {
+fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
     let (mut a, mut b) = two();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
@@ -181,7 +177,7 @@ fn a_shard_that_becomes_nobodys_on_its_way_is_kept_where_it_arrives() {
 }
 
 #[test]
-fn a_snapshot_in_the_middle_of_everything_is_the_whole_state() {
+fn a_snapshot_includes_unfinished_transfers() {
     let (mut a, mut b) = two();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);

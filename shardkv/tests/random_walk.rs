@@ -1,7 +1,8 @@
-//! Goal: whatever the controller asks for, and in whatever order the groups get to it, no shard is ever served by two
-//! groups, and no append is lost or doubled. Method: three groups as plain values; a random walk over all that can
-//! happen next, old messages included; then everything is allowed to finish. A real network and real logs can only
-//! produce walks like these.
+//! Checks that no shard is ever served by two groups, and that no append is lost or duplicated.
+//!
+//! Three groups are plain state machines here. A random walk chooses among everything that can
+//! happen next, including the redelivery of old messages, and then lets all transfers finish. Any
+//! run with a real network and real logs corresponds to such a walk.
 
 mod groups;
 
@@ -21,11 +22,11 @@ struct Groups {
     rng: SmallRng,
     configs: Vec<Config>,
     groups: Vec<ShardKv>,
-    /// Every Install, Delete and Settle that was ever sent, with its addressee: networks and logs may repeat them.
+    /// Every Install, Delete and Settle that has been sent, with its receiver. Any may be repeated.
     sent: Vec<(usize, Command)>,
-    /// What has been appended, by key.
+    /// The expected value of each key.
     appended: BTreeMap<&'static str, String>,
-    /// A client's request without an answer, which it repeats until it has one.
+    /// The client's unanswered request, which it retries until it gets a reply.
     pending: Option<(&'static str, String)>,
     serial: u64,
 }
@@ -55,7 +56,7 @@ impl Groups {
         self.check_owners();
     }
 
-    /// Each shard goes to any group, or to nobody.
+    /// Creates a configuration that assigns each shard to a random group, or to none.
     fn ask_for_a_change(&mut self) {
         let mut shards = [0; N_SHARDS];
         shards.fill_with(|| self.rng.random_range(0..=GROUPS as u64));
@@ -76,11 +77,11 @@ impl Groups {
         }
     }
 
-    /// Does the next step of a hand-over, if the source has got so far.
+    /// Performs the next step of a transfer, if the source is ready for it.
     fn advance(&mut self, destination: usize, id: HandOver) {
         let arrival = self.groups[destination].arrivals()[&id].clone();
         let source = (0..GROUPS).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
-        let source = source.expect("the source is one of us");
+        let source = source.expect("the source is one of the groups");
         if !arrival.installed {
             if let Some(contents) = pull(&self.groups[source], id) {
                 self.send(destination, Command::Install { id, contents });
@@ -102,8 +103,8 @@ impl Groups {
         }
     }
 
-    /// One client's append, at a group that may or may not have the key. It is carried out when a group says so, and
-    /// sometimes the client does not hear it, and asks again.
+    /// Sends the client's append to a group that may or may not own the key. Sometimes the reply is
+    /// lost, and the client retries.
     fn append_somewhere(&mut self, group: usize) {
         let (key, value) = self.pending.take().unwrap_or_else(|| {
             self.serial += 1;
@@ -128,10 +129,10 @@ impl Groups {
         }
     }
 
-    /// Everybody gets to the newest configuration, which gives everything to group 1, and every hand-over to its end.
+    /// Assigns all shards to group 1, brings every group up to date, and completes all transfers.
     fn finish(&mut self) {
         self.configs.push(config(self.configs.len() as u64, [1; N_SHARDS]));
-        // Each round brings at least one step further, so there can be no more rounds than steps left.
+        // Each round completes at least one step, so this many rounds are enough.
         for _ in 0..STEPS {
             for group in 0..GROUPS {
                 self.take_next(group);
@@ -145,13 +146,13 @@ impl Groups {
         for group in &self.groups {
             assert!(
                 group.arrivals().is_empty() && group.departures().is_empty(),
-                "something has got stuck"
+                "a transfer is stuck"
             );
         }
         for group in &self.groups[1..] {
             assert!(
                 group.shards().iter().all(|status| *status == Status::Absent),
-                "something was left behind"
+                "a group has kept a shard"
             );
         }
         for (key, wanted) in &self.appended {
@@ -172,6 +173,6 @@ fn nothing_is_lost_doubled_or_served_twice() {
     }
     assert!(
         appends > 10 * WALKS,
-        "only {appends} appends in {WALKS} walks: the test tests nothing"
+        "only {appends} appends in {WALKS} walks, which is too few to prove anything"
     );
 }

@@ -97,7 +97,10 @@ fn to_flag(flag: String, value: &Value) -> anyhow::Result<Option<OsString>> {
         Value::String(text) => Some(format!("{flag}={text}").into()),
         Value::Integer(number) => Some(format!("{flag}={number}").into()),
         _ => {
-            return Err(anyhow!("{} must be a string, an integer, a boolean or a list", &flag[2..]));
+            return Err(anyhow!(
+                "{} must be a string, an integer, a boolean or a list",
+                &flag[2..]
+            ));
         }
     })
 }
@@ -112,7 +115,7 @@ mod tests {
     fn a_flag_overrides_the_file() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         fs::write(&file, "id = 1\npeers = ['a:1', 'b:2']\ninsecure = true\nversion = false\n")
-            .expect("written");
+            .expect("the file can be written");
         let path = file.path().to_str().expect("UTF-8");
         for config in [&["--config", path][..], &[&format!("--config={path}")]] {
             let command_line = [&["kvserver"], config, &["--id=2"]].concat();

@@ -104,8 +104,7 @@ impl KvClerk {
     ) -> String {
         let request = self.identity.request(command);
         if !request.command.is_large()
-            && let Some(output) =
-                self.group.ask_patiently(&|server| ask::<Kv>(server, &request)).await
+            && let Some(output) = self.group.ask_leader(&|server| ask::<Kv>(server, &request)).await
         {
             return output;
         }
@@ -162,7 +161,7 @@ mod tests {
             let received = received.clone();
             let service = Service::new("Rsm", move |_, request: Request<Command>| {
                 let is_large = request.command.is_large();
-                received.lock().expect("no panic").push((server, is_large));
+                received.lock().expect("not poisoned").push((server, is_large));
                 let accepts = server == 1 || !is_large;
                 async move {
                     Ok(if accepts { Reply::Done("done".to_owned()) } else { Reply::NotLeader })
@@ -178,13 +177,13 @@ mod tests {
             timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"),
             "server 1 answers"
         );
-        assert_eq!(*received.lock().expect("no panic"), [(1, false), (1, true)]);
-        received.lock().expect("no panic").clear();
+        assert_eq!(*received.lock().expect("not poisoned"), [(1, false), (1, true)]);
+        received.lock().expect("not poisoned").clear();
         clerk.group.leader = 0;
         let put = clerk.carry_out(Command::Put { key: "k".into(), value });
         timeout(ANSWER_TIMEOUT, put).await.expect_err("server 0 rejects large commands");
         assert!(
-            received.lock().expect("no panic").iter().all(|(server, _)| *server == 0),
+            received.lock().expect("not poisoned").iter().all(|(server, _)| *server == 0),
             "{received:?}"
         );
     }
@@ -198,7 +197,7 @@ mod tests {
         let service = Service::new("Rsm", move |_, request: Request<Command>| {
             let is_large = request.command.is_large();
             let is_first = is_large && {
-                let mut calls = calls.lock().expect("no panic");
+                let mut calls = calls.lock().expect("not poisoned");
                 calls.push((request.client, request.serial));
                 calls.len() == 1
             };
@@ -212,7 +211,7 @@ mod tests {
         let mut clerk = KvClerk::new(&[connect(&net, 0, service)]);
         let put = clerk.carry_out(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
         timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
-        let received = received.lock().expect("no panic").clone();
+        let received = received.lock().expect("not poisoned").clone();
         assert_eq!(received, [(clerk.identity.id, 1); 2]);
     }
 

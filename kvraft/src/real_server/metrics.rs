@@ -108,7 +108,7 @@ mod tests {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
         let client_task = async {
             for piece in pieces {
-                client.write_all(piece.as_bytes()).await.expect("it is read");
+                client.write_all(piece.as_bytes()).await.expect("the server reads");
                 yield_now().await;
             }
             drop(client);
@@ -120,9 +120,14 @@ mod tests {
     #[tokio::test]
     async fn a_request_may_arrive_in_pieces() {
         let pieces = ["GET /met", "rics HTTP/1.1\r\nHost: a", "\r\n\r", "\n"];
-        assert_eq!(requested_path(&pieces).await.expect("it is whole"), Some("/metrics".into()));
         assert_eq!(
-            requested_path(&["POST /metrics HTTP/1.1\r\n\r\n"]).await.expect("it is whole"),
+            requested_path(&pieces).await.expect("the request is complete"),
+            Some("/metrics".into())
+        );
+        assert_eq!(
+            requested_path(&["POST /metrics HTTP/1.1\r\n\r\n"])
+                .await
+                .expect("the request is complete"),
             None
         );
         requested_path(&pieces[..3]).await.expect_err("the end is missing");
@@ -138,7 +143,7 @@ mod tests {
         let (_client, server) = duplex(1);
         let client_task =
             tokio::time::timeout(2 * REQUEST_TIMEOUT, serve(Box::new(server), reporter)).await;
-        let silence = client_task.expect("it ends").expect_err("nothing was asked");
+        let silence = client_task.expect("it ends").expect_err("no request was sent");
         assert_eq!(silence.kind(), io::ErrorKind::TimedOut);
     }
 

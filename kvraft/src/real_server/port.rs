@@ -158,8 +158,8 @@ mod tests {
     use super::*;
 
     async fn port(address: &str) -> Port {
-        let party = Party::new("lab", "me").expect("names");
-        Port::open(address, &party, true).await.expect("any port")
+        let party = Party::new("lab", "me").expect("the names are valid");
+        Port::open(address, &party, true).await.expect("a free port")
     }
 
     /// Metrics must not leave this machine unencrypted.
@@ -169,14 +169,14 @@ mod tests {
             port("127.0.0.1:0")
                 .await
                 .allow_plaintext_on_loopback()
-                .expect("it is bound")
+                .expect("the socket is bound")
                 .allows_plaintext
         );
         assert!(
             !port("0.0.0.0:0")
                 .await
                 .allow_plaintext_on_loopback()
-                .expect("it is bound")
+                .expect("the socket is bound")
                 .allows_plaintext
         );
         let [here, elsewhere] =
@@ -191,15 +191,15 @@ mod tests {
     #[tokio::test]
     async fn one_client_too_many_gets_an_error() {
         let port = Port { clients_max: 1, ..port("127.0.0.1:0").await };
-        let address = port.address().expect("it is bound");
+        let address = port.address().expect("the socket is bound");
         tokio::spawn(port.serve("test", "full", |mut wire| async move {
             wire.write_all(b"here").await?;
             wire.read_u8().await.map(drop)
         }));
         let connect = async || {
             let (mut client, mut greeting) =
-                (TcpStream::connect(address).await.expect("it listens"), [0; 4]);
-            client.read_exact(&mut greeting).await.expect("it talks");
+                (TcpStream::connect(address).await.expect("the server is listening"), [0; 4]);
+            client.read_exact(&mut greeting).await.expect("the server sends a greeting");
             (client, greeting)
         };
         let (first, greeting) = connect().await;
@@ -213,9 +213,10 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn waiting_for_the_first_byte_times_out() {
         let port = port("127.0.0.1:0").await;
-        let _silent =
-            TcpStream::connect(port.address().expect("it is bound")).await.expect("it listens");
-        let (stream, _) = port.socket.accept().await.expect("it has come");
+        let _silent = TcpStream::connect(port.address().expect("the socket is bound"))
+            .await
+            .expect("the server is listening");
+        let (stream, _) = port.socket.accept().await.expect("the client has connected");
         let result = tokio::time::timeout(2 * GREETING_MAX, speaks_tls(&stream)).await;
         let silence = result.expect("there is a limit").expect_err("the client sends nothing");
         assert_eq!(silence.kind(), ErrorKind::TimedOut);

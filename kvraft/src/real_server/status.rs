@@ -269,7 +269,7 @@ pub(super) mod tests {
         };
         let (persister, (sender, _receiver)) = (Persister::new(), apply_channel());
         let raft = Raft::make(vec![net.make_end("alone").client()], 0, persister.clone(), sender);
-        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("it lives");
+        raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         let started = [(); 3].map(|()| raft.start("entry").0);
         assert_eq!(started, [1, 2, 3]);
         let silent = || {

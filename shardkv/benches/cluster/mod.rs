@@ -1,6 +1,5 @@
-//! A controller, some groups and some clerks in one process, in real time.
-//!
-//! Each benchmark uses a part of it.
+//! A controller, groups and clerks in one process, in real time. Each benchmark uses only part of
+//! this module.
 
 #![allow(dead_code)]
 
@@ -22,7 +21,7 @@ pub(crate) struct Cluster {
     controller: Vec<ShardCtrlerServer>,
 }
 
-/// Makes enabled ends under names that nobody else has.
+/// Creates connected endpoints with unique names.
 struct Ends {
     net: Network,
     count: AtomicU64,
@@ -69,7 +68,8 @@ impl Ends {
 }
 
 impl Cluster {
-    /// Starts everything. No group has joined yet; they have the gids 1, 2, …
+    /// Starts the controller and the groups, whose gids are 1, 2 and so on. No group has joined
+    /// yet.
     pub(crate) fn start(groups: usize, latency: Latency) -> Cluster {
         let ends = Arc::new(Ends { net: Network::new(1, latency), count: AtomicU64::new(0) });
         let controller = (0..SERVERS).map(|me| ends.start_controller(me)).collect();
@@ -77,12 +77,12 @@ impl Cluster {
         Cluster { groups: (1..=groups).map(group).collect(), ends: ends.clone(), controller }
     }
 
-    /// A clerk of the controller.
+    /// Creates a clerk of the controller.
     pub(crate) fn controller(&self) -> shardctrler::Clerk {
         shardctrler::Clerk::new(&self.ends.to_all("controller"))
     }
 
-    /// A client.
+    /// Creates a clerk of the key/value service.
     pub(crate) fn clerk(&self) -> Clerk {
         Clerk::new(&self.ends.to_all("controller"), self.ends.make_end())
     }
@@ -98,7 +98,7 @@ impl Cluster {
         self.controller().leave(&[gid]).await.expect("the group is there")
     }
 
-    /// Waits until every shard is served by its group of this configuration, as the group's leader has it.
+    /// Waits until the leader of each group serves all the shards that `config` assigns to it.
     pub(crate) async fn served(&self, config: &Config) {
         while !self.is_served(config) {
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
@@ -115,7 +115,7 @@ impl Cluster {
         })
     }
 
-    /// Ends everything.
+    /// Stops all servers.
     pub(crate) fn stop(&self) {
         self.groups.iter().flatten().for_each(ShardKvServer::kill);
         self.controller.iter().for_each(ShardCtrlerServer::kill);

@@ -1,4 +1,4 @@
-//! A server of a group of Lab 4 as a process.
+//! `shardserver`, which runs one server of a Lab 4 group as a process.
 
 use std::process::ExitCode;
 
@@ -11,17 +11,18 @@ use shardkv::{
     real_server::{Directory, Registration, ShardStore, Transfers},
 };
 
-/// Serves the shards that the controller gives to its group. A new group gets some when it joins: kvctl join.
+/// Runs one server of a group, which serves the shards that the controller assigns to it. Add a new
+/// group with `kvctl join`.
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {
-    /// The number of its group, from 1
+    /// The number of this server's group, starting at 1
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(Gid).range(NO_GROUP + 1..))]
     gid: Gid,
-    /// Addresses of the servers of the controller: HOST:PORT,HOST:PORT,…
+    /// The addresses of the controller's servers: HOST:PORT,HOST:PORT,…
     #[arg(long, value_name = "ADDRESSES", value_delimiter = ',', required = true, value_parser = real_server::address)]
     controller: Vec<String>,
-    /// How long its log may become, in bytes, before it is replaced by a snapshot of the state: the labs' maxraftstate
+    /// The log size, in bytes, at which the log is replaced by a snapshot (the labs' maxraftstate)
     #[arg(long, value_name = "BYTES", default_value_t = 64 << 20)]
     log_bytes_max: usize,
     #[command(flatten)]

@@ -1,4 +1,9 @@
-//! Lab 4 as real processes: how slots become shards, and addresses ends.
+//! Runs Lab 4 as real processes. This module needs the feature `servers`, and is not part of the
+//! lab.
+//!
+//! This file maps Redis slots to shards, and addresses to endpoints. `chunks` moves large shards,
+//! `registration` registers a group with the controller, and `transfers` lets an operator inspect
+//! and complete shard transfers.
 
 mod chunks;
 mod registration;
@@ -27,17 +32,18 @@ pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClien
 
 use crate::{Clerk, MakeEnd, ShardKvServer, key2shard};
 
-/// How many slots each shard has; the last one has a few less.
+/// The number of Redis slots in each shard. The last shard has a few less.
 const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
 
-/// The key under which Lab 4 keeps what people call `key`. Shards go by first letters; people's keys should be spread
-/// evenly, and those with the same part in braces stay together. So the shard of the key's slot comes first, as the
-/// digit that leads there.
+/// Returns the key under which Lab 4 stores a client's `key`, which belongs to `slot`.
+///
+/// The lab assigns a key to a shard by its first byte. Clients' keys should be spread by their slot
+/// instead, so the stored key starts with a digit that selects the slot's shard.
 pub fn kept_key(key: &str, slot: u16) -> String {
     format!("{}{key}", digit(shard(slot)))
 }
 
-/// The digit that leads to a shard.
+/// Returns the digit that [`key2shard`] maps to this shard.
 fn digit(shard: usize) -> char {
     let digit = (b'0'..=b'9').map(char::from).find(|digit| key2shard(&digit.to_string()) == shard);
     digit.expect("the ten digits cover the ten shards")
@@ -47,22 +53,22 @@ fn shard(slot: u16) -> usize {
     usize::from(slot / SLOTS_PER_SHARD)
 }
 
-/// The slots of a shard.
+/// Returns the slots of a shard.
 fn slots(shard: usize) -> RangeInclusive<u16> {
     let first = shard as u16 * SLOTS_PER_SHARD;
     first..=(first + SLOTS_PER_SHARD).min(SLOTS) - 1
 }
 
-/// A client of either lab, for keys as people call them.
+/// A clerk of either lab. It takes the same keys as a Redis client.
 pub enum AnyClerk {
-    /// Of the one group of Lab 3.
+    /// A clerk of Lab 3's single group.
     Lab3(KvClerk),
-    /// Of all groups that Lab 4's controller knows.
+    /// A clerk of Lab 4, which finds the groups through the controller.
     Lab4(Box<Clerk>),
 }
 
 impl AnyClerk {
-    /// Has a command carried out, exactly once. Retries for ever.
+    /// Executes a command exactly once. Retries forever.
     pub async fn submit(&mut self, mut command: Command) -> String {
         match self {
             AnyClerk::Lab3(clerk) => clerk.carry_out(command).await,
@@ -78,10 +84,11 @@ impl AnyClerk {
         }
     }
 
-    /// Appends to a value, exactly once. Unlike [`Command::Append`], this keeps the size limit.
+    /// Appends to a value exactly once. Unlike [`Command::Append`], this enforces the size limit.
     ///
     /// # Errors
-    /// The server's message if the value would become too large. Nothing has changed then.
+    /// Returns the server's message if the value would become too large. The value is then
+    /// unchanged.
     pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
         let key = match self {
             AnyClerk::Lab3(_) => key,
@@ -92,7 +99,7 @@ impl AnyClerk {
     }
 }
 
-/// Ends by address: one for each, however often it is asked for.
+/// A cache of TCP endpoints, with one per address.
 #[derive(Clone)]
 pub struct Directory {
     party: Party,
@@ -100,25 +107,26 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// Of all that `party` can reach.
+    /// Creates an empty cache, whose endpoints connect as `party`.
     pub fn new(party: Party) -> Self {
         Directory { party, ends: Arc::default() }
     }
 
-    /// The end to the server at `address`: in a real cluster, that is what the configurations call it.
+    /// Returns the endpoint for `address`. In a real cluster, configurations name servers by their
+    /// addresses.
     pub fn end(&self, address: &str) -> End {
         let mut ends = self.ends.lock().unwrap_or_else(PoisonError::into_inner);
         ends.entry(address.to_owned()).or_insert_with(|| self.party.end(address)).clone()
     }
 
-    /// The labs' `make_end`.
+    /// Returns the lab's `make_end` function, backed by this cache.
     pub fn make_end(&self) -> MakeEnd {
         let directory = self.clone();
         Arc::new(move |address| directory.end(address))
     }
 }
 
-/// One server of Lab 4 behind the door for Redis clients, and the way to the others.
+/// The [`Store`] of one server of Lab 4, through which it serves Redis clients.
 pub struct ShardStore {
     server: ShardKvServer,
     directory: Directory,
@@ -127,12 +135,13 @@ pub struct ShardStore {
 }
 
 impl ShardStore {
-    /// Finds the others in `directory`, and asks the `controller` where to look.
+    /// Creates the store. It asks `controller` which group owns a key, and reaches that group
+    /// through `directory`.
     pub fn new(server: ShardKvServer, directory: Directory, controller: Vec<End>) -> Self {
         ShardStore { server, directory, controller, members: Members::default() }
     }
 
-    /// The newest configuration that this server has heard of.
+    /// Returns the latest configuration that this server has applied.
     fn config(&self) -> Config {
         self.server.rsm().inspect(|group| group.config().clone())
     }
@@ -204,17 +213,17 @@ mod tests {
     };
 
     #[test]
-    fn every_slot_has_its_shard() {
+    fn every_slot_belongs_to_exactly_one_shard() {
         let shards: Vec<usize> = (0..SLOTS).map(|slot| key2shard(&kept_key("k", slot))).collect();
         assert!(shards.is_sorted() && shards[0] == 0 && shards.last() == Some(&9), "{shards:?}");
         assert!(
             (0..N_SHARDS).flat_map(slots).eq(0..SLOTS),
-            "no slot twice, and none that nobody knows"
+            "the shards must cover each slot exactly once"
         );
     }
 
-    /// Goal: a controller that runs for years needs no more and more memory. Method: ask for what it refuses, since
-    /// every new configuration is kept.
+    /// A controller that runs for years must not need ever more memory. The test sends rejected
+    /// commands, because accepted ones create configurations that are kept.
     #[tokio::test(start_paused = true)]
     async fn a_controller_has_a_short_log() {
         let (net, persister) = (Network::new(1, Latency::None), Persister::new());
@@ -231,15 +240,14 @@ mod tests {
         server.kill();
     }
 
-    /// Goal: a client that wants to be redirected is, when its keys have gone to another group. Method: a leader
-    /// whose shards come and go.
+    /// A leader must stop claiming a slot once its shard has moved, so that clients are redirected.
     #[tokio::test(start_paused = true)]
-    async fn a_leader_keeps_the_keys_of_its_group_only() {
+    async fn a_leader_claims_only_the_slots_of_its_group() {
         let group = transfers::tests::leader().await;
-        let directory = Directory::new(Party::new("lab", "test").expect("names"));
+        let directory = Directory::new(Party::new("lab", "test").expect("the names are valid"));
         let store = ShardStore::new(group.server().clone(), directory, Vec::new());
         for (num, gid, keeps) in [(1, OWN, true), (2, OTHER, false)] {
-            reconfigure(&group, num, gid).await.expect("it leads");
+            reconfigure(&group, num, gid).await.expect("the server is the leader");
             assert_eq!(store.keeps(0).is_some(), keeps, "configuration {num}");
         }
         group.server().kill();

@@ -1,5 +1,8 @@
-//! A group takes its first configuration only after the controller has accepted its id. Otherwise
-//! a group that has lost all its directories would start again and serve its shards as empty.
+//! Registers a group with the controller.
+//!
+//! A group fetches its first configuration only after the controller has accepted its ID.
+//! Otherwise, a group that has lost all its data directories would start afresh and serve its
+//! shards as empty.
 
 use std::sync::Arc;
 
@@ -23,13 +26,14 @@ pub struct Registration {
 }
 
 impl Registration {
-    /// `controller` has an end to each server of the controller.
+    /// Creates a registration. `controller` holds one endpoint per controller server.
     pub fn new(gid: Gid, controller: Vec<End>) -> Registration {
         Registration { gid, controller, is_accepted: watch::Sender::new(false) }
     }
 
-    /// Returns ends to the controller that hold back a query for configuration 1 until the id has
-    /// been accepted. A group that asks for a later one still has its data.
+    /// Returns endpoints for the controller that delay a query for configuration 1 until the
+    /// group's ID has been accepted. A group that asks for a later configuration still has its
+    /// data.
     pub fn guarded_controller(&self) -> Vec<End> {
         self.controller.iter().map(|server| self.guarded(server.client())).collect()
     }
@@ -49,10 +53,10 @@ impl Registration {
         End::local(Arc::new(Server::new().with(service)))
     }
 
-    /// Waits until the group of `raft` has an id, and registers it. Retries for ever.
+    /// Waits until the group of `raft` has an ID, and registers that ID. Retries forever.
     ///
     /// # Errors
-    /// If the group has joined under another id. The server should exit then.
+    /// Returns an error if the group has joined under another ID. The server should then exit.
     pub async fn register(&self, raft: &Raft) -> anyhow::Result<()> {
         let (gid, id) = (self.gid, raft.group_id().await);
         let servers =
@@ -69,9 +73,10 @@ impl Registration {
         };
         anyhow::ensure!(
             is_accepted,
-            "group {gid} joined the cluster with other data directories than these. Start its servers on the \
-             original directories. If those are lost for good, stop the servers, run `kvctl leave --abandon \
-             {gid}`, and start a new group with another number on empty directories"
+            "group {gid} joined the cluster with different data directories. Start its \
+                 servers on the original directories. If those are lost for good, stop the \
+                 servers, run `kvctl leave --abandon {gid}`, and start a new group with \
+                 another number on empty directories"
         );
         self.is_accepted.send_replace(true);
         Ok(())

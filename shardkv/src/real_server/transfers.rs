@@ -1,4 +1,5 @@
-//! Shards that are on their way: what is reported of them, and what an operator can do when a group is gone.
+//! The RPCs with which `kvctl` lists unfinished shard transfers, and completes those of a group
+//! that is gone for good.
 
 use std::{
     collections::BTreeMap,
@@ -18,64 +19,66 @@ use crate::{
     transport::Transport,
 };
 
-/// How exactly it is reported since when a shard waits.
-const LOOK_INTERVAL: Duration = Duration::from_secs(1);
+/// How often to check for new transfers. This is the precision of their reported age.
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
-/// A shard that a group has to give or to get.
+/// An unfinished transfer of a shard to or from a group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transfer {
-    /// Which shard, and which configuration moves it.
+    /// The shard, and the configuration that moves it.
     pub id: HandOver,
-    /// Whether the contents are here and have to go; or else they have to come.
+    /// True if the group has the data and must hand it over, and false if it is waiting for the
+    /// data.
     pub leaves: bool,
-    /// For how many seconds this server has known of it. One that was started again counts from there.
+    /// How many seconds ago this server first saw the transfer. A restart resets this.
     pub seconds: u64,
 }
 
-/// What people ask a server of a group about shards on their way.
+/// The RPCs through which an operator inspects and completes a group's shard transfers.
 #[tarpc::service]
 pub trait TransferService {
-    /// Those that its group has to give or to get.
+    /// Returns the group's unfinished transfers.
     async fn transfers() -> Vec<Transfer>;
-    /// Whether its group has to get this shard, and has not.
+    /// Returns whether the group is still waiting for this transfer's data.
     async fn awaits(id: HandOver) -> Result<bool, Refusal>;
-    /// The contents of a shard that its group has to give, or their first piece; `None` if the group that was to get
-    /// it has it for good.
+    /// Returns a departing shard, or its first chunk if it is large. Returns `None` if the data has
+    /// been deleted because the destination committed it.
     async fn contents(id: HandOver) -> Result<Option<Bytes>, Refusal>;
-    /// Takes the contents of a shard that its group has to get, or one piece after the other, from somebody who
-    /// speaks for a group that is gone.
+    /// Installs an arriving shard, or its next chunk. The caller stands in for a source group that
+    /// is gone.
     async fn bring(id: HandOver, contents: Bytes) -> Result<(), Refusal>;
 }
 
-/// A port to one server.
+/// An endpoint for calling one server's [`TransferService`].
 pub type TransferEnd = ClientEnd<TransferServiceRequest, TransferServiceResponse>;
 
-type Seen = BTreeMap<(HandOver, bool), Instant>;
+type FirstSeen = BTreeMap<(HandOver, bool), Instant>;
 
-/// Answers for one server.
+/// One server's implementation of [`TransferService`].
 #[derive(Clone)]
 pub struct Transfers {
     server: ShardKvServer,
-    seen: Arc<Mutex<Seen>>,
-    /// Held while contents are brought.
-    turn: Arc<tokio::sync::Mutex<()>>,
+    first_seen: Arc<Mutex<FirstSeen>>,
+    /// Held while `bring` runs, so that its calls do not overlap.
+    bring_lock: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Transfers {
-    /// Looks at the shards of `server` from now on.
+    /// Starts tracking the transfers of `server`.
     pub fn of(server: ShardKvServer) -> Transfers {
-        let transfers = Transfers { server, seen: Arc::default(), turn: Arc::default() };
-        let looking = transfers.clone();
+        let transfers =
+            Transfers { server, first_seen: Arc::default(), bring_lock: Arc::default() };
+        let tracker = transfers.clone();
         tokio::spawn(async move {
             loop {
-                looking.look();
-                tokio::time::sleep(LOOK_INTERVAL).await;
+                tracker.refresh();
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
         });
         transfers
     }
 
-    /// By which others can ask.
+    /// Returns the RPC service.
     pub fn service(&self) -> Service {
         let transfers = self.clone();
         Service::new("TransferService", move |ctx, request| {
@@ -83,8 +86,8 @@ impl Transfers {
         })
     }
 
-    /// What is on its way now, and since when it has been seen to be.
-    fn look(&self) -> Seen {
+    /// Returns the unfinished transfers, each with the time at which it was first seen.
+    fn refresh(&self) -> FirstSeen {
         let now = self.server.rsm().inspect(|group| {
             let arrivals = group.arrivals().iter().filter(|(_, arrival)| !arrival.installed);
             let is_here = |departure: &Departure| matches!(departure, Departure::Ready(_));
@@ -92,22 +95,23 @@ impl Transfers {
             let arrivals = arrivals.map(|(id, _)| (*id, false));
             arrivals.chain(departures.map(|(id, _)| (*id, true))).collect::<Vec<_>>()
         });
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut first_seen = self.first_seen.lock().unwrap_or_else(PoisonError::into_inner);
         let since =
-            |transfer| (transfer, seen.get(&transfer).copied().unwrap_or_else(Instant::now));
-        *seen = now.into_iter().map(since).collect();
-        seen.clone()
+            |transfer| (transfer, first_seen.get(&transfer).copied().unwrap_or_else(Instant::now));
+        *first_seen = now.into_iter().map(since).collect();
+        first_seen.clone()
     }
 }
 
 impl Transfers {
-    /// What the group says of one transfer, with all in it that was committed before: what is lost is decided by the
-    /// answer.
+    /// Performs a linearizable read of the group's state for transfer `id`. A stale answer could
+    /// make `kvctl` give up a shard as lost.
     ///
     /// # Errors
-    /// If this server does not lead, or has not got so far.
+    /// Returns an error if this server is not the leader, or has not reached the transfer's
+    /// configuration.
     async fn ask<T>(&self, id: HandOver, ask: impl FnOnce(&ShardKv) -> T) -> Result<T, Refusal> {
-        // There is no transfer by configuration 0, so this changes nothing, but it goes through the log.
+        // Configuration 0 has no transfers, so this command is a no-op that goes through the log.
         let barrier = Command::Delete(HandOver { num: 0, ..id });
         self.submit(barrier).await?;
         let knows = |group: &ShardKv| (group.config().num >= id.num).then(|| ask(group));
@@ -126,7 +130,7 @@ impl TransferService for Transfers {
             leaves,
             seconds: since.elapsed().as_secs(),
         };
-        self.look().into_iter().map(transfer).collect()
+        self.refresh().into_iter().map(transfer).collect()
     }
 
     async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {
@@ -136,7 +140,7 @@ impl TransferService for Transfers {
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
         let contents = match self.ask(id, |group| group.departures().get(&id).cloned()).await? {
-            // It has to come from a third group first.
+            // The data must first arrive from a third group.
             Some(Departure::Expected) => return Err(Refusal::NotReady),
             Some(Departure::Ready(contents)) => contents,
             None => return Ok(None),
@@ -145,11 +149,12 @@ impl TransferService for Transfers {
     }
 
     async fn bring(self, _: Context, id: HandOver, contents: Bytes) -> Result<(), Refusal> {
-        // What is in the log is taken for a shard by all servers.
+        // Validate the data here, because invalid data in the log would crash every server.
         let next = next_piece(&contents).map_err(|_| Refusal::NotReady)?;
-        // Who has no answer sends it again, while the first one may still be on its way to the others.
-        let _turn = self.turn.lock().await;
-        // A group that does not know of the transfer yet would drop them.
+        // A caller that times out sends the data again, while the first attempt may still be
+        // replicating.
+        let _guard = self.bring_lock.lock().await;
+        // A group that has not reached this transfer's configuration would ignore the data.
         if self.ask(id, |group| group.lacks(id, &contents)).await? {
             self.submit(Command::Install { id, contents }).await?;
         }
@@ -176,7 +181,8 @@ pub(super) mod tests {
     pub(in crate::real_server) const OWN: u64 = 100;
     pub(in crate::real_server) const OTHER: u64 = 101;
 
-    /// The first server of a group of so many, of which no other can be reached, nor any controller.
+    /// Starts the first server of a group of this size. It can reach neither its peers nor a
+    /// controller.
     fn server(servers: usize) -> Transfers {
         let net = Network::new(1, Latency::None);
         let end = |name: usize| net.make_end(name.to_string());
@@ -194,11 +200,11 @@ pub(super) mod tests {
         }))
     }
 
-    /// The same, which leads a group of its own.
+    /// Starts a group of one server, and waits until that server is the leader.
     pub(in crate::real_server) async fn leader() -> Transfers {
         let group = server(1);
         let mut state = group.server.rsm().raft().watch_state();
-        state.wait_for(|(_, is_leader)| *is_leader).await.expect("it lives");
+        state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         group
     }
 
@@ -208,7 +214,7 @@ pub(super) mod tests {
         }
     }
 
-    /// Gives all shards to this group.
+    /// Applies configuration `num`, which assigns all shards to group `gid`.
     pub(in crate::real_server) async fn reconfigure(
         group: &Transfers,
         num: u64,
@@ -219,26 +225,25 @@ pub(super) mod tests {
         group.server.rsm().submit(Command::Reconfigure(config)).await
     }
 
-    /// Goal: nobody decides by what a server knew before it was cut off. Method: one that has never heard of the
-    /// others.
+    /// A partitioned server's state may be stale, so it must not answer.
     #[tokio::test(start_paused = true)]
-    async fn who_does_not_lead_says_nothing_of_transfers() {
+    async fn only_a_leader_answers_about_a_transfer() {
         let id = HandOver { shard: 0, num: 0 };
         assert_eq!(server(3).awaits(current(), id).await, Err(Refusal::WrongLeader));
     }
 
-    /// Goal: no shard is given up as lost, nor brought to a group that would drop it, because a group is behind.
-    /// Method: one shard that goes from the other group to this one and back, before it has arrived.
+    /// A group that is behind must not make `kvctl` give up a shard, or accept data that it would
+    /// ignore. Here a shard moves to this group and back again before its data has arrived.
     #[tokio::test(start_paused = true)]
-    async fn what_is_still_to_come_is_not_lost() {
+    async fn a_shard_that_has_not_arrived_is_not_reported_as_lost() {
         let group = leader().await;
         let (arrival, departure) = (HandOver { shard: 0, num: 2 }, HandOver { shard: 0, num: 3 });
         let contents: Bytes = SHARD.encode(&Shard::default()).expect("a shard").into();
-        reconfigure(&group, 1, OTHER).await.expect("it leads");
+        reconfigure(&group, 1, OTHER).await.expect("the server is the leader");
         let early = group.clone().bring(current(), arrival, contents.clone()).await;
-        assert_eq!(early, Err(Refusal::NotReady), "it does not know yet that it gets the shard");
-        reconfigure(&group, 2, OWN).await.expect("it leads");
-        reconfigure(&group, 3, OTHER).await.expect("it leads");
+        assert_eq!(early, Err(Refusal::NotReady), "the group has not reached configuration 2");
+        reconfigure(&group, 2, OWN).await.expect("the server is the leader");
+        reconfigure(&group, 3, OTHER).await.expect("the server is the leader");
         assert_eq!(group.clone().contents(current(), departure).await, Err(Refusal::NotReady));
         assert_eq!(group.clone().awaits(current(), arrival).await, Ok(true));
         tokio::time::sleep(Duration::from_secs(5)).await;
@@ -247,26 +252,33 @@ pub(super) mod tests {
             |transfer: &Transfer| transfer.id.num == 2 && !transfer.leaves && transfer.seconds >= 4;
         assert!(
             known.len() == 10 && known.iter().all(is_right),
-            "nothing is here that could leave: {known:?}"
+            "only arrivals should be listed: {known:?}"
         );
         let other = HandOver { shard: 1, num: 2 };
         let install = Command::Install { id: other, contents: contents.clone() };
-        group.server.rsm().submit(install).await.expect("it leads");
+        group.server.rsm().submit(install).await.expect("the server is the leader");
         assert_eq!(
             group.clone().awaits(current(), other).await,
             Ok(false),
-            "it is here, if not settled"
+            "the shard is installed, though not settled"
         );
         let known = group.clone().transfers(current()).await;
-        assert!(!known.iter().any(|transfer| transfer.id == other), "it has come: {known:?}");
+        assert!(
+            !known.iter().any(|transfer| transfer.id == other),
+            "an installed shard is still listed: {known:?}"
+        );
         let garbage = group.clone().bring(current(), arrival, "no shard".into()).await;
-        assert_eq!(garbage, Err(Refusal::NotReady), "all servers would take it for a shard");
-        group.clone().bring(current(), arrival, contents.clone()).await.expect("it waits for that");
+        assert_eq!(garbage, Err(Refusal::NotReady), "invalid data must not reach the log");
+        group
+            .clone()
+            .bring(current(), arrival, contents.clone())
+            .await
+            .expect("the group is waiting for this shard");
         assert_eq!(group.clone().awaits(current(), arrival).await, Ok(false));
         let is_settled = |group: &ShardKv| !group.arrivals().contains_key(&arrival);
         assert!(
             group.server.rsm().inspect(is_settled),
-            "the group that is gone would be asked for ever"
+            "the group would keep calling the source that is gone"
         );
         assert_eq!(group.clone().contents(current(), departure).await, Ok(Some(contents)));
         group.server.kill();

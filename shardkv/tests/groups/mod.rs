@@ -1,4 +1,4 @@
-//! Groups as plain values, and configurations to feed them: no network, no log, no time.
+//! Helpers for testing groups as plain state machines, without a network, a log or a clock.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use kvraft::{StateMachine, kv, session::Request};
 use shardctrler::{Config, Gid, N_SHARDS};
 use shardkv::{Command, Departure, HandOver, Output, SHARD, ShardKv, Status};
 
-/// A configuration in which the shards belong to these.
+/// Returns a configuration with these owners.
 pub(crate) fn config(num: u64, shards: [Gid; N_SHARDS]) -> Config {
     let servers = |gid: Gid| vec![format!("server of {gid}")];
     let groups = shards.into_iter().filter(|&gid| gid != 0).map(|gid| (gid, servers(gid)));
@@ -22,7 +22,7 @@ pub(crate) fn append(client: u64, serial: u64, key: &str, value: &str) -> Comman
     Command::Client(Request { client, serial, command })
 }
 
-/// The value of a key, if the group serves it.
+/// Returns the value of a key, if the group serves it.
 pub(crate) fn get(group: &mut ShardKv, key: &str) -> Option<String> {
     let command = kv::Command::Get { key: key.into() };
     match group.apply(Command::Client(Request { client: 0, serial: u64::MAX, command })) {
@@ -32,7 +32,7 @@ pub(crate) fn get(group: &mut ShardKv, key: &str) -> Option<String> {
     }
 }
 
-/// What a server of the group would answer to a pull.
+/// Returns what a server of the group would reply to `pull`.
 pub(crate) fn pull(group: &ShardKv, id: HandOver) -> Option<Bytes> {
     match group.departures().get(&id)? {
         Departure::Ready(contents) => {
@@ -42,7 +42,7 @@ pub(crate) fn pull(group: &ShardKv, id: HandOver) -> Option<Bytes> {
     }
 }
 
-/// Whether the group serves a shard.
+/// Returns whether the group serves a shard.
 pub(crate) fn serves(group: &ShardKv, shard: usize) -> bool {
     matches!(group.shards()[shard], Status::Serving(_))
 }

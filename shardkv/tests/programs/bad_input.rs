@@ -1,46 +1,47 @@
-//! What Redis clients say wrong: a sentence, and nothing lost.
+//! Invalid input to `kvctl` and from Redis clients gives a clear error, and loses no data.
 
 use std::{io::Write, net::TcpListener};
 
 use redis::{Commands, cmd};
 
-use crate::rig::{Group, Server, certificates, host, kvctl, of, printed};
+use crate::harness::{Group, Server, certificates, host, kvctl, kvctl_output, tls_folder};
 
-/// Goal: `kvctl` says what it lacks. Method: ask nobody, and somebody who is not there.
+/// `kvctl` explains a missing address, an invalid one, and one where no server listens.
 #[test]
 fn a_missing_address_is_named() {
     let nobody = &*format!("{}:1", host());
-    for (arguments, code, words) in [
+    for (arguments, code, message) in [
         (&["get", "k"][..], 2, "--servers"),
         (&["query"], 2, "--controller"),
         (&["--servers", nobody, "--timeout", "1", "get", "k"], 1, "no answer within 1 s"),
         (&["--servers", nobody, "--timeout", "1", "get", "k"], 1, "refused"),
-        (&["--controller", nobody, "--timeout", "1", "status"], 1, "nobody leads"),
-        (&["get", "k", "--servers", &format!("{nobody}, localhost")], 2, "it has no port"),
+        (&["--controller", nobody, "--timeout", "1", "status"], 1, "there is no leader"),
+        (&["get", "k", "--servers", &format!("{nobody}, localhost")], 2, "the port is missing"),
         (&["--tls", "nowhere", "--servers", nobody, "get", "k"], 2, "ca.pem"),
     ] {
         let output = kvctl(arguments);
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(
-            text.contains(words) && output.status.code() == Some(code),
+            text.contains(message) && output.status.code() == Some(code),
             "{arguments:?}: {text}"
         );
     }
 }
 
-/// Goal: `kvctl` says why nobody answers, at once. Method: all kinds of wrong servers, and more time than a test has.
+/// If an address belongs to the wrong kind of server, `kvctl` says so at once. Its timeout here is
+/// longer than a test may take.
 #[test]
 fn the_reason_for_no_answer_is_named() {
     let host = host();
     let [ours, theirs] = certificates(&host);
-    let (ours, theirs) = (of(&ours, &host), of(&theirs, &host));
+    let (ours, theirs) = (tls_folder(&ours, &host), tls_folder(&theirs, &host));
     let plain = Group::start("kvserver", &host, 7000, &[]);
     let secure = Group::start("kvserver", &host, 7100, &["--tls", &ours]);
-    let ask = |servers: &str, arguments: &[&str], words: &str| {
-        let asked = [&["get", "k", "--timeout", "600", "--servers", servers], arguments].concat();
-        let output = kvctl(&asked);
+    let ask = |servers: &str, arguments: &[&str], message: &str| {
+        let target = [&["get", "k", "--timeout", "600", "--servers", servers], arguments].concat();
+        let output = kvctl(&target);
         let text = String::from_utf8_lossy(&output.stderr);
-        assert!(text.contains(words) && output.status.code() == Some(1), "{asked:?}: {text}");
+        assert!(text.contains(message) && output.status.code() == Some(1), "{target:?}: {text}");
     };
     ask(
         &plain.addresses(),
@@ -52,11 +53,11 @@ fn the_reason_for_no_answer_is_named() {
     ask(&secure.addresses(), &[], "it speaks TLS");
     ask(&secure.addresses(), &["--tls", &theirs], "not trusted");
     let apart = plain.addresses().replace(',', " , ");
-    assert_eq!(printed(&["put", "k", "v", "--servers", &apart]), "");
-    assert_eq!(printed(&["get", "k", "--servers", &apart]), "v");
+    assert_eq!(kvctl_output(&["put", "k", "v", "--servers", &apart]), "");
+    assert_eq!(kvctl_output(&["get", "k", "--servers", &apart]), "v");
 }
 
-/// Goal: who has a cluster started learns that there is none. Method: ports that somebody else has.
+/// All ports are in use, so `kvctl cluster` must fail.
 #[test]
 fn a_cluster_that_cannot_start_is_a_failure() {
     let host = host();
@@ -69,43 +70,45 @@ fn a_cluster_that_cannot_start_is_a_failure() {
     drop(taken);
 }
 
-/// Goal: what Redis clients say wrong costs them an error, or their connection. Method: garbage, and a value that is
-/// too large.
+/// An oversized value, an unknown command and invalid RESP each fail without affecting the store.
 #[test]
-fn a_value_that_is_too_large_is_refused_in_words() {
+fn invalid_redis_input_is_rejected() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
     let connect = || {
         let client = redis::Client::open(format!("redis://{}", group.redis(0)));
-        client.and_then(|client| client.get_connection()).expect("it is there")
+        client.and_then(|client| client.get_connection()).expect("the client connects")
     };
     let mut client = connect();
-    let () = client.set("k", "v").expect("it is kept");
+    let () = client.set("k", "v").expect("the write succeeds");
     let refused = client.set::<_, _, ()>("k", vec![b'x'; 40 << 20]).expect_err("too large");
     assert!(refused.to_string().contains("32 MiB"), "{refused}");
     assert_eq!(connect().get("k"), Ok("v".to_owned()));
     let refused = cmd("FLUSHALL").exec(&mut connect()).expect_err("there is no such command");
     assert!(refused.to_string().contains("unknown command"), "{refused}");
-    let mut garbage = std::net::TcpStream::connect(group.redis(0)).expect("it listens");
-    garbage.write_all(b"*1\r\n:5\r\n").expect("it listens");
-    assert_eq!(printed(&["--servers", &group.addresses(), "get", "k"]), "v");
+    let mut garbage =
+        std::net::TcpStream::connect(group.redis(0)).expect("the server is listening");
+    garbage.write_all(b"*1\r\n:5\r\n").expect("the server is listening");
+    assert_eq!(kvctl_output(&["--servers", &group.addresses(), "get", "k"]), "v");
 }
 
-/// Goal: a store that has no room says so, and loses nothing. Method: a small one, filled; it is read, and started
-/// again.
+/// A full store rejects writes, is reported as full, and keeps its data across a restart.
 #[test]
 fn a_store_that_is_full_says_so_and_can_be_read() {
     let mut group = Group::start("kvserver", &host(), 7000, &["--store-bytes-max", "20000"]);
     let client = redis::Client::open(format!("redis://{}", group.redis(0))).expect("an address");
-    let mut connection = client.get_connection().expect("it is there");
+    let mut connection = client.get_connection().expect("the client connects");
     let value = "v".repeat(1000);
     let refused = (0..100)
         .find_map(|key| connection.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
     let (count, error) = refused.expect("a store of 20 kB has no room for 100");
-    // 19 fit. A follower hears of the last writes a moment later than their client, and may let one more pass.
+    // 19 values fit. A follower learns of a write slightly after the client, and may let one more
+    // pass.
     assert!(count >= 19 && error.to_string().contains("OOM"), "{count}: {error}");
-    group.wait_until_healthy();
-    assert!(printed(&["--servers", &group.addresses(), "status"]).contains("full"));
+    assert!(group.wait_until_healthy().contains("full"));
     group.servers.iter_mut().for_each(Server::kill);
     (0..3).for_each(|id| group.restart(id));
-    assert_eq!(printed(&["--servers", &group.addresses(), "get", &(count - 1).to_string()]), value);
+    assert_eq!(
+        kvctl_output(&["--servers", &group.addresses(), "get", &(count - 1).to_string()]),
+        value
+    );
 }

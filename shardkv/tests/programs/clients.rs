@@ -1,8 +1,8 @@
-//! Programs as people write them, each with its client's defaults: every command does what Redis does, and nothing is
-//! lost when leaders are killed.
+//! Runs programs that use popular Redis client libraries with their default settings. Every command
+//! must behave as in Redis, and no write may be lost when leaders are killed.
 //!
-//! With `REDIS_CLIENTS_MINUTES=10` ten leaders are killed for each of these minutes, not only one, and followers stand
-//! still now and then.
+//! By default one leader is killed. `REDIS_CLIENTS_MINUTES=N` kills ten leaders for each of the N
+//! minutes, and also pauses followers from time to time.
 
 mod languages;
 
@@ -19,31 +19,31 @@ use std::{
 
 use redis::{Commands, ConnectionLike, RedisResult, cluster::ClusterClient};
 
-use crate::rig::{Group, host, printed};
+use crate::harness::{Group, host, kvctl_output};
 
-/// Between two deaths of a leader.
+/// The time between two kills of a leader.
 const KILL_INTERVAL: Duration = Duration::from_secs(5);
-const DEATHS_PER_MINUTE: usize = 10;
-/// How long a follower stands still: longer than the shortest time-out of a client.
-const STILL: Duration = Duration::from_secs(7);
-/// After so many deaths one does.
-const DEATHS_EACH: usize = 4;
+const KILLS_PER_MINUTE: usize = 10;
+/// How long a follower is paused. This is longer than the shortest timeout of a client.
+const PAUSE: Duration = Duration::from_secs(7);
+/// A follower is paused once per this many kills.
+const KILLS_PER_PAUSE: usize = 4;
 
-/// A line that a program has written, and when.
+/// A line of a program's output, and when it was read.
 type Line = (Instant, String);
-/// From when to when a server was dead or stood still.
+/// The start and end of a period in which a server was down or paused.
 type Fault = (Instant, Instant);
 
-/// A program that appends one number after the other to a list of its own, and says which. `? 7: …` stands for one of
-/// which it does not know.
+/// A program that appends consecutive numbers to its own key, and prints each number. It prints `?
+/// 7: …` if appending 7 returned an error.
 struct Program {
     name: String,
-    /// Whether its client leaves it to the program to go on when a connection is lost.
+    /// Whether the client library reports a lost connection to the program, instead of retrying.
     reports_losses: bool,
     lines: mpsc::Receiver<Line>,
-    said: Vec<Line>,
-    /// It ends when this is dropped.
-    held: Box<dyn Any>,
+    output: Vec<Line>,
+    /// Dropping this makes the program exit.
+    keep_alive: Box<dyn Any>,
 }
 
 impl Program {
@@ -52,28 +52,36 @@ impl Program {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
-            .expect("it was there before");
-        let (held, stdout) =
-            (child.stdin.take().expect("it is piped"), child.stdout.take().expect("it is piped"));
+            .expect("the program is installed");
+        let (keep_alive, stdout) = (
+            child.stdin.take().expect("the stream is piped"),
+            child.stdout.take().expect("the stream is piped"),
+        );
         let (sender, lines) = mpsc::channel();
         thread::spawn(move || {
-            let tell = |line| sender.send((Instant::now(), line));
-            BufReader::new(stdout).lines().map_while(Result::ok).try_for_each(tell).ok();
-            let status = child.wait().expect("it was started here");
-            tell(if status.success() { "end".into() } else { format!("{status}") }).ok();
+            let send_line = |line| sender.send((Instant::now(), line));
+            BufReader::new(stdout).lines().map_while(Result::ok).try_for_each(send_line).ok();
+            let status = child.wait().expect("the process can be waited for");
+            send_line(if status.success() { "end".into() } else { format!("{status}") }).ok();
         });
-        Program { name: name.into(), reports_losses, lines, said: Vec::new(), held: Box::new(held) }
+        Program {
+            name: name.into(),
+            reports_losses,
+            lines,
+            output: Vec::new(),
+            keep_alive: Box::new(keep_alive),
+        }
     }
 
-    /// The same with Rust's client, which needs no process.
-    fn here(
+    /// Runs the equivalent program on a thread, with the Rust client.
+    fn in_process(
         name: &'static str,
         mut append: impl FnMut(&str, String) -> RedisResult<()> + Send + 'static,
     ) -> Program {
-        let ((held, is_held), (sender, lines)) = (mpsc::channel::<()>(), mpsc::channel());
+        let ((keep_alive, alive), (sender, lines)) = (mpsc::channel::<()>(), mpsc::channel());
         thread::spawn(move || {
             let mut count = 0;
-            while is_held.try_recv() != Err(mpsc::TryRecvError::Disconnected) {
+            while alive.try_recv() != Err(mpsc::TryRecvError::Disconnected) {
                 let answer = append(&format!("list-{name}"), format!("{count},"));
                 let line = answer
                     .map_or_else(|error| format!("? {count}: {error}"), |()| count.to_string());
@@ -86,70 +94,73 @@ impl Program {
             name: name.into(),
             reports_losses: true,
             lines,
-            said: Vec::new(),
-            held: Box::new(held),
+            output: Vec::new(),
+            keep_alive: Box::new(keep_alive),
         }
     }
 
-    /// Waits until it has appended some more, or has ended.
-    fn goes_on(&mut self) {
-        self.said.extend(self.lines.try_iter());
-        self.said.extend(self.lines.iter().take(5));
+    /// Waits until the program has appended a few more numbers, or has exited.
+    fn wait_for_progress(&mut self) {
+        self.output.extend(self.lines.try_iter());
+        self.output.extend(self.lines.iter().take(5));
     }
 
-    /// Ends it, and compares its list with what it has said. If its own server dies or stands still, a client does
-    /// not know what has become of the command that is under way. Most repeat it, so that it may be done twice; the
-    /// others say that it failed. Returns what else is wrong.
+    /// Stops the program, compares its stored list with its output, and returns the discrepancies.
+    ///
+    /// If a client's own server is killed or paused, the client cannot know the outcome of the
+    /// command in flight. Most libraries retry it, so it may be executed twice. The others report
+    /// an error. Neither counts as a discrepancy.
     fn end(self, faults: &[Fault], list: impl FnOnce() -> String) -> Vec<String> {
-        let Program { name, reports_losses, lines, mut said, held } = self;
-        drop(held);
-        said.extend(lines);
+        let Program { name, reports_losses, lines, mut output, keep_alive } = self;
+        drop(keep_alive);
+        output.extend(lines);
         assert_eq!(
-            said.pop().map(|line| line.1).as_deref(),
+            output.pop().map(|line| line.1).as_deref(),
             Some("end"),
             "{name}: {:?}",
-            said.last()
+            output.last()
         );
         let numbers: Vec<usize> =
             list().split_terminator(',').map(|number| number.parse().expect("a number")).collect();
         assert!(
             numbers.is_sorted(),
-            "{name}: out of order, or what was uncertain came later: {numbers:?}"
+            "{name}: out of order, or an uncertain write took effect late: {numbers:?}"
         );
         let mut found = HashMap::new();
         numbers.iter().for_each(|number| *found.entry(*number).or_insert(0) += 1);
-        let (mut twice, mut errors, mut wrong) = (0, BTreeMap::new(), Vec::new());
-        for (number, (end, line)) in said.iter().enumerate() {
+        let (mut twice, mut errors, mut discrepancies) = (0, BTreeMap::new(), Vec::new());
+        for (number, (end, line)) in output.iter().enumerate() {
             let count = found.get(&number).copied().unwrap_or(0);
-            // A line may be read a little late: then it says that the command before was still under way.
-            let begin = number.checked_sub(2).map(|before| said[before].0);
-            let is_lost = faults.iter().any(|(from, to)| from <= end && Some(*to) >= begin);
+            // A line may be read late, so allow for the previous command still being in flight.
+            let begin = number.checked_sub(2).map(|before| output[before].0);
+            let overlaps_fault = faults.iter().any(|(from, to)| from <= end && Some(*to) >= begin);
             let error = line.strip_prefix(&format!("? {number}: "));
             let is_right = match error {
-                None => *line == number.to_string() && (count == 1 || is_lost && count > 1),
-                Some(error) if error.contains("UNCERTAIN") => count <= 1 || is_lost,
-                Some(error) if error.contains("nothing was done") => count == 0 || is_lost,
-                // The client says so, not a server.
-                Some(_) => reports_losses && is_lost,
+                None => *line == number.to_string() && (count == 1 || overlaps_fault && count > 1),
+                Some(error) if error.contains("UNCERTAIN") => count <= 1 || overlaps_fault,
+                Some(error) if error.contains("was not executed") => count == 0 || overlaps_fault,
+                // This error comes from the client library, not from a server.
+                Some(_) => reports_losses && overlaps_fault,
             };
             if !is_right {
-                wrong.push(format!("{name}: {line:?} is there {count} times"));
+                discrepancies.push(format!("{name}: {line:?} was appended {count} times"));
             }
             error.into_iter().for_each(|error| *errors.entry(error).or_insert(0) += 1);
             twice += usize::from(count > 1);
         }
         if twice > faults.len() {
-            wrong.push(format!("{name}: {twice} are there twice"));
+            discrepancies.push(format!("{name}: {twice} numbers were appended twice"));
         }
-        let (count, faults) = (said.len(), faults.len());
+        let (count, faults) = (output.len(), faults.len());
         languages::report(&format!(
-            "{name}: {count} appended, {twice} twice, {faults} times without its server; errors: {errors:?}"
+            "{name}: {count} appends, {twice} duplicates, {faults} outages of its server; \
+                 errors: {errors:?}"
         ));
-        wrong
+        discrepancies
     }
 }
 
-/// All programs, in one mode.
+/// Starts the program of every available language, in `single` or `cluster` mode.
 fn programs(mode: &str, addresses: &[String]) -> Vec<Program> {
     let programs = languages::programs().into_iter();
     programs
@@ -167,71 +178,72 @@ fn urls(addresses: &[String]) -> Vec<String> {
     addresses.iter().map(|address| format!("redis://{address}")).collect()
 }
 
-fn leaders_die(group: &mut Group, mut programs: Vec<Program>, own: Option<usize>) {
+fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize>) {
     let minutes: usize =
         env::var("REDIS_CLIENTS_MINUTES").map_or(0, |minutes| minutes.parse().expect("a number"));
     let mut faults = Vec::new();
-    programs.iter_mut().for_each(Program::goes_on);
-    for deaths in 1.. {
+    programs.iter_mut().for_each(Program::wait_for_progress);
+    for kills in 1.. {
         let leader = group.leader();
         let since = Instant::now();
         group.servers[leader].kill();
         group.leader();
         group.restart(leader);
         faults.extend(own.is_none_or(|own| own == leader).then(|| (since, Instant::now())));
-        programs.iter_mut().for_each(Program::goes_on);
-        if deaths >= minutes * DEATHS_PER_MINUTE {
+        programs.iter_mut().for_each(Program::wait_for_progress);
+        if kills >= minutes * KILLS_PER_MINUTE {
             break;
         }
-        if deaths % DEATHS_EACH == 0 {
+        if kills % KILLS_PER_PAUSE == 0 {
             let follower = (group.leader() + 1) % group.servers.len();
             let since = Instant::now();
             group.servers[follower].signal("STOP");
-            thread::sleep(STILL);
+            thread::sleep(PAUSE);
             group.servers[follower].signal("CONT");
             faults.extend(own.is_none_or(|own| own == follower).then(|| (since, Instant::now())));
         } else {
             thread::sleep(KILL_INTERVAL);
         }
     }
-    let wrong = programs.into_iter().flat_map(|program| {
+    let discrepancies = programs.into_iter().flat_map(|program| {
         let list = format!("list-{}", program.name);
-        program.end(&faults, || printed(&["--servers", &group.addresses(), "get", &list]))
+        program.end(&faults, || kvctl_output(&["--servers", &group.addresses(), "get", &list]))
     });
-    assert_eq!(wrong.collect::<Vec<_>>(), Vec::<String>::new());
+    assert_eq!(discrepancies.collect::<Vec<_>>(), Vec::<String>::new());
 }
 
-/// Goal: programs that know one server go on when another one is killed, and nothing is lost or done twice. Method:
-/// each usual client with its defaults, at a server that does not lead.
+/// Each client is connected to one follower. When the leader is killed, no write may be lost or
+/// duplicated.
 #[test]
 fn programs_at_one_server_do_not_notice_that_the_leader_dies() {
-    let mut group = Group::in_time("kvserver", &host(), 7000, &[]);
+    let mut group = Group::with_default_timeout("kvserver", &host(), 7000, &[]);
     let leader = group.kill_leader();
     group.restart(leader);
-    // Who has just been killed does not lead now.
+    // The server that has just been restarted is a follower.
     let own = vec![group.redis(leader as u16)];
     let mut programs = programs("single", &own);
     let client = redis::Client::open(urls(&own).remove(0)).expect("an address");
-    let mut connection = client.get_connection().expect("it is there");
-    programs.push(Program::here("rust-single", move |key, value| {
-        // This client does not come back by itself.
+    let mut connection = client.get_connection().expect("the client connects");
+    programs.push(Program::in_process("rust-single", move |key, value| {
+        // This client does not reconnect by itself.
         if !connection.is_open() {
             connection = client.get_connection()?;
         }
         connection.append(key, value)
     }));
-    leaders_die(&mut group, programs, Some(leader));
+    kill_leaders(&mut group, programs, Some(leader));
 }
 
-/// Goal: clients of Redis Cluster find the next leader, and nothing is lost. Method: the same, at servers that pass
-/// nothing on.
+/// The servers redirect instead of forwarding. Cluster-aware clients must find the next leader
+/// without losing a write.
 #[test]
 fn programs_that_know_the_cluster_find_the_next_leader() {
-    let mut group = Group::in_time("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
+    let mut group =
+        Group::with_default_timeout("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
     let addresses: Vec<String> = (0..3).map(|id| group.redis(id)).collect();
     let mut programs = programs("cluster", &addresses);
     let client = ClusterClient::new(urls(&addresses)).expect("addresses");
-    let mut client = client.get_connection().expect("they answer");
-    programs.push(Program::here("rust-cluster", move |key, value| client.append(key, value)));
-    leaders_die(&mut group, programs, None);
+    let mut client = client.get_connection().expect("the servers answer");
+    programs.push(Program::in_process("rust-cluster", move |key, value| client.append(key, value)));
+    kill_leaders(&mut group, programs, None);
 }

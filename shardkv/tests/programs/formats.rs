@@ -1,5 +1,5 @@
-//! What is stored and what is sent, down to the last number, compared with what was recorded when the format got its
-//! number. `tests/real-servers/compatibility/data` has a file for each number.
+//! Compares the layout of all stored and transmitted types with the layout that was recorded for
+//! the current version. `tests/real-servers/compatibility/data` has one file per version.
 
 use std::{fs, path::Path};
 
@@ -17,19 +17,19 @@ use serde::de::DeserializeOwned;
 use shardctrler::ShardCtrler;
 use shardkv::{ServerEnd, Shard, ShardKv, real_server::TransferEnd};
 
-/// What goes through an end: all requests of a service, and the replies to them.
-trait Sent {
+/// Describes the layout of all requests and replies that pass through an endpoint.
+trait MessageLayout {
     fn layout() -> String;
 }
 
-impl<Req: DeserializeOwned, Resp: DeserializeOwned> Sent for ClientEnd<Req, Resp> {
+impl<Req: DeserializeOwned, Resp: DeserializeOwned> MessageLayout for ClientEnd<Req, Resp> {
     fn layout() -> String {
         format!("{}{}", layout::<Req>(), layout::<Resp>())
     }
 }
 
 #[track_caller]
-fn is_recorded(name: &str, number: u32, parts: &[(&str, String)]) {
+fn assert_matches_recording(name: &str, number: u32, parts: &[(&str, String)]) {
     let parts: Vec<String> =
         parts.iter().map(|(title, layout)| format!("# {title}\n{layout}")).collect();
     let (now, file) = (parts.join("\n"), format!("{name}-{number}.txt"));
@@ -40,19 +40,20 @@ fn is_recorded(name: &str, number: u32, parts: &[(&str, String)]) {
         return;
     }
     let new = Path::new(env!("CARGO_TARGET_TMPDIR")).join(file);
-    fs::write(&new, now).expect("room");
+    fs::write(&new, now).expect("the write succeeds");
     panic!(
-        "{} is not {}: an older program cannot read this. Give it the next number, with a file of its own; replace the file only if no release has this \
-         number yet, or if just names have changed",
+        "{} differs from {}, so an older program cannot read this format. Increase the \
+             version and add a file for it. Replace the existing file only if no release has \
+             this version, or if only names have changed",
         recorded.display(),
         new.display()
     );
 }
 
-/// Goal: an older program never guesses what it finds in a folder. Method: whatever changes what may stand there has
-/// to change the number, too.
+/// An older program must never misread a data directory, so any change to the stored types requires
+/// a new format version.
 #[test]
-fn what_is_stored_has_this_number() {
+fn the_stored_types_match_the_format_version() {
     let kv = [
         ("command of Lab 3", layout::<Request<Command>>()),
         ("clients of Lab 3", layout::<Sessions<<Kv as StateMachine>::Output>>()),
@@ -70,12 +71,13 @@ fn what_is_stored_has_this_number() {
     ];
     let raft = [("raft", layout::<raft::ready::Head>()), ("entry", layout::<raft::log::Entry>())];
     let parts: Vec<_> = raft.into_iter().chain(kv).chain(controller).chain(groups).collect();
-    is_recorded("format", FORMAT.into(), &parts);
+    assert_matches_recording("format", FORMAT.into(), &parts);
 }
 
-/// Goal: servers of two releases never misunderstand each other. Method: the same for what they send.
+/// Servers of two releases must never misread each other's messages, so any change to them requires
+/// a new protocol version.
 #[test]
-fn what_is_sent_has_this_number() {
+fn the_messages_match_the_protocol_version() {
     let parts = [
         ("Raft", RaftEnd::layout()),
         ("Lab 3", ServiceEnd::<Kv>::layout()),
@@ -84,8 +86,8 @@ fn what_is_sent_has_this_number() {
         ("transfers", TransferEnd::layout()),
         ("status", StatusEnd::layout()),
         ("registration", RegistrationEnd::layout()),
-        // What a leader has in its log, the others get.
+        // The leader sends its log entries to the followers.
         ("commands of a group", layout::<shardkv::Command>()),
     ];
-    is_recorded("protocol", PROTOCOL, &parts);
+    assert_matches_recording("protocol", PROTOCOL, &parts);
 }

@@ -1,4 +1,4 @@
-//! What people's tools say of servers that are not well, and how full they are.
+//! Tests of `kvctl status`, the metrics, certificates and the example systemd unit.
 
 use std::{
     fs,
@@ -10,29 +10,30 @@ use std::{
 
 use redis::Commands;
 
-use crate::rig::{Group, Server, certificates, host, kvctl, of, printed, program};
+use crate::harness::{
+    Group, Server, certificates, host, kvctl, kvctl_output, program, tls_folder, wait_until_healthy,
+};
 
-/// What `kvctl status` prints, what it says is wrong, and its exit code.
-fn status(asked: &[&str]) -> (String, String, Option<i32>) {
-    let output = kvctl(&[asked, &["status"]].concat());
+/// Returns the standard output, standard error and exit code of `kvctl status`.
+fn status(target: &[&str]) -> (String, String, Option<i32>) {
+    let output = kvctl(&[target, &["status"]].concat());
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     (text(&output.stdout), text(&output.stderr), output.status.code())
 }
 
-/// Goal: a script learns that a server needs somebody. Method: one is dead; then, in its place, one that reaches
-/// nobody, and so never gets an entry.
+/// `kvctl status` must fail if a server is down, and also if its replacement cannot reach its
+/// peers.
 #[test]
 fn a_server_that_is_dead_or_stays_behind_is_a_failure() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     let addresses = group.addresses();
-    let asked = ["--servers", &*addresses];
-    printed(&[&asked[..], &["put", "k", "v"]].concat());
+    let target = ["--servers", &*addresses];
+    kvctl_output(&[&target[..], &["put", "k", "v"]].concat());
     group.wait_until_healthy();
-    assert_eq!(status(&asked).1, "");
     let id = (group.leader() + 1) % 3;
     group.servers[id].kill();
     let address = addresses.split(',').nth(id).expect("three of them");
-    let (_, problem, code) = status(&asked);
+    let (_, problem, code) = status(&target);
     assert!(
         problem.contains(&format!("{address} does not answer")) && code == Some(1),
         "{problem}"
@@ -44,34 +45,30 @@ fn a_server_that_is_dead_or_stays_behind_is_a_failure() {
     let mut alone = program("kvserver");
     alone.args(["--id", &id.to_string(), "--peers", &peers.collect::<Vec<String>>().join(",")]);
     let _alone = Server::start(&mut alone);
-    let (_, problem, code) = status(&asked);
+    let (_, problem, code) = status(&target);
     assert!(problem.contains(&format!("kv-{id} lacks data")) && code == Some(1), "{problem}");
 }
 
-/// Goal: `kvctl status` says why no client has an answer. Method: a controller before the first group, and after the
-/// last.
+/// `kvctl status` reports shards without an owner after the last group has left, but not before the
+/// first has joined.
 #[test]
-fn shards_that_nobody_serves_are_named() {
+fn shards_without_an_owner_are_reported() {
     let host = host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let addresses = controller.addresses();
-    let asked = ["--controller", &*addresses];
-    controller.wait_until_healthy();
-    let (before, _, code) = status(&asked);
-    assert!(!before.contains("shard ") && code == Some(0), "there are none yet: {before}");
+    let target = ["--controller", &*addresses];
+    let before = wait_until_healthy(&target);
+    assert!(!before.contains("shard "), "no shards should be listed yet: {before}");
     let group =
         Group::start("shardserver", &host, 7100, &["--gid", "1", "--controller", &addresses]);
-    printed(&[&asked[..], &["join", "1", &group.addresses()]].concat());
-    printed(&[&asked[..], &["leave", "1"]].concat());
-    let (after, ..) = status(&asked);
-    assert!(
-        (0..10).all(|shard| after.contains(&format!("shard {shard} is served by nobody"))),
-        "{after}"
-    );
+    kvctl_output(&[&target[..], &["join", "1", &group.addresses()]].concat());
+    kvctl_output(&[&target[..], &["leave", "1"]].concat());
+    let (after, ..) = status(&target);
+    assert!((0..10).all(|shard| after.contains(&format!("shard {shard} has no owner"))), "{after}");
 }
 
-/// Goal: Prometheus learns how full a store is, and finds nothing to complain of. Method: its own tool, if it is
-/// there; and its rule that counters are called `_total`.
+/// The metrics report the size of the store, and follow Prometheus's conventions. They are checked
+/// with `promtool` if it is installed.
 #[test]
 fn metrics_tell_how_full_a_store_is() {
     let (host, size) = (host(), 1_000_000);
@@ -89,10 +86,11 @@ fn metrics_tell_how_full_a_store_is() {
         Server::start(server.args(["--metrics", &metrics, "--store-bytes-max", &size.to_string()]));
     let client = redis::Client::open(format!("redis://{host}:8000"))
         .and_then(|client| client.get_connection());
-    let () = client.expect("it is there").set("k", "v".repeat(size / 2)).expect("there is room");
-    let (mut stream, mut page) = (TcpStream::connect(&metrics).expect("it listens"), String::new());
-    stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").expect("it listens");
-    stream.read_to_string(&mut page).expect("it answers");
+    let () = client.expect("it exists").set("k", "v".repeat(size / 2)).expect("there is room");
+    let (mut stream, mut page) =
+        (TcpStream::connect(&metrics).expect("the server is listening"), String::new());
+    stream.write_all(b"GET /metrics HTTP/1.1\r\n\r\n").expect("the server is listening");
+    stream.read_to_string(&mut page).expect("the server answers");
     let (_, page) = page.split_once("\r\n\r\n").expect("a head");
     let figure =
         |name: &str| page.lines().find_map(|line| line.strip_prefix(name)?.trim().parse().ok());
@@ -110,16 +108,16 @@ fn metrics_tell_how_full_a_store_is() {
     let Ok(mut tool) = tool.args(["check", "metrics"]).stdin(Stdio::piped()).spawn() else {
         return eprintln!("skipped: promtool; install the package prometheus");
     };
-    tool.stdin.take().expect("it is piped").write_all(page.as_bytes()).expect("it reads");
+    tool.stdin.take().expect("the stream is piped").write_all(page.as_bytes()).expect("it reads");
     assert!(tool.wait().is_ok_and(|status| status.success()));
 }
 
-/// Goal: a host has a certificate that others accept, however it is written, and a name for people. Method: a server
-/// at an IPv6 address, in brackets as in all addresses; and what is in the files.
+/// A certificate works for a host that is written as an IPv6 address in brackets, and both
+/// certificates have readable subject names.
 #[test]
 fn certificates_fit_addresses_and_have_names() {
     let [folder, _] = certificates("[::1]");
-    let own = of(&folder, "[::1]");
+    let own = tls_folder(&folder, "[::1]");
     for (file, name) in [("ca.pem", "the labs' cluster"), ("cert.pem", "::1")] {
         let certificate = tokio_rustls::rustls::pki_types::pem::PemObject::from_pem_file(
             Path::new(&own).join(file),
@@ -132,17 +130,18 @@ fn certificates_fit_addresses_and_have_names() {
     let Ok(free) = std::net::TcpListener::bind("[::1]:0") else {
         return eprintln!("skipped: this machine has no IPv6");
     };
-    let address = free.local_addr().expect("it is bound").to_string();
+    let address = free.local_addr().expect("the socket is bound").to_string();
     drop(free);
     let _server =
         Server::start(program("kvserver").args(["--id", "0", "--peers", &address, "--tls", &own]));
-    let ask = |words: &[&str]| printed(&[&["--servers", &address, "--tls", &own], words].concat());
+    let ask =
+        |args: &[&str]| kvctl_output(&[&["--servers", &address, "--tls", &own], args].concat());
     ask(&["put", "k", "v"]);
     assert_eq!(ask(&["get", "k"]), "v");
 }
 
-/// Goal: the example of a unit works wherever systemd hands out certificates, which it does from version 247 on.
-/// Method: start what it starts, as that version would: it replaces variables, and later specifiers are left alone.
+/// Runs the example unit's command as systemd 247 would, which is the first version that supports
+/// credentials. That version expands variables, but not the specifiers that were added later.
 #[test]
 fn the_unit_for_systemd_starts_a_server() {
     let host = host();
@@ -151,8 +150,9 @@ fn the_unit_for_systemd_starts_a_server() {
     let unit = fs::read_to_string(examples.join("kvserver.service")).expect("an example");
     let line =
         unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/local/bin/kvserver "));
-    let line =
-        line.expect("it starts one").replace("${CREDENTIALS_DIRECTORY}", &of(&folder, &host));
+    let line = line
+        .expect("it starts one")
+        .replace("${CREDENTIALS_DIRECTORY}", &tls_folder(&folder, &host));
     let line = line.replace("/etc/kvserver", &examples.to_string_lossy());
     let (data, address) = (tempfile::tempdir().expect("a folder"), format!("{host}:7000"));
     let mut server = program("kvserver");

@@ -1,24 +1,23 @@
-//! Lab 3: keys and values, for people's tools.
+//! Lab 3, as Redis clients and `kvctl` see it.
 
 use std::{fs, path::Path, thread, time::Duration};
 
 use redis::{Commands, Connection, RedisResult, cmd};
 
-use crate::rig::{Group, Server, host, kvctl, printed};
+use crate::harness::{Group, Server, host, kvctl, kvctl_output};
 
 fn connect(address: &str) -> Connection {
     redis::Client::open(format!("redis://{address}"))
         .and_then(|client| client.get_connection())
-        .expect("it is there")
+        .expect("the client connects")
 }
 
-/// Goal: a cluster goes on without its leader, and forgets nothing. Method: write by one server's door, kill the
-/// leader, read and write by another's, have all die and come back.
+/// The data survives the loss of the leader, and a crash of all servers.
 #[test]
-fn a_cluster_goes_on_without_its_leader_and_forgets_nothing() {
+fn data_survives_a_leader_change_and_a_restart() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     let mut client = connect(&group.redis(0));
-    let () = client.set("greeting", "hello").expect("it is kept");
+    let () = client.set("greeting", "hello").expect("the write succeeds");
     assert_eq!(client.append("greeting", " world"), Ok(11));
     let dead = group.kill_leader();
     let mut client = connect(&group.redis((dead as u16 + 1) % 3));
@@ -27,11 +26,11 @@ fn a_cluster_goes_on_without_its_leader_and_forgets_nothing() {
     group.restart(dead);
     group.servers.iter_mut().for_each(Server::kill);
     (0..3).for_each(|id| group.restart(id));
-    assert_eq!(printed(&["--servers", &group.addresses(), "get", "greeting"]), "hello world!");
+    assert_eq!(kvctl_output(&["--servers", &group.addresses(), "get", "greeting"]), "hello world!");
 }
 
-/// Goal: the commands that there are do what Redis does, with any bytes, and many at a time in their order. Method:
-/// ask each server.
+/// On every server, commands behave as in Redis, accept arbitrary bytes, and keep their order in a
+/// pipeline.
 #[test]
 fn redis_clients_get_what_they_expect() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
@@ -40,10 +39,10 @@ fn redis_clients_get_what_they_expect() {
         let key: Vec<u8> = (0..=u8::MAX).chain([b'0' + id as u8]).collect();
         assert_eq!(client.get(&key), Ok(None::<Vec<u8>>));
         assert_eq!(client.exists(&key), Ok(false));
-        let () = client.set(&key, &key).expect("it is kept");
-        let () = client.set("bytes", &key).expect("it is kept");
-        let printed = kvctl(&["--servers", &group.addresses(), "get", "bytes"]).stdout;
-        assert_eq!(printed, [&key[..], b"\n"].concat());
+        let () = client.set(&key, &key).expect("the write succeeds");
+        let () = client.set("bytes", &key).expect("the write succeeds");
+        let stdout = kvctl(&["--servers", &group.addresses(), "get", "bytes"]).stdout;
+        assert_eq!(stdout, [&key[..], b"\n"].concat());
         assert_eq!((client.exists(&key), client.strlen(&key)), (Ok(true), Ok(257)));
         assert_eq!(client.get(&key), Ok(Some(key.clone())));
         let (mut many, numbers) = (redis::pipe(), (0..100).map(|number| format!("{number},")));
@@ -63,32 +62,33 @@ fn redis_clients_get_what_they_expect() {
     }
 }
 
-/// Goal: who understands Redis Cluster is led to the leader. Method: the client of that name; and a plain one at a
-/// server that passes nothing on.
+/// With redirects enabled, a cluster-aware client finds the leader, also after a leader change.
 #[test]
-fn clients_of_redis_cluster_are_led_to_the_leader() {
+fn cluster_clients_are_redirected_to_the_leader() {
     let mut group = Group::start("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
     let nodes = (0..3).map(|id| format!("redis://{}", group.redis(id)));
-    // There is a leader when this answers.
-    printed(&["--servers", &group.addresses(), "put", "k", "1"]);
+    // Once this put has succeeded, there is a leader.
+    kvctl_output(&["--servers", &group.addresses(), "put", "k", "1"]);
     let client = redis::cluster::ClusterClient::new(nodes.collect::<Vec<_>>()).expect("addresses");
-    let connect = || client.get_connection().expect("they answer");
+    let connect = || client.get_connection().expect("the servers answer");
     assert_eq!(connect().append("k", "2"), Ok(2));
     group.kill_leader();
-    // A connection of this client would go on asking the dead one.
+    // An existing connection of this client would keep calling the dead server.
     assert_eq!(connect().get("k"), Ok("12".to_owned()));
 }
 
-/// Goal: a client that reads the map during an election finds the last master in it, as in Redis. Method: an election
-/// without end, of the only server that is left.
+/// During an election, `CLUSTER NODES` still reports the previous master, as Redis does. The
+/// election never ends here, because only one server is left.
 #[test]
-fn the_last_master_stays_named_until_there_is_another_one() {
-    let mut group = Group::in_time("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
+fn the_previous_master_is_reported_during_an_election() {
+    let mut group =
+        Group::with_default_timeout("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
     let leader = group.leader();
     let (address, left) = (group.redis(leader as u16), (leader + 1) % 3);
     let mut client = connect(&group.redis(left as u16));
     let mut masters = || {
-        let nodes: String = cmd("CLUSTER").arg("NODES").query(&mut client).expect("it has a map");
+        let nodes: String =
+            cmd("CLUSTER").arg("NODES").query(&mut client).expect("CLUSTER NODES succeeds");
         let masters =
             nodes.lines().filter(|line| line.contains("master") && line.ends_with(" 0-16383"));
         masters
@@ -102,13 +102,12 @@ fn the_last_master_stays_named_until_there_is_another_one() {
     assert_eq!(masters(), [address.as_str()]);
 }
 
-/// Goal: no usual client repeats a command that may be carried out yet, and a client that hears that one is uncertain
-/// can find out what became of it. Method: two of three servers stand still for longer than clients wait, and then go
-/// on.
+/// Two of three servers are paused. A write must fail before any common client would retry it, and
+/// the next successful reply must show whether it took effect.
 #[test]
 fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
-    let group = Group::in_time("kvserver", &host(), 7000, &[]);
-    printed(&["--servers", &group.addresses(), "put", "other", "1"]);
+    let group = Group::with_default_timeout("kvserver", &host(), 7000, &[]);
+    kvctl_output(&["--servers", &group.addresses(), "put", "other", "1"]);
     let leader = group.leader();
     let mut client = connect(&group.redis(leader as u16));
     // The timeout of redis-rb, which is the shortest. It is not set on the socket, because a read
@@ -124,14 +123,15 @@ fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
     }
     followers().for_each(|server| server.signal("CONT"));
     let found: usize = client.strlen("k").expect("there is a majority again");
-    assert!(found <= 1, "what was refused was done");
-    assert_eq!(client.append("k", "z"), Ok(found + 1), "what was uncertain has come later");
+    assert!(found <= 1, "the rejected write was executed");
+    assert_eq!(client.append("k", "z"), Ok(found + 1), "the uncertain write took effect late");
 }
 
-/// Goal: a transaction is one command: all of it is done, or nothing. Method: one that is right, one with a command
-/// that does not exist, one that fails half-way as Redis has it; keys of several slots in Lab 3.
+/// Tries three transactions over several slots, which Lab 3 allows: a valid one, one with an
+/// unknown command, and one in which a command fails at run time. As in Redis, that failure does
+/// not undo the other commands.
 #[test]
-fn a_transaction_is_done_whole_or_not_at_all() {
+fn transactions_behave_as_in_redis() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
     let mut client = connect(&group.redis(1));
     let answer = redis::pipe()
@@ -152,10 +152,10 @@ fn a_transaction_is_done_whole_or_not_at_all() {
     assert_eq!(client.get("b"), Ok("z".to_owned()));
 }
 
-/// Goal: a client that repeats a command when its connection is lost does no harm if its server was stopped. Method:
-/// end one while a client appends; the command that it got no answer to was never begun.
+/// A server is shut down while a client appends. The command that got no reply must not have been
+/// executed, so that the client can safely retry it.
 #[test]
-fn a_server_that_is_asked_to_end_answers_what_it_has_begun() {
+fn a_shutdown_answers_every_command_that_has_started() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     for id in 0..3 {
         let (mut client, mut other) =
@@ -165,7 +165,7 @@ fn a_server_that_is_asked_to_end_answers_what_it_has_begun() {
         let appends = thread::spawn(move || (0..).find(|number| append(*number)));
         while other.strlen("k").is_ok_and(|length: usize| length < 100) {}
         group.servers[usize::from(id)].signal("TERM");
-        let failed = appends.join().expect("no panic").expect("it ends");
+        let failed = appends.join().expect("the thread does not panic").expect("it ends");
         let expected: String = (0..failed).map(|number| format!("{number},")).collect();
         assert_eq!(other.get_del("k"), Ok(Some(expected)));
         group.servers[usize::from(id)].kill();
@@ -173,7 +173,7 @@ fn a_server_that_is_asked_to_end_answers_what_it_has_begun() {
     }
 }
 
-/// Goal: people find every command in the manual. Method: ask a server for them.
+/// The manual lists every command that `COMMAND` reports.
 #[test]
 fn the_manual_has_all_commands() {
     let server = Group::start("kvserver", &host(), 7000, &[]);

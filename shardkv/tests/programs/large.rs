@@ -1,4 +1,4 @@
-//! Large values, and many bytes.
+//! Tests with large values, long commands and a full store.
 
 use std::{
     fs,
@@ -11,35 +11,34 @@ use std::{
 use redis::{Commands, Connection};
 use serde_json::Value;
 
-use crate::rig::{Group, Server, host, kvctl};
+use crate::harness::{Group, Server, host, kvctl};
 
 fn connect(group: &Group, id: usize) -> Connection {
     let client = redis::Client::open(format!("redis://{}", group.redis(id as u16)));
-    client.and_then(|client| client.get_connection()).expect("it is there")
+    client.and_then(|client| client.get_connection()).expect("the client connects")
 }
 
-/// The term of the leader.
+/// Returns the leader's term.
 fn term(group: &Group) -> u64 {
     group.leader();
     let lines = kvctl(&["--servers", &group.addresses(), "--json", "status"]).stdout;
-    let lines: Vec<Value> = serde_json::from_slice(&lines).expect("it is JSON");
+    let lines: Vec<Value> = serde_json::from_slice(&lines).expect("valid JSON");
     let leader = lines.iter().find(|line| line["role"] == "leader").expect("it goes on leading");
     leader["term"].as_u64().expect("a number")
 }
 
-/// How much the leader has written to its log, in bytes.
+/// Returns the size of the leader's data directory, which must not contain a snapshot yet.
 fn log_bytes(group: &Group) -> u64 {
     let leader = group.leader();
-    assert!(!group.has_snapshot(leader), "so far, nothing has left the log");
+    assert!(!group.has_snapshot(leader), "the log has already been compacted");
     let files = fs::read_dir(group.folder(leader)).expect("it has data");
     files.map(|file| file.and_then(|file| file.metadata()).expect("a file").len()).sum()
 }
 
-/// Goal: a large value takes its time, and nothing else: its command is one entry, however long its client waits, and
-/// the leader stays. Method: some large ones by each server's door, with other clients at the same time; then look at
-/// the term, and at the log, which has room for each of them once.
+/// Writes a large value through each server while other clients are active. The term must not
+/// change, and the log must contain each value only once, however often its clerk retried.
 #[test]
-fn a_large_value_is_one_entry_and_costs_no_leader() {
+fn a_large_value_is_one_entry_and_causes_no_election() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
     let before = term(&group);
     let (value, is_over) = ("v".repeat(4 << 20), AtomicBool::new(false));
@@ -48,12 +47,12 @@ fn a_large_value_is_one_entry_and_costs_no_leader() {
             let (mut client, is_over) = (connect(&group, id), &is_over);
             scope.spawn(move || {
                 while !is_over.load(Ordering::Relaxed) {
-                    let () = client.append(id, "x").expect("it is done");
+                    let () = client.append(id, "x").expect("the write succeeds");
                 }
             });
         }
         for id in 0..3 {
-            let () = connect(&group, id).set("large", &value).expect("it is kept");
+            let () = connect(&group, id).set("large", &value).expect("the write succeeds");
         }
         is_over.store(true, Ordering::Relaxed);
     });
@@ -65,8 +64,8 @@ fn a_large_value_is_one_entry_and_costs_no_leader() {
     );
 }
 
-/// Goal: a command that arrives slowly is carried out whole, and other clients are served meanwhile. Method: a long `MSET`
-/// in thousands of pieces, with a `PING` after each.
+/// A long `MSET` arrives in thousands of pieces. It must be executed, and another client's `PING`
+/// must be answered after each piece.
 #[test]
 fn a_long_command_may_arrive_in_many_pieces() {
     const KEYS: usize = 100_000;
@@ -76,7 +75,7 @@ fn a_long_command_may_arrive_in_many_pieces() {
     for key in 0..KEYS {
         command.arg(key).arg("v");
     }
-    let mut slow = TcpStream::connect(group.redis(id as u16)).expect("it listens");
+    let mut slow = TcpStream::connect(group.redis(id as u16)).expect("the server is listening");
     slow.set_nodelay(true).expect("it is a socket");
     let mut other = connect(&group, id);
     for piece in command.get_packed_command().chunks(350) {
@@ -84,14 +83,13 @@ fn a_long_command_may_arrive_in_many_pieces() {
         assert_eq!(other.ping(), Ok("PONG".to_owned()));
     }
     let mut answer = [0; 5];
-    slow.read_exact(&mut answer).expect("it answers");
+    slow.read_exact(&mut answer).expect("the server answers");
     assert_eq!(&answer, b"+OK\r\n");
     assert_eq!(redis::cmd("DBSIZE").query(&mut other), Ok(KEYS));
 }
 
-/// Goal: a store is as full as its keys and values are long, and can be emptied. Method: overwrite one key with ten
-/// times as much as there is room for; fill the rest, have all servers die and come back, and replace a value by
-/// deleting it first: by each server's door, since those that follow hear of what is deleted after its client does.
+/// Only the current keys and values count towards the size limit. After a deletion, every server
+/// must accept a write at once, although followers learn of the deletion after the client does.
 #[test]
 fn a_full_store_has_room_again_when_something_is_deleted() {
     let mut group = Group::start("kvserver", &host(), 7000, &["--store-bytes-max", "2000000"]);
@@ -102,7 +100,7 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
     }
     let refused =
         (0..).find_map(|key| client.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
-    let (count, error) = refused.expect("it has an end");
+    let (count, error) = refused.expect("the store fills up");
     assert!(count == 18 && error.to_string().contains("OOM"), "{count}: {error}");
     group.servers.iter_mut().for_each(Server::kill);
     (0..3).for_each(|id| group.restart(id));
@@ -116,8 +114,8 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
     }
 }
 
-/// A short command that asks for gigabytes is refused, and a pipeline that does so is answered one
-/// reply at a time. Either way the server's memory stays far below the sum of the values.
+/// A short command that requests gigabytes is refused, and a pipeline that does so is answered one
+/// reply at a time. In both cases the server uses far less memory than the sum of the values.
 #[test]
 fn short_commands_cannot_ask_for_unlimited_memory() {
     const READS: usize = 300;
@@ -125,8 +123,8 @@ fn short_commands_cannot_ask_for_unlimited_memory() {
     let leader = group.leader();
     let mut client = connect(&group, leader);
     let value = "v".repeat(1 << 20);
-    let () = client.set("k", &value).expect("it is kept");
-    let refusal = client.mget::<_, ()>(vec!["k"; READS]).expect_err("it is too much");
+    let () = client.set("k", &value).expect("the write succeeds");
+    let refusal = client.mget::<_, ()>(vec!["k"; READS]).expect_err("the reply is too large");
     assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
     let (mut transaction, mut pipeline) = (redis::pipe(), redis::pipe());
     transaction.atomic().set("a", "b");
@@ -134,7 +132,8 @@ fn short_commands_cannot_ask_for_unlimited_memory() {
         transaction.get("k");
         pipeline.get("k");
     }
-    let refusal = transaction.query::<Vec<String>>(&mut client).expect_err("it is too much");
+    let refusal =
+        transaction.query::<Vec<String>>(&mut client).expect_err("the reply is too large");
     assert!(refusal.to_string().contains("reply would exceed"), "{refusal}");
     let values: Vec<String> =
         pipeline.getset("k", "new").get("k").query(&mut client).expect("each one fits");

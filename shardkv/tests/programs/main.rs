@@ -1,24 +1,25 @@
-//! The services as real processes, on real sockets and folders of this machine: `make test-cluster`.
+//! End-to-end tests that run the servers as real processes, with real sockets and files. Run them
+//! with `make test-cluster`.
 //!
-//! Each test has an address of its own in 127.0.0.0/8, so ports are free whatever else runs. Nothing is slept for:
-//! clients wait for answers.
+//! Each test uses its own address in 127.0.0.0/8, so that its ports are always free. Tests wait for
+//! conditions, and never sleep for a fixed time.
 
 mod bad_input;
 mod clients;
 mod cluster;
-mod compared;
 mod formats;
 mod groups;
+mod harness;
 mod health;
 mod identity;
 mod keys;
 mod large;
 mod order;
-mod released;
-mod replaced;
-mod rig;
+mod redis_comparison;
+mod released_data;
+mod replaced_disks;
 mod slots;
-mod slow;
-mod strangers;
+mod slow_network;
 mod tools;
-mod typos;
+mod unreachable_groups;
+mod untrusted_peers;

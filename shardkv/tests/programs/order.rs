@@ -1,14 +1,13 @@
-//! The order of commands that come at once.
+//! Pipelined commands keep their order.
 
 use std::thread;
 
 use redis::Commands;
 
-use crate::rig::{Group, host};
+use crate::harness::{Group, host};
 
-/// Goal: commands that come at once are done in their order, also while the leader changes. Method: a leader stands
-/// still until there is another, and gets a hundred commands meanwhile. Then it puts them into its log, and learns that
-/// they are lost.
+/// The leader is paused until another has been elected, and a hundred commands arrive in the
+/// meantime. When it resumes, it appends them to its log, loses them, and must retry them in order.
 #[test]
 fn commands_keep_their_order_when_the_leader_changes() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
@@ -17,7 +16,7 @@ fn commands_keep_their_order_when_the_leader_changes() {
         let leader = group.leader();
         let [mut client, mut other] = [leader, (leader + 1) % 3].map(|server| {
             let client = redis::Client::open(format!("redis://{}", group.redis(server as u16)));
-            client.and_then(|client| client.get_connection()).expect("it is there")
+            client.and_then(|client| client.get_connection()).expect("the client connects")
         });
         group.servers[leader].signal("STOP");
         let list: String = thread::scope(|scope| {
@@ -25,11 +24,11 @@ fn commands_keep_their_order_when_the_leader_changes() {
                 let mut commands = redis::pipe();
                 numbers.iter().for_each(|number| _ = commands.append(key, number).ignore());
                 commands.exec(&mut client).expect("all are done");
-                client.get(key).expect("it is there")
+                client.get(key).expect("it exists")
             });
-            let () = other.set("is led", key).expect("by the next leader");
+            let () = other.set("is led", key).expect("the next leader answers");
             group.servers[leader].signal("CONT");
-            client.join().expect("no panic")
+            client.join().expect("the thread does not panic")
         });
         assert_eq!(list, numbers.concat());
     }

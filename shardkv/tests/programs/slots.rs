@@ -1,15 +1,15 @@
-//! Lab 4: what concerns several keys, for clients of Redis Cluster and others.
+//! Lab 4: Redis commands that involve several keys.
 
 use std::collections::BTreeSet;
 
 use redis::{Commands, cmd};
 
-use crate::rig::{Group, host, printed};
+use crate::harness::{Group, host, kvctl_output, wait_until};
 
-/// Goal: several keys are one command if they have one slot, and are refused otherwise, as in Redis Cluster; and each
-/// group tells of its own keys. Method: two groups, a client that knows the cluster, and one at each group.
+/// As in Redis Cluster, the keys of one command must have the same slot, and each group lists only
+/// its own keys.
 #[test]
-fn several_keys_have_one_slot() {
+fn the_keys_of_a_command_must_share_a_slot() {
     let host = host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let start = |gid: &str, port| {
@@ -22,26 +22,26 @@ fn several_keys_have_one_slot() {
     };
     let groups = [start("1", 7100), start("2", 7200)];
     for (gid, group) in ["1", "2"].iter().zip(&groups) {
-        printed(&["--controller", &controller.addresses(), "join", gid, &group.addresses()]);
+        kvctl_output(&["--controller", &controller.addresses(), "join", gid, &group.addresses()]);
     }
     let urls = groups.each_ref().map(|group| format!("redis://{}", group.redis(0)));
     let connect = |url: &String| {
         redis::Client::open(url.as_str())
             .and_then(|client| client.get_connection())
-            .expect("it is there")
+            .expect("the client connects")
     };
     for mut client in urls.iter().map(connect) {
         let mut is_ready = || -> redis::RedisResult<bool> {
             let info: String = cmd("CLUSTER").arg("INFO").query(&mut client)?;
             Ok(info.contains("cluster_state:ok") && info.contains("cluster_size:2"))
         };
-        while is_ready() == Ok(false) {}
+        wait_until("both groups serve their slots", || is_ready() != Ok(false));
     }
     let client = redis::cluster::ClusterClient::new(urls.to_vec()).expect("addresses");
-    let mut client = client.get_connection().expect("they answer");
+    let mut client = client.get_connection().expect("the servers answer");
     let names: BTreeSet<String> = (0..40).map(|number| format!("{{{number}}}name")).collect();
     for name in &names {
-        let () = client.set(name, "x").expect("it is kept");
+        let () = client.set(name, "x").expect("the write succeeds");
     }
 
     let mut found = Vec::new();

@@ -125,11 +125,11 @@ pub(crate) fn info(groups: &[Group]) -> Frame {
     let served: usize = served.map(ExactSizeIterator::len).sum();
     let state = if served == usize::from(SLOTS) { "ok" } else { "fail" };
     let servers: usize = groups.iter().map(|group| group.servers.len()).sum();
-    let groups = groups.iter().filter(|group| !group.slots.is_empty()).count();
+    let size = groups.iter().filter(|group| !group.slots.is_empty()).count();
     let term = groups.iter().filter_map(|group| Some(leader(group)?.term)).max().unwrap_or(0);
     Frame::Bulk(format!(
         "cluster_state:{state}\r\ncluster_slots_assigned:{served}\r\ncluster_slots_ok:{served}\r\n\
-         cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{servers}\r\ncluster_size:{groups}\r\n\
+         cluster_slots_pfail:0\r\ncluster_slots_fail:0\r\ncluster_known_nodes:{servers}\r\ncluster_size:{size}\r\n\
          cluster_current_epoch:{term}\r\ncluster_my_epoch:{term}\r\n"
     ))
 }

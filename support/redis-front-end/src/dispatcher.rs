@@ -79,7 +79,7 @@ pub(crate) enum Reply<'a> {
     Pending(Pending<'a>),
     /// Like `Pending`, but no other command of the client may be in flight at the same time.
     Alone(Pending<'a>),
-    /// A pipelined command, which is [postponed](Answer::postponed) if its reply is large.
+    /// A pipelined command, which is [postponed](Frame::postponed) if its reply is large.
     Pipelined(Pending<'a>, Retry<'a>),
 }
 
@@ -114,8 +114,8 @@ impl<S: Store> Dispatcher<S> {
         let arrival = (since, client.reads_anywhere);
         match task {
             Task::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
-            Task::Global(global_command) => {
-                (Vec::new(), Reply::Alone(Box::pin(self.global_command(global_command, since))))
+            Task::Global(command) => {
+                (Vec::new(), Reply::Alone(Box::pin(self.global_command(command, since))))
             }
             Task::Data(mut step, format) if client.is_in_transaction() => {
                 let reply = match self.route(slice::from_mut(&mut step), arrival) {

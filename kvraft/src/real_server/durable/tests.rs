@@ -1,5 +1,4 @@
-//! Snapshots that are made while the service goes on, repeated calls, and the reports of both. Method: the leader of
-//! a group of one.
+//! Tests of background snapshots, retried calls and local reads. Each uses a group of one server.
 
 use std::{
     any::Any,
@@ -23,7 +22,7 @@ use crate::{
     session::{ExactlyOnce, Request},
 };
 
-/// How many commands it has carried out. A snapshot is only made when the test allows it.
+/// A state machine that counts its commands. Encoding a snapshot blocks until the test allows it.
 struct Counter {
     count: u64,
     allowed: Arc<Mutex<mpsc::Receiver<()>>>,
@@ -39,8 +38,8 @@ impl StateMachine for Counter {
     }
 
     fn snapshot(&self, out: &mut Vec<u8>) {
-        // An error: the test has ended.
-        self.allowed.lock().expect("nobody panics").recv().ok();
+        // An error means that the test has dropped the sender, and no longer blocks snapshots.
+        self.allowed.lock().expect("not poisoned").recv().ok();
         labgob::encode_into(&self.count, out).expect("a number can be encoded");
     }
 
@@ -54,8 +53,7 @@ impl StateMachine for Counter {
     }
 }
 
-/// Goal: a snapshot holds up no command, and is the state at its index. Method: a real disk; commands while a
-/// snapshot is kept from being encoded; then let it go on.
+/// A snapshot must not block commands, and must contain the state at its own index.
 #[test]
 fn commands_are_answered_while_a_snapshot_is_made() {
     let runtime =
@@ -68,15 +66,15 @@ fn commands_are_answered_while_a_snapshot_is_made() {
         let server = leader_with(&persister, Some(1000), machine).await;
         let submit = || async {
             let answer = timeout(Duration::from_secs(20), server.submit("x".repeat(100))).await;
-            answer.expect("no snapshot holds it up").expect("it leads")
+            answer.expect("the snapshot must not block commands").expect("the server is the leader")
         };
         for count in 1..=100 {
             assert_eq!(submit().await, count);
         }
         assert_eq!(persister.snapshot_size(), 0);
         let copies = server.inspect(|counter| Arc::strong_count(&counter.allowed)) - 1;
-        assert_eq!(copies, 1, "each may be as large as the store");
-        allow.send(()).expect("it waits");
+        assert_eq!(copies, 1, "only one copy may exist, because it can be as large as the store");
+        allow.send(()).expect("the snapshot is waiting");
         while persister.snapshot_size() == 0 {
             submit().await;
         }
@@ -86,17 +84,17 @@ fn commands_are_answered_while_a_snapshot_is_made() {
         let first_index = std::iter::from_fn(|| Some(status()))
             .flatten()
             .next()
-            .expect("it is busy for moments")
+            .expect("Raft is locked only briefly")
             .first_index;
-        assert_eq!(first_index, count + 1, "the log goes on behind the snapshot");
+        assert_eq!(first_index, count + 1, "the log must start right after the snapshot");
         server.kill();
     });
 }
 
-/// Goal: storage does not keep what has been deleted until somebody writes again. Method: commands while a snapshot
-/// is kept from being encoded, and none after them.
+/// If commands are applied during a snapshot, another snapshot must follow even without further
+/// commands. Otherwise deleted data would stay on disk until the next write.
 #[test]
-fn what_is_applied_during_a_snapshot_goes_into_the_next() {
+fn entries_applied_during_a_snapshot_trigger_another() {
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
@@ -108,7 +106,7 @@ fn what_is_applied_during_a_snapshot_goes_into_the_next() {
         for count in 1..=100 {
             assert_eq!(server.submit("x".repeat(100)).await, Ok(count));
         }
-        // From now on, none has to wait.
+        // Stop blocking snapshots.
         drop(allow);
         let saved = async {
             while persister.snapshot_size() == 0
@@ -122,8 +120,7 @@ fn what_is_applied_during_a_snapshot_goes_into_the_next() {
     });
 }
 
-/// Goal: a log that may be longer than the store does not fill it for ever. Method: writes without end to a small
-/// store.
+/// If the log's limit is larger than the store's, the log must still be compacted.
 #[test]
 fn a_small_store_has_a_short_log() {
     let runtime =
@@ -137,16 +134,16 @@ fn a_small_store_has_a_short_log() {
         let notify = saved.clone();
         persister.watch(move |_| notify.notify_one());
         for _ in 0..1000 {
-            // It is full until its next snapshot is on the disk.
+            // The storage is full until the next snapshot has been saved.
             while !persister.has_room(1000) {
                 let next =
                     tokio::time::timeout(std::time::Duration::from_secs(60), saved.notified())
                         .await;
-                next.expect("the log is never forgotten");
+                next.expect("the log was never compacted");
             }
-            server.submit("x".repeat(100)).await.expect("it leads");
+            server.submit("x".repeat(100)).await.expect("the server is the leader");
         }
-        assert!(persister.raft_state_size() < 50_000, "the log is never forgotten");
+        assert!(persister.raft_state_size() < 50_000, "the log was never compacted");
         server.kill();
     });
 }
@@ -160,7 +157,7 @@ async fn leader_of<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S>
     leader_with(persister, None, machine).await
 }
 
-/// The leader of a group of one.
+/// Starts a group of one server, and waits until that server is the leader.
 async fn leader_with<S: StateMachine>(
     persister: &Persister,
     bytes_max: Option<usize>,
@@ -169,19 +166,20 @@ async fn leader_with<S: StateMachine>(
     let end = Network::new(1, Latency::None).make_end("me").client();
     let server = Rsm::make(vec![end], 0, persister.clone(), bytes_max, machine);
     let mut state = server.raft().watch_state();
-    state.wait_for(|(_, is_leader)| *is_leader).await.expect("it lives");
+    state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
     server
 }
 
-/// Goal: the applier cannot come to an entry before its command waits there, or that would wait for ever. Method:
-/// hold up Raft while it takes the command, which asks the storage for room, and look whether the table is locked.
+/// A caller must register for its result before its entry can be applied, or it would wait forever.
+/// The test blocks `Raft::start` on the storage's lock, and checks that the table of waiters is
+/// locked at that moment.
 #[tokio::test]
-#[expect(clippy::disallowed_methods, reason = "two threads are what this is about")]
-async fn a_command_waits_before_its_entry_can_be_applied() {
+#[expect(clippy::disallowed_methods, reason = "this test needs two threads")]
+async fn a_caller_registers_before_its_entry_can_be_applied() {
     let persister = Persister::new();
     let server = leader(&persister).await;
     let (shared, once, (sender, receiver)) = (server.shared.clone(), Once::new(), mpsc::channel());
-    // The storage is locked while it tells of a save.
+    // The storage stays locked while this listener runs.
     persister.listen(move |_| {
         once.call_once(|| {
             let starting = shared.clone();
@@ -189,16 +187,16 @@ async fn a_command_waits_before_its_entry_can_be_applied() {
             while shared.raft.status().is_some() {
                 thread::yield_now();
             }
-            sender.send(shared.waiting.try_lock().is_err()).expect("the test goes on");
+            sender.send(shared.waiting.try_lock().is_err()).expect("the test is waiting");
         });
     });
     persister.save_raft_state(b"");
-    assert_eq!(receiver.recv(), Ok(true), "Raft has the command, and nobody waits for it");
+    assert_eq!(receiver.recv(), Ok(true), "the table of waiters is unlocked during `Raft::start`");
     server.kill();
 }
 
-/// Goal: a read sees all that was answered before it. Method: a server that has applied less than is committed, as it
-/// seems.
+/// A read must see every completed write. The test pretends that a committed entry has not been
+/// applied yet.
 #[cfg(feature = "read-index")]
 #[tokio::test(start_paused = true)]
 async fn a_read_waits_until_its_index_is_applied() {
@@ -216,7 +214,7 @@ async fn a_read_waits_until_its_index_is_applied() {
     server.kill();
 }
 
-/// Goal: a caller that waits is answered, also if its entry has come in a snapshot.
+/// A caller must be answered even if its entry arrives as part of a snapshot.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_that_jumps_over_an_entry_ends_the_wait() {
     let server = leader(&Persister::new()).await;
@@ -228,27 +226,27 @@ async fn a_snapshot_that_jumps_over_an_entry_ends_the_wait() {
     assert_eq!(
         *server.shared.backend.applied_index().borrow(),
         7,
-        "reads up to there would wait for ever"
+        "reads up to this index would wait forever"
     );
     assert_eq!(server.inspect(|counter| counter.count), 9);
     server.kill();
 }
 
-/// Goal: a client whose server has been given up asks another one.
+/// A killed server must answer its callers, so that they try another server.
 #[tokio::test]
-async fn a_killed_server_answers_everybody() {
+async fn a_killed_server_answers_all_callers() {
     let folder = tempfile::tempdir().expect("a folder");
     let server = leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
     let waiter = server.shared.waiting().wait((5, 1), "entry".into(), None);
     server.kill();
-    let answer = timeout(Duration::from_secs(20), waiter).await.expect("it comes at once");
+    let answer = timeout(Duration::from_secs(20), waiter).await.expect("the answer arrives");
     assert_eq!(answer, Ok(Err(NotLeader)));
 }
 
-/// A counter that makes no copies, like the controller of Lab 4.
-struct Plain(Counter);
+/// A counter that cannot be copied, like the controller of Lab 4.
+struct UncopyableCounter(Counter);
 
-impl StateMachine for Plain {
+impl StateMachine for UncopyableCounter {
     type Command = String;
     type Output = u64;
 
@@ -265,16 +263,16 @@ impl StateMachine for Plain {
     }
 }
 
-/// Goal: a service that cannot be copied has a short log too, and takes snapshots from others.
+/// A state machine that cannot be copied must still take snapshots and install them.
 #[tokio::test]
 async fn a_machine_without_copies_has_snapshots() {
     let folder = tempfile::tempdir().expect("a folder");
     let persister = Persister::open(folder.path(), "me").expect("a new folder");
     let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
-    let server = leader_with(&persister, Some(1000), Plain(counter)).await;
+    let server = leader_with(&persister, Some(1000), UncopyableCounter(counter)).await;
     while persister.snapshot_size() == 0 {
-        let count = server.submit("x".repeat(100)).await.expect("it leads");
-        assert!(count < 1000, "the log is never cut");
+        let count = server.submit("x".repeat(100)).await.expect("the server is the leader");
+        assert!(count < 1000, "the log was never compacted");
     }
     let snapshot = labgob::encode(&9999_u64).expect("a number can be encoded").into();
     server.shared.install(ApplyMsg::Snapshot { index: 9999, term: 1, snapshot });
@@ -282,8 +280,8 @@ async fn a_machine_without_copies_has_snapshots() {
     server.kill();
 }
 
-/// A server on a disk that its client has asked to append something, and that has not answered yet.
-async fn asked(folder: &TempDir) -> (Persister, Rsm<ExactlyOnce<Kv>>) {
+/// Starts a server on disk, with one append that has been started but not applied.
+async fn server_with_pending_append(folder: &TempDir) -> (Persister, Rsm<ExactlyOnce<Kv>>) {
     let persister = Persister::open(folder.path(), "me").expect("a new folder");
     let server = leader_of(&persister, ExactlyOnce::new(Kv::default())).await;
     assert!(poll!(pin!(server.submit(append()))).is_pending());
@@ -295,11 +293,11 @@ fn append() -> Request<Command> {
     Request { client: 1, serial: 1, command }
 }
 
-/// Goal: a large command that its client repeats while it is under way fills no second place in the log.
+/// A retry of a pending command must not add a second log entry.
 #[tokio::test]
 async fn a_repeated_call_waits_for_the_first_entry() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (persister, server) = asked(&folder).await;
+    let (persister, server) = server_with_pending_append(&folder).await;
     assert_eq!(server.submit(append()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
     let backend: &dyn Any = &*server.shared.backend;
@@ -308,23 +306,23 @@ async fn a_repeated_call_waits_for_the_first_entry() {
     server.kill();
 }
 
-/// Goal: a client that was answered elsewhere does not get that answer for its next call. Method: the first call is
-/// still under way here.
+/// A client that got its reply from another server may send its next call while the first is still
+/// pending here. It must not receive the first call's result.
 #[tokio::test]
-async fn a_new_call_has_an_answer_of_its_own() {
+async fn a_new_call_does_not_get_the_previous_result() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (_, server) = asked(&folder).await;
+    let (_, server) = server_with_pending_append(&folder).await;
     let next = Request { serial: 2, command: Command::Get { key: "k".into() }, ..append() };
     assert_eq!(server.submit(next).await, Ok(Some("a".into())));
     server.kill();
 }
 
-/// Goal: an attempt that another one has replaced does not have the next one put into the log again. Method: it is
-/// still waited for, and hears of that.
+/// When a retry replaces an attempt, that attempt fails. A third attempt must still find the
+/// original entry.
 #[tokio::test]
-async fn a_replaced_attempt_forgets_no_entry() {
+async fn a_replaced_attempt_does_not_cause_a_second_entry() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (persister, server) = asked(&folder).await;
+    let (persister, server) = server_with_pending_append(&folder).await;
     let [mut replaced, mut next] = [(); 2].map(|()| Box::pin(server.submit(append())));
     assert!(poll!(&mut replaced).is_pending() && poll!(&mut next).is_pending());
     assert_eq!(poll!(&mut replaced), Poll::Ready(Err(NotLeader)));
@@ -333,11 +331,11 @@ async fn a_replaced_attempt_forgets_no_entry() {
     server.kill();
 }
 
-/// Goal: the call that a server knows again is the client's newest. Method: the one before is still under way.
+/// A retry of the client's latest call is recognised even while an older call is pending.
 #[tokio::test]
 async fn the_next_call_can_be_repeated_too() {
     let folder = tempfile::tempdir().expect("a folder");
-    let (persister, server) = asked(&folder).await;
+    let (persister, server) = server_with_pending_append(&folder).await;
     let next = Request { serial: 2, ..append() };
     assert!(poll!(pin!(server.submit(next.clone()))).is_pending());
     assert_eq!(server.submit(next).await, Ok(Some(String::new())));
@@ -345,9 +343,9 @@ async fn the_next_call_can_be_repeated_too() {
     server.kill();
 }
 
-/// Goal: a server that has fallen behind knows how full the store is as soon as it has a snapshot.
+/// After it has installed a snapshot, a server must immediately know how full the store is.
 #[tokio::test(start_paused = true)]
-async fn what_comes_in_a_snapshot_takes_room() {
+async fn an_installed_snapshot_counts_towards_the_size_limit() {
     let persister = Persister::new().limited(100);
     let server = leader_of(&persister, ExactlyOnce::new(Kv::default())).await;
     let (mut other, mut snapshot) = (ExactlyOnce::new(Kv::default()), Vec::new());
@@ -358,11 +356,11 @@ async fn what_comes_in_a_snapshot_takes_room() {
     other.snapshot(&mut snapshot);
     assert!(persister.has_room(50));
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot: snapshot.into() });
-    assert!(!persister.has_room(50), "it has just got 80 bytes");
+    assert!(!persister.has_room(50), "the snapshot contains 80 bytes");
     server.kill();
 }
 
-/// Writes down up to which entry reads may go on while it changes.
+/// A state machine that records the published applied index whenever it is modified.
 #[cfg(feature = "read-index")]
 #[derive(Clone, Default)]
 struct Witness {
@@ -372,9 +370,9 @@ struct Witness {
 
 #[cfg(feature = "read-index")]
 impl Witness {
-    fn look(&self) {
-        let applied = *self.applied.get().expect("it comes at once").borrow();
-        self.seen.lock().expect("no panic").push(applied);
+    fn record(&self) {
+        let applied = *self.applied.get().expect("the test has set the receiver").borrow();
+        self.seen.lock().expect("not poisoned").push(applied);
     }
 }
 
@@ -384,13 +382,13 @@ impl StateMachine for Witness {
     type Output = ();
 
     fn apply(&mut self, (): ()) {
-        self.look();
+        self.record();
     }
 
     fn snapshot(&self, _: &mut Vec<u8>) {}
 
     fn restore(&mut self, _: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.look();
+        self.record();
         Ok(())
     }
 
@@ -399,22 +397,22 @@ impl StateMachine for Witness {
     }
 }
 
-/// Goal: no read comes between the news of an entry and the entry, on however many threads. Method: a machine that
-/// looks at the news while it changes.
+/// The applied index must be published only after the state has changed. Otherwise, a read on
+/// another thread could see stale state.
 #[cfg(feature = "read-index")]
 #[tokio::test(start_paused = true)]
-async fn an_entry_is_applied_before_reads_hear_of_it() {
+async fn the_applied_index_is_published_after_the_entry_is_applied() {
     let witness = Witness::default();
     let server = leader_of(&Persister::new(), witness.clone()).await;
     witness
         .applied
         .set(server.shared.backend.applied_index().subscribe())
-        .expect("nobody else sets it");
+        .expect("it is set only once");
     for _ in 0..2 {
-        server.submit(()).await.expect("it leads");
+        server.submit(()).await.expect("the server is the leader");
     }
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot: Bytes::new() });
-    assert_eq!(*witness.seen.lock().expect("no panic"), [0, 1, 2]);
+    assert_eq!(*witness.seen.lock().expect("not poisoned"), [0, 1, 2]);
     server.kill();
 }
 

@@ -1,4 +1,4 @@
-//! A server of the shard controller as a process.
+//! `ctrlerd`, which runs one server of the shard controller as a process.
 
 mod registry;
 
@@ -13,10 +13,11 @@ use labrpc::End;
 
 use crate::registry::Registry;
 
-/// The log is replaced by a snapshot at about this size. Every query of every group is in it.
+/// The log size at which the log is replaced by a snapshot. The log grows even in an idle cluster,
+/// because every group polls the controller.
 const LOG_BYTES_MAX: usize = 1 << 16;
 
-/// Says which group has which shard, as one of a group of servers itself.
+/// Runs one server of the shard controller, which decides which group stores which shard.
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {

@@ -1,7 +1,8 @@
-//! The controller of Lab 4A, extended by the id of each group.
+//! The controller of Lab 4A, extended to record a random ID for each group.
 //!
-//! A group whose directories are all empty cannot tell that it has existed before. It would take
-//! the configurations again and serve its shards as empty. Its new id gives it away.
+//! A group whose data directories are all empty cannot tell that it has existed before. It would
+//! replay the configurations and serve its shards as empty. The controller detects this, because
+//! such a group has a new ID.
 
 use std::collections::BTreeMap;
 
@@ -14,11 +15,11 @@ use serde::{Deserialize, Serialize};
 use shardctrler::{Command as LabCommand, Config, ConfigNum, Gid, NEWEST, Refusal, ShardCtrler};
 use tarpc::{context::Context, server::Serve};
 
-/// The tag of the ids in a snapshot, where they follow the configurations.
+/// The type tag of the group IDs in a snapshot, where they follow the configurations.
 const IDS: Tag = Tag::new("shardctrler group ids");
 
-/// The lab's commands in the same order, and one more. Clerks and the logs of data formats 1 and 2
-/// have the lab's type, which is encoded in the same way.
+/// The lab's commands in the same order, followed by `Register`. Clerks, and logs of data formats 1
+/// and 2, use the lab's type, which has the same encoding.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
     Join { servers: BTreeMap<Gid, Vec<String>> },
@@ -92,7 +93,7 @@ impl RegistrationService for Registrar {
     }
 }
 
-/// The service by which groups register with `server`.
+/// Returns the RPC service through which groups register with `server`.
 pub(crate) fn service(server: &Server<Registry>) -> Service {
     let registrar = Registrar(server.clone());
     Service::new("RegistrationService", move |context, request| {

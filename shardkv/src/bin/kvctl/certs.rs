@@ -1,4 +1,4 @@
-//! An authority of one's own, for clusters that others can reach.
+//! `kvctl certs`, which creates a private certificate authority and a certificate for each host.
 
 use std::{
     fs,
@@ -17,20 +17,21 @@ use rcgen::{
     KeyUsagePurpose,
 };
 
-/// Where the authority's own key is kept. No server needs it.
+/// The file with the authority's private key. No server needs it.
 const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 
 #[derive(Args)]
 pub(crate) struct Arguments {
-    /// Where to put them. An authority that is there already is used again
+    /// The output folder; if it already contains an authority, that authority is reused
     #[arg(value_parser = real_server::paths())]
     folder: PathBuf,
-    /// Names or numbers of the hosts, as they are written in addresses; a client that serves nobody may have any name
+    /// The host names or IP addresses, as they appear in the servers' addresses; a client may use
+    /// any name
     #[arg(required = true)]
     hosts: Vec<String>,
 }
 
-/// What others look for in the certificate of a host, however people write that: in brackets, with a port.
+/// Returns the name for a host's certificate, without any brackets or port.
 fn name(host: &str) -> &str {
     let is_address = host.parse::<IpAddr>().is_err() && real_server::address(host).is_ok();
     let host = if is_address { host.rsplit_once(':').map_or(host, |(host, _)| host) } else { host };
@@ -50,8 +51,8 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
     for host in hosts {
         let own_key = KeyPair::generate()?;
         let mut certificate = CertificateParams::new(vec![name(host).to_owned()])?;
-        certificate.distinguished_name = called(name(host));
-        // Without it, Python 3.13 and others who look closely trust nobody.
+        certificate.distinguished_name = subject(name(host));
+        // Strict clients, such as Python 3.13, reject certificates without this extension.
         certificate.use_authority_key_identifier_extension = true;
         let certificate = certificate.signed_by(&own_key, &issuer)?;
         let own = folder.join(host);
@@ -59,7 +60,7 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
         fs::write(own.join(AUTHORITY_FILE), &authority)?;
         fs::write(own.join(CERTIFICATE_FILE), certificate.pem())?;
         write_secret(&own.join(KEY_FILE), &own_key.serialize_pem())?;
-        println!("{}: for --tls of {host}", own.display());
+        println!("{}: pass this folder to --tls on {host}", own.display());
     }
     Ok(())
 }
@@ -69,24 +70,29 @@ fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    authority.distinguished_name = called("the labs' cluster");
+    authority.distinguished_name = subject("the labs' cluster");
     let file = folder.join(AUTHORITY_FILE);
-    // The servers may trust one whose key is kept elsewhere.
-    let file =
-        fs::File::create_new(&file).with_context(|| format!("{} without its key", file.display()));
+    // Never overwrite a certificate, because servers may trust an authority whose key is stored
+    // elsewhere.
+    let file = fs::File::create_new(&file).with_context(|| {
+        format!(
+            "cannot create {}; if it exists, {AUTHORITY_KEY_FILE} must be next to it",
+            file.display()
+        )
+    });
     file?.write_all(authority.self_signed(&key)?.pem().as_bytes())?;
     write_secret(&folder.join(AUTHORITY_KEY_FILE), &key.serialize_pem())?;
     Ok(key)
 }
 
-/// As browsers and logs call the owner of a certificate. There is no room for more letters.
-fn called(name: &str) -> DistinguishedName {
-    let mut called = DistinguishedName::new();
-    called.push(DnType::CommonName, name.chars().take(64).collect::<String>());
-    called
+/// Returns the subject name of a certificate. A common name is limited to 64 characters.
+fn subject(name: &str) -> DistinguishedName {
+    let mut subject = DistinguishedName::new();
+    subject.push(DnType::CommonName, name.chars().take(64).collect::<String>());
+    subject
 }
 
-/// For its owner only, from the first byte on.
+/// Writes a file that only its owner can read, from the moment it is created.
 fn write_secret(path: &Path, text: &str) -> anyhow::Result<()> {
     let mut file =
         fs::OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(path)?;
@@ -99,22 +105,22 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a server that is added later and those that are there trust each other, and nobody else on their machine
-    /// can speak for them.
+    /// A server that is added later must share the authority of the existing ones, and other users
+    /// of the machine must not be able to read the keys.
     #[test]
-    fn an_authority_stays_the_same_and_keys_are_secret() {
+    fn the_authority_is_reused_and_keys_are_private() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = |file: &str| folder.path().join(file);
         let make = |host: &str| run(&Arguments { folder: path(""), hosts: vec![host.into()] });
-        let authority = |of: &str| fs::read(path(of).join(AUTHORITY_FILE)).expect("it is there");
+        let authority = |of: &str| fs::read(path(of).join(AUTHORITY_FILE)).expect("it exists");
         make("a").and_then(|()| make("b")).expect("there is room");
         assert_eq!(authority("a"), authority("b"));
         for key in [path(AUTHORITY_KEY_FILE), path("a").join(KEY_FILE)] {
-            let mode = fs::metadata(&key).expect("it is there").permissions().mode();
+            let mode = fs::metadata(&key).expect("it exists").permissions().mode();
             assert_eq!(mode & 0o077, 0, "{}", key.display());
         }
         fs::remove_file(path(AUTHORITY_KEY_FILE)).expect("it was there");
-        make("c").expect_err("nobody can sign");
+        make("c").expect_err("the authority's key is missing");
         assert_eq!(authority(""), authority("a"));
     }
 }

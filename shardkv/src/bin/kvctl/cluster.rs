@@ -1,4 +1,5 @@
-//! `make cluster`: all servers on this machine, in the foreground, started as one would by hand.
+//! `kvctl cluster`, which `make cluster` runs. It starts all servers on this machine, in the
+//! foreground.
 
 use std::{collections::BTreeMap, env, path::PathBuf, process::Stdio};
 
@@ -20,32 +21,32 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use crate::Whom;
+use crate::ConnectionArgs;
 
 const SERVERS: u16 = 3;
 
 #[derive(Args)]
 pub(crate) struct Arguments {
-    /// 3: a group of kvserver; 4: a controller, and two groups of shardserver
+    /// The lab to run: 3 for a group of kvserver, 4 for a controller and two groups of shardserver
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(3..=4), default_value = "3")]
     lab: u8,
-    /// Where the servers keep their state. Started again, they go on with it
+    /// The folder for the servers' data; a later run continues with the same data
     #[arg(long, value_name = "FOLDER", default_value = "target/cluster", value_parser = real_server::paths())]
     data: PathBuf,
-    /// The address of this machine that they use
+    /// The local address on which the servers listen
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1")]
     host: String,
 }
 
-/// Servers that agree with each other.
+/// A group of servers that replicate the same state.
 struct Group {
     program: &'static str,
     name: &'static str,
-    /// The number by which the controller knows it, if it keeps shards.
+    /// The group's ID at the controller, if the group stores shards.
     gid: Option<Gid>,
     first_port: u16,
     first_redis_port: Option<u16>,
-    /// One of the 256 that terminals have.
+    /// The colour of the group's output, from the terminal's palette of 256.
     colour: u8,
 }
 
@@ -89,12 +90,12 @@ impl Group {
         (0..SERVERS).map(|id| format!("{host}:{}", self.first_port + id)).collect()
     }
 
-    /// How to start one of its servers.
+    /// Returns the command that starts one of the group's servers.
     fn command(
         &self,
         id: u16,
         Arguments { lab, data, host }: &Arguments,
-        whom: &Whom,
+        connection: &ConnectionArgs,
     ) -> anyhow::Result<Command> {
         let folder = data.join(format!("lab-{lab}")).join(format!("{}-{id}", self.name));
         let mut command = Command::new(env::current_exe()?.with_file_name(self.program));
@@ -102,8 +103,8 @@ impl Group {
             .args(["--id", &id.to_string(), "--peers", &self.addresses(host).join(",")])
             .arg("--data")
             .arg(folder)
-            .args(["--cluster", &whom.cluster]);
-        if let Some(certificates) = &whom.tls {
+            .args(["--cluster", &connection.cluster]);
+        if let Some(certificates) = &connection.tls {
             command.arg("--tls").arg(certificates);
         }
         if let Some(port) = self.first_redis_port {
@@ -121,12 +122,12 @@ impl Group {
     }
 }
 
-/// `whom` has the name of the cluster, and its certificates.
-pub(crate) async fn run(arguments: Arguments, whom: Whom) -> anyhow::Result<()> {
-    let party = whom.party()?;
+/// Runs the cluster until Ctrl-C. `connection` supplies its name and certificates.
+pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> anyhow::Result<()> {
+    let party = connection.party()?;
     let groups: &[Group] = if arguments.lab == 3 { &LAB_3 } else { &LAB_4 };
     let mut terminate = signal(SignalKind::terminate())?;
-    let end = CancellationToken::new();
+    let shutdown = CancellationToken::new();
     let mut tasks = JoinSet::new();
     for group in groups {
         for id in 0..SERVERS {
@@ -134,16 +135,20 @@ pub(crate) async fn run(arguments: Arguments, whom: Whom) -> anyhow::Result<()> 
                 .color256(group.colour)
                 .apply_to(format!("{}-{id}", group.name))
                 .to_string();
-            tasks.spawn(follow(name, group.command(id, &arguments, &whom)?, end.clone()));
+            tasks.spawn(run_server(
+                name,
+                group.command(id, &arguments, &connection)?,
+                shutdown.clone(),
+            ));
         }
     }
-    println!("{}", what_next(&arguments, &whom, groups));
+    println!("{}", instructions(&arguments, &connection, groups));
     let ended = async {
-        let mut well = false;
+        let mut any_succeeded = false;
         while let Some(ended) = tasks.join_next().await {
-            well |= ended??;
+            any_succeeded |= ended??;
         }
-        anyhow::ensure!(well, "all servers have failed: their last lines say why");
+        anyhow::ensure!(any_succeeded, "all servers have failed; see their last messages above");
         anyhow::Ok(())
     };
     let joined = async {
@@ -159,21 +164,23 @@ pub(crate) async fn run(arguments: Arguments, whom: Whom) -> anyhow::Result<()> 
         _ = terminate.recv() => {}
         interrupted = tokio::signal::ctrl_c() => interrupted?,
     }
-    end.cancel();
+    shutdown.cancel();
     ended.await
 }
 
-/// Starts a server, and passes on what it says, until it ends. Returns whether it ended well.
-async fn follow(
+/// Runs a server and prints its log. Returns whether it exited successfully.
+async fn run_server(
     name: String,
     mut command: Command,
-    end: CancellationToken,
+    shutdown: CancellationToken,
 ) -> anyhow::Result<bool> {
     let server = command.stdin(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true).spawn();
-    let mut server = server
-        .with_context(|| format!("{:?} cannot be started", command.as_std().get_program()))?;
-    let pid = Pid::from_raw(server.id().context("it has just been started")?.cast_signed());
-    let mut lines = BufReader::new(server.stderr.take().context("it is piped")?).lines();
+    let mut server =
+        server.with_context(|| format!("cannot start {:?}", command.as_std().get_program()))?;
+    let pid = Pid::from_raw(server.id().context("the server has no process ID")?.cast_signed());
+    let mut lines =
+        BufReader::new(server.stderr.take().context("the server's standard error is not piped")?)
+            .lines();
     let mut is_signalled = false;
     loop {
         tokio::select! {
@@ -181,28 +188,28 @@ async fn follow(
                 Some(line) => println!("{name:12} {line}"),
                 None => break,
             },
-            () = end.cancelled(), if !is_signalled => {
+            () = shutdown.cancelled(), if !is_signalled => {
                 is_signalled = true;
-                // It may have ended already.
+                // The server may already have exited.
                 kill(pid, Signal::SIGTERM).ok();
             }
         }
     }
     let status = server.wait().await?;
-    // One that was asked to end, by a Ctrl-C that all have heard, ends well.
+    // Ctrl-C reaches the servers too, and makes them exit successfully.
     if !status.success() {
         let command = command.as_std();
-        let words = [command.get_program()].into_iter().chain(command.get_args());
-        let words: Vec<_> = words.map(|word| word.to_string_lossy()).collect();
+        let args = [command.get_program()].into_iter().chain(command.get_args());
+        let args: Vec<_> = args.map(|arg| arg.to_string_lossy()).collect();
         println!(
-            "{name:12} has ended: {status}. To have it back, in another terminal:\n  {}",
-            words.join(" ")
+            "{name:12} exited ({status}). To restart it, run this in another terminal:\n  {}",
+            args.join(" ")
         );
     }
     Ok(status.success())
 }
 
-/// Gives the shards to the groups, if nobody has them yet.
+/// Makes the groups join, unless the controller already has a configuration.
 async fn join(party: &Party, host: &str) -> anyhow::Result<()> {
     let ends: Vec<_> = LAB_4[0].addresses(host).iter().map(|address| party.end(address)).collect();
     let mut clerk = Clerk::new(&ends);
@@ -213,17 +220,17 @@ async fn join(party: &Party, host: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn what_next(arguments: &Arguments, whom: &Whom, groups: &[Group]) -> String {
+fn instructions(arguments: &Arguments, connection: &ConnectionArgs, groups: &[Group]) -> String {
     let host = &arguments.host;
     let kvctl = env::current_exe().unwrap_or_else(|_| "kvctl".into());
     let port = groups.iter().find_map(|group| group.first_redis_port).unwrap_or_default();
-    let asked = if arguments.lab == 3 { "--servers" } else { "--controller" };
-    let mut kvctl = format!("{} {asked} {}", kvctl.display(), groups[0].addresses(host).join(","));
-    if whom.cluster != CLUSTER {
-        kvctl += &format!(" --cluster {}", whom.cluster);
+    let flag = if arguments.lab == 3 { "--servers" } else { "--controller" };
+    let mut kvctl = format!("{} {flag} {}", kvctl.display(), groups[0].addresses(host).join(","));
+    if connection.cluster != CLUSTER {
+        kvctl += &format!(" --cluster {}", connection.cluster);
     }
     let mut redis = format!("redis-cli -h {host} -p {port}");
-    if let Some(folder) = &whom.tls {
+    if let Some(folder) = &connection.tls {
         kvctl += &format!(" --tls {}", folder.display());
         let file = |name| folder.join(name).display().to_string();
         let (authority, certificate, key) =
@@ -231,8 +238,10 @@ fn what_next(arguments: &Arguments, whom: &Whom, groups: &[Group]) -> String {
         redis += &format!(" --tls --cacert {authority} --cert {certificate} --key {key}");
     }
     format!(
-        "Lab {}, on this machine. In another terminal:\n\n  {redis} SET greeting hello\n  {kvctl} get greeting\n  {kvctl} status\n\n\
-         Kill a leader (status tells its pid), and go on. Ctrl-C ends the cluster; the next one goes on with its data in {}.\n",
+        "Lab {} is running on this machine. Try these commands in another terminal:\n\n  \
+         {redis} SET greeting hello\n  {kvctl} get greeting\n  {kvctl} status\n\n\
+         To see a failover, kill a leader (`status` shows its pid). Ctrl-C stops the cluster, \
+         and the next run continues with the data in {}.\n",
         arguments.lab,
         arguments.data.display()
     )

@@ -1,4 +1,4 @@
-//! Keys and values.
+//! `kvctl get`, `put` and `append`.
 
 use std::{
     ffi::OsString,
@@ -14,32 +14,35 @@ use kvraft::{
 use serde_json::json;
 use shardkv::real_server::{AnyClerk, Directory};
 
-use crate::Whom;
+use crate::ConnectionArgs;
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Print the value of a key; nothing if there is none
+    /// Print the value of a key, or an empty line if the key does not exist
     Get { key: OsString },
-    /// Replace the value of a key
+    /// Set the value of a key
     Put { key: OsString, value: OsString },
-    /// Append to the value of a key; to a missing one like put
+    /// Append to the value of a key, creating the key if it does not exist
     Append { key: OsString, value: OsString },
 }
 
-pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
+pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow::Result<()> {
     let text = |bytes: &OsString| text::from_bytes(bytes.as_bytes());
-    let asked = match &command {
+    let request = match &command {
         Command::Get { key } => kv::Command::Get { key: text(key) },
         Command::Put { key, value } => kv::Command::Put { key: text(key), value: text(value) },
         Command::Append { key, value } => {
-            return clerk(whom)?.append(text(key), text(value)).await.map_err(anyhow::Error::msg);
+            return clerk(connection)?
+                .append(text(key), text(value))
+                .await
+                .map_err(anyhow::Error::msg);
         }
     };
-    let answer = clerk(whom)?.submit(asked).await;
-    // The others answer what only Redis clients want to know.
+    let answer = clerk(connection)?.submit(request).await;
+    // A put has no output.
     let Command::Get { key } = command else { return Ok(()) };
     let value = text::to_bytes(&answer);
-    if whom.json {
+    if connection.json {
         println!(
             "{}",
             json!({ "key": key.to_string_lossy(), "value": String::from_utf8_lossy(&value) })
@@ -52,16 +55,19 @@ pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn clerk(whom: &Whom) -> anyhow::Result<AnyClerk> {
-    let party = whom.party()?;
-    if !whom.controller.is_empty() {
+fn clerk(connection: &ConnectionArgs) -> anyhow::Result<AnyClerk> {
+    let party = connection.party()?;
+    if !connection.controller.is_empty() {
         let make_end = Directory::new(party).make_end();
-        return Ok(AnyClerk::Lab4(Box::new(shardkv::Clerk::new(&whom.controller()?, make_end))));
+        return Ok(AnyClerk::Lab4(Box::new(shardkv::Clerk::new(
+            &connection.controller()?,
+            make_end,
+        ))));
     }
     anyhow::ensure!(
-        !whom.servers.is_empty(),
-        Usage("whom to ask? say --servers or --controller HOST:PORT,…".into())
+        !connection.servers.is_empty(),
+        Usage("no servers given; pass --servers or --controller HOST:PORT,…".into())
     );
-    let ends: Vec<_> = whom.servers.iter().map(|address| party.end(address)).collect();
+    let ends: Vec<_> = connection.servers.iter().map(|address| party.end(address)).collect();
     Ok(AnyClerk::Lab3(KvClerk::new(&ends)))
 }

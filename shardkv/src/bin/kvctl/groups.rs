@@ -1,4 +1,4 @@
-//! Lab 4's groups, and which shard is whose.
+//! `kvctl join`, `leave`, `move` and `query`, which manage the groups of Lab 4.
 
 use std::collections::BTreeMap;
 
@@ -7,124 +7,128 @@ use kvraft::real_server::{self, Usage};
 use shardctrler::{Clerk, Config, Gid, NEWEST};
 use shardkv::real_server::Directory;
 
-use crate::{Whom, candidates, history::History, reach, recover};
+use crate::{ConnectionArgs, history::History, preflight, probe, recover};
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Add a group, and divide the shards again. Waits until most of its servers answer, for --timeout at most
+    /// Add a group and rebalance the shards; waits up to --timeout for a majority of its servers
     Join {
-        /// Its number
+        /// The number of the group
         gid: Gid,
-        /// Addresses of its servers: HOST:PORT,HOST:PORT,…
+        /// The addresses of its servers: HOST:PORT,HOST:PORT,…
         #[arg(value_name = "SERVERS", value_delimiter = ',', required = true, value_parser = real_server::address)]
         addresses: Vec<String>,
     },
-    /// Take groups away, and divide their shards among the others
+    /// Remove groups, and move their shards to the remaining groups
     Leave {
-        /// Their numbers
+        /// The numbers of the groups
         #[arg(required = true)]
         gids: Vec<Gid>,
-        /// They are gone for good: shards that they have never taken over are again as they were before, and what
-        /// only they have is lost
+        /// The groups are gone for good: recover the shards that they never received from the
+        /// previous owners, and give up the data that only they had
         #[arg(long)]
         abandon: bool,
     },
-    /// Give one shard to one group, until the next join or leave
+    /// Assign one shard to one group, until the next join or leave
     Move { shard: usize, gid: Gid },
     /// Print a configuration
     Query {
-        /// Its number; the newest without one
+        /// The number of the configuration; the default is the newest
         num: Option<u64>,
     },
 }
 
-pub(crate) async fn run(whom: &Whom, command: Command) -> anyhow::Result<()> {
-    let mut clerk = Clerk::new(&whom.controller()?);
+pub(crate) async fn run(connection: &ConnectionArgs, command: Command) -> anyhow::Result<()> {
+    let mut clerk = Clerk::new(&connection.controller()?);
     let config = match command {
         Command::Join { gid, addresses } => {
-            candidates::ask(&whom.party()?, gid, &addresses, whom.patience()).await?;
-            whom.in_time(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
+            preflight::check_group(&connection.party()?, gid, &addresses, connection.time_limit())
+                .await?;
+            connection
+                .with_timeout(async { Ok(clerk.join(BTreeMap::from([(gid, addresses)])).await?) })
                 .await?
         }
-        Command::Leave { gids, abandon } => leave(whom, clerk, &gids, abandon).await?,
+        Command::Leave { gids, abandon } => leave(connection, clerk, &gids, abandon).await?,
         Command::Move { shard, gid } => {
-            let config = whom.in_time(async { Ok(clerk.newest().await) }).await?;
-            ask_destinations(whom, &config, |destination| destination == gid).await?;
-            whom.in_time(async { Ok(clerk.move_shard(shard, gid).await?) }).await?
+            let config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
+            check_destinations(connection, &config, |destination| destination == gid).await?;
+            connection.with_timeout(async { Ok(clerk.move_shard(shard, gid).await?) }).await?
         }
         Command::Query { num } => {
-            whom.in_time(async { Ok(clerk.query(num.unwrap_or(NEWEST)).await) }).await?
+            connection.with_timeout(async { Ok(clerk.query(num.unwrap_or(NEWEST)).await) }).await?
         }
     };
-    whom.print(&config, || worded(&config))
+    connection.print(&config, || describe(&config))
 }
 
-/// Asks the groups that are about to get shards.
-async fn ask_destinations(
-    whom: &Whom,
+/// Checks that the groups that are about to receive shards are reachable.
+async fn check_destinations(
+    connection: &ConnectionArgs,
     config: &Config,
-    gets: impl Fn(Gid) -> bool,
+    receives_shards: impl Fn(Gid) -> bool,
 ) -> anyhow::Result<()> {
-    for (&gid, servers) in config.groups.iter().filter(|(gid, _)| gets(**gid)) {
-        candidates::ask(&whom.party()?, gid, servers, whom.patience()).await?;
+    for (&gid, servers) in config.groups.iter().filter(|(gid, _)| receives_shards(**gid)) {
+        preflight::check_group(&connection.party()?, gid, servers, connection.time_limit()).await?;
     }
     Ok(())
 }
 
 async fn leave(
-    whom: &Whom,
+    connection: &ConnectionArgs,
     mut clerk: Clerk,
     gids: &[Gid],
     abandon: bool,
 ) -> anyhow::Result<Config> {
-    let party = whom.party()?;
-    let mut config = whom.in_time(async { Ok(clerk.newest().await) }).await?;
-    ask_destinations(whom, &config, |destination| !gids.contains(&destination)).await?;
-    let mut history = History::new(Clerk::new(&whom.controller()?));
+    let party = connection.party()?;
+    let mut config = connection.with_timeout(async { Ok(clerk.newest().await) }).await?;
+    check_destinations(connection, &config, |destination| !gids.contains(&destination)).await?;
+    let mut history = History::new(Clerk::new(&connection.controller()?));
     let (mut gone, mut silent) = (Vec::new(), Vec::new());
     for &gid in gids {
-        let servers =
-            whom.in_time(async { Ok(last_servers(&mut history, &config, gid).await) }).await?;
-        let answers = reach::visit(&party, &servers).await.iter().any(Result::is_ok);
+        let servers = connection
+            .with_timeout(async { Ok(last_servers(&mut history, &config, gid).await) })
+            .await?;
+        let answers = probe::probe_all(&party, &servers).await.iter().any(Result::is_ok);
         anyhow::ensure!(
             !(abandon && answers),
             Usage(format!(
-                "group {gid} answers, and gives its shards away by itself: leave out --abandon"
+                "group {gid} answers and can hand over its shards itself; leave out --abandon"
             ))
         );
-        if abandon || is_nowhere(&servers) {
+        if abandon || has_only_invalid_addresses(&servers) {
             gone.push(gid);
         } else if !answers && !servers.is_empty() {
             silent.push(gid);
         }
     }
-    // Who has left before can be given up all the same.
+    // A group that has already left can still be abandoned.
     let leaving: Vec<Gid> =
         gids.iter().copied().filter(|gid| !abandon || config.groups.contains_key(gid)).collect();
     if !leaving.is_empty() || !abandon {
-        config = whom.in_time(async { Ok(clerk.leave(&leaving).await?) }).await?;
+        config = connection.with_timeout(async { Ok(clerk.leave(&leaving).await?) }).await?;
     }
     let directory = Directory::new(party);
     for gid in gone {
         let work =
-            async { Ok(recover::bring_back(&mut history, &directory, gid, config.num).await) };
-        whom.in_time(work).await?.iter().for_each(|line| eprintln!("{line}"));
+            async { Ok(recover::recover_shards(&mut history, &directory, gid, config.num).await) };
+        connection.with_timeout(work).await?.iter().for_each(|line| eprintln!("{line}"));
     }
     for gid in silent {
         eprintln!(
-            "group {gid} does not answer: what it has not given away waits until it does, see kvctl status. If it is gone for good: kvctl leave \
-             --abandon {gid}"
+            "group {gid} does not answer, so the shards that it has not handed over are \
+                 unavailable until it does (see kvctl status). If it is gone for good, run: \
+                 kvctl leave --abandon {gid}"
         );
     }
     Ok(config)
 }
 
-/// Whether a group has servers, and none of them can ever have been there: what they have is no address.
-fn is_nowhere(servers: &[String]) -> bool {
+/// Returns whether a group has servers but none has a valid address, so that it can never have run.
+fn has_only_invalid_addresses(servers: &[String]) -> bool {
     !servers.is_empty() && servers.iter().all(|server| real_server::address(server).is_err())
 }
 
-/// The servers of a group, also of one that has left.
+/// Returns the most recent addresses of a group, even if it has left.
 async fn last_servers(history: &mut History, newest: &Config, gid: Gid) -> Vec<String> {
     for num in (1..=newest.num).rev() {
         if let Some(servers) = history.at(num).await.groups.get(&gid) {
@@ -134,7 +138,7 @@ async fn last_servers(history: &mut History, newest: &Config, gid: Gid) -> Vec<S
     Vec::new()
 }
 
-fn worded(config: &Config) -> String {
+fn describe(config: &Config) -> String {
     let mut lines = vec![format!("configuration {}", config.num)];
     for (gid, servers) in &config.groups {
         let shards = config.shards.iter().enumerate().filter(|(_, owner)| *owner == gid);
@@ -152,21 +156,22 @@ fn worded(config: &Config) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: no group is given up, with all that it has, for a typo in one of its addresses.
+    /// A typo in one address must not make `kvctl` abandon a group and its data.
     #[test]
-    fn a_group_with_one_address_is_somewhere() {
-        let is_nowhere = |servers: &[&str]| {
-            is_nowhere(&servers.iter().map(ToString::to_string).collect::<Vec<_>>())
+    fn one_valid_address_is_enough() {
+        let has_only_invalid_addresses = |servers: &[&str]| {
+            has_only_invalid_addresses(&servers.iter().map(ToString::to_string).collect::<Vec<_>>())
         };
         assert!(
-            is_nowhere(&["nonsense", "a"]) && !is_nowhere(&["nonsense", "a:1"]) && !is_nowhere(&[])
+            has_only_invalid_addresses(&["nonsense", "a"])
+                && !has_only_invalid_addresses(&["nonsense", "a:1"])
+                && !has_only_invalid_addresses(&[])
         );
     }
 
-    /// Goal: a group that has come back cannot be given up. Method: it has moved to other machines meanwhile, and has
-    /// left since.
+    /// A group that is running at new addresses must not be mistaken for one that is gone.
     #[tokio::test]
-    async fn a_group_is_looked_for_where_it_was_last() {
+    async fn the_most_recent_addresses_of_a_group_are_used() {
         let config = |(num, servers): (u64, &[&str])| {
             let groups = servers.iter().map(|server| (1, vec![(*server).to_owned()])).collect();
             Config { num, groups, ..Config::default() }

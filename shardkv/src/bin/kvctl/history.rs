@@ -1,18 +1,18 @@
-//! Who had a shard when, as the controller's configurations tell it.
+//! Finds the past owners of a shard in the controller's configurations.
 
 use std::collections::BTreeMap;
 
 use shardctrler::{Clerk, Config, ConfigNum, Gid, NO_GROUP};
 
-/// A group had a shard.
+/// A period during which one group owned a shard.
 #[derive(Clone, Copy)]
-pub(crate) struct Held {
-    pub(crate) by: Gid,
-    /// The configuration that gave it the shard.
+pub(crate) struct Ownership {
+    pub(crate) gid: Gid,
+    /// The configuration that assigned the shard to the group.
     pub(crate) since: ConfigNum,
 }
 
-/// The configurations that have been asked for.
+/// A cache of the controller's configurations.
 pub(crate) struct History {
     clerk: Clerk,
     configs: BTreeMap<ConfigNum, Config>,
@@ -30,26 +30,26 @@ impl History {
         &self.configs[&num]
     }
 
-    /// The last group that had the shard before configuration `num`.
-    pub(crate) async fn before(&mut self, shard: usize, num: ConfigNum) -> Option<Held> {
-        let mut held: Option<Held> = None;
+    /// Returns the last owner of the shard before configuration `num`.
+    pub(crate) async fn before(&mut self, shard: usize, num: ConfigNum) -> Option<Ownership> {
+        let mut ownership: Option<Ownership> = None;
         for since in (1..num).rev() {
-            let by = self.at(since).await.shards[shard];
-            if by == NO_GROUP {
+            let gid = self.at(since).await.shards[shard];
+            if gid == NO_GROUP {
                 continue;
             }
-            if held.is_some_and(|held| held.by != by) {
+            if ownership.is_some_and(|ownership| ownership.gid != gid) {
                 break;
             }
-            held = Some(Held { by, since });
+            ownership = Some(Ownership { gid, since });
         }
-        held
+        ownership
     }
 }
 
 #[cfg(test)]
 impl History {
-    /// As if these had been asked for.
+    /// Creates a cache that contains these configurations and has no controller.
     pub(crate) fn known(configs: impl IntoIterator<Item = Config>) -> History {
         let configs = configs.into_iter().map(|config| (config.num, config)).collect();
         History { clerk: Clerk::new(&[]), configs }
@@ -62,10 +62,9 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a shard comes back from those who had it last. Method: group 1 has it, then nobody, then group 1 again,
-    /// and group 2 gets it.
+    /// The shard belongs to group 1, then to no group, then to group 1 again, and then to group 2.
     #[tokio::test]
-    async fn a_shard_that_was_nobodys_has_a_holder() {
+    async fn a_period_without_an_owner_is_skipped() {
         let owners = [NO_GROUP, 1, 1, NO_GROUP, 1, 2, NO_GROUP].into_iter();
         let mut history = History::known(owners.zip(0..).map(|(gid, num)| Config {
             num,
@@ -73,8 +72,12 @@ mod tests {
             ..Config::default()
         }));
         for (num, expected) in [(7, Some((2, 5))), (5, Some((1, 1))), (1, None)] {
-            let held = history.before(0, num).await;
-            assert_eq!(held.map(|held| (held.by, held.since)), expected, "before {num}");
+            let ownership = history.before(0, num).await;
+            assert_eq!(
+                ownership.map(|ownership| (ownership.gid, ownership.since)),
+                expected,
+                "before {num}"
+            );
         }
     }
 }

@@ -1,12 +1,12 @@
-//! The client of the labs' real servers: asks them, changes what they have, and starts some on this machine.
+//! `kvctl`, the command-line client of the real servers. It can also start a local cluster.
 
-mod candidates;
 mod certs;
 mod cluster;
 mod data;
 mod groups;
 mod history;
-mod reach;
+mod preflight;
+mod probe;
 mod recover;
 mod status;
 mod waiting;
@@ -22,40 +22,41 @@ use labrpc::{
 };
 use serde::Serialize;
 
-/// Asks a cluster of Lab 3 (--servers) or Lab 4 (--controller), and changes what it has.
+/// Queries and manages a cluster of Lab 3 (--servers) or Lab 4 (--controller).
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {
     #[command(flatten)]
-    whom: Whom,
+    connection: ConnectionArgs,
     #[command(subcommand)]
     command: Command,
 }
 
-/// Whom to ask, and how to answer. All of it may stand before the command or after it.
+/// The options for reaching the cluster and printing results. They may precede or follow the
+/// command.
 #[derive(Args)]
-struct Whom {
+struct ConnectionArgs {
     #[command(flatten)]
-    typed: Typed,
-    /// A TOML file with the names of these flags as keys; a flag counts more
+    explicit: ExplicitOptions,
+    /// A TOML file whose keys are the names of these flags; a flag overrides the file
     #[arg(long, global = true, value_name = "FILE", value_parser = real_server::paths())]
     config: Option<PathBuf>,
-    /// Addresses of the servers of Lab 3: HOST:PORT,HOST:PORT,…
+    /// The addresses of the servers of Lab 3: HOST:PORT,HOST:PORT,…
     #[arg(long, global = true, value_name = "ADDRESSES", value_delimiter = ',', value_parser = real_server::address, env = "KV_SERVERS")]
     servers: Vec<String>,
-    /// Addresses of the servers of Lab 4's controller: HOST:PORT,HOST:PORT,…
+    /// The addresses of the controller's servers in Lab 4: HOST:PORT,HOST:PORT,…
     #[arg(long, global = true, value_name = "ADDRESSES", value_delimiter = ',', value_parser = real_server::address, env = "KV_CONTROLLER")]
     controller: Vec<String>,
     /// The name of the cluster
     #[arg(long, global = true, value_name = "NAME", default_value = CLUSTER, env = "KV_CLUSTER")]
     cluster: String,
-    /// A folder with ca.pem, cert.pem and key.pem, as the servers have one
+    /// A folder with ca.pem, cert.pem and key.pem, like the one that the servers use
     #[arg(long, global = true, value_name = "FOLDER", value_parser = real_server::paths(), env = "KV_TLS")]
     tls: Option<PathBuf>,
     /// How long to wait for an answer, in seconds
     #[arg(long, global = true, value_name = "SECS", default_value = "10")]
     timeout: u64,
-    /// Answer by one JSON object per line
+    /// Print the result as one line of JSON
     #[arg(long, global = true)]
     json: bool,
 }
@@ -66,13 +67,13 @@ enum Command {
     Data(data::Command),
     #[command(flatten)]
     Groups(groups::Command),
-    /// Who leads, and how far the others are behind
+    /// Show each server's role, and how far it lags behind the leader
     Status {
-        /// Ask again every second, and say what has changed
+        /// Check every second, and print the status when it changes
         #[arg(long)]
         watch: bool,
     },
-    /// Make an authority, and a certificate of it for each host, in folders for --tls
+    /// Create a certificate authority, and a folder for --tls for each host
     Certs(certs::Arguments),
     /// Start a whole cluster on this machine, in the foreground
     Cluster(cluster::Arguments),
@@ -82,27 +83,30 @@ fn main() -> ExitCode {
     real_server::main(run)
 }
 
-async fn run(Arguments { whom, command }: Arguments) -> anyhow::Result<()> {
+async fn run(Arguments { connection, command }: Arguments) -> anyhow::Result<()> {
     match command {
-        Command::Data(command) => whom.in_time(data::run(&whom, command)).await,
-        Command::Groups(command) => groups::run(&whom, command).await,
-        Command::Status { watch } => status::run(&whom, watch).await,
+        Command::Data(command) => connection.with_timeout(data::run(&connection, command)).await,
+        Command::Groups(command) => groups::run(&connection, command).await,
+        Command::Status { watch } => status::run(&connection, watch).await,
         Command::Certs(arguments) => certs::run(&arguments),
-        Command::Cluster(arguments) => cluster::run(arguments, whom.with_typed()).await,
+        Command::Cluster(arguments) => {
+            cluster::run(arguments, connection.without_environment()).await
+        }
     }
 }
 
-/// Which flags were typed, or are in the configuration file.
+/// Which options were given on the command line or in the configuration file, and not by an
+/// environment variable.
 #[derive(Clone, Copy)]
-struct Typed {
+struct ExplicitOptions {
     cluster: bool,
     tls: bool,
 }
 
-impl FromArgMatches for Typed {
+impl FromArgMatches for ExplicitOptions {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let is_typed = |flag| matches.value_source(flag) == Some(ValueSource::CommandLine);
-        Ok(Typed { cluster: is_typed("cluster"), tls: is_typed("tls") })
+        let is_explicit = |flag| matches.value_source(flag) == Some(ValueSource::CommandLine);
+        Ok(ExplicitOptions { cluster: is_explicit("cluster"), tls: is_explicit("tls") })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -111,7 +115,7 @@ impl FromArgMatches for Typed {
     }
 }
 
-impl Args for Typed {
+impl Args for ExplicitOptions {
     fn augment_args(command: clap::Command) -> clap::Command {
         command
     }
@@ -121,13 +125,14 @@ impl Args for Typed {
     }
 }
 
-impl Whom {
-    /// The same without what variables say: they tell whom to ask, and not what to start.
-    fn with_typed(mut self) -> Whom {
-        if !self.typed.cluster {
+impl ConnectionArgs {
+    /// Discards the values from environment variables. Those select an existing cluster, and must
+    /// not affect one that `kvctl cluster` starts.
+    fn without_environment(mut self) -> ConnectionArgs {
+        if !self.explicit.cluster {
             self.cluster = CLUSTER.into();
         }
-        self.tls = self.tls.filter(|_| self.typed.tls);
+        self.tls = self.tls.filter(|_| self.explicit.tls);
         self
     }
 
@@ -141,51 +146,60 @@ impl Whom {
         })
     }
 
-    /// Ends to the servers of Lab 4's controller.
+    /// Returns the endpoints of the controller's servers.
     fn controller(&self) -> anyhow::Result<Vec<End>> {
         let party = self.party()?;
         anyhow::ensure!(
             !self.controller.is_empty(),
-            Usage("whom to ask? say --controller HOST:PORT,…".into())
+            Usage("no controller given; pass --controller HOST:PORT,…".into())
         );
         Ok(self.controller.iter().map(|address| party.end(address)).collect())
     }
 
-    /// The servers that are asked first.
-    fn asked(&self) -> &[String] {
+    /// Returns the addresses that `kvctl` contacts first.
+    fn entry_addresses(&self) -> &[String] {
         if self.controller.is_empty() { &self.servers } else { &self.controller }
     }
 
-    /// How long to wait.
-    fn patience(&self) -> Duration {
+    /// Returns how long to wait for an answer.
+    fn time_limit(&self) -> Duration {
         Duration::from_secs(self.timeout)
     }
 
-    /// Says why if the work does not come to an end: at once, if nobody who is asked will ever answer.
-    async fn in_time<T>(&self, work: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+    /// Runs `work`, and explains the failure if it times out. Fails immediately if no address
+    /// belongs to a server of this cluster.
+    async fn with_timeout<T>(
+        &self,
+        work: impl Future<Output = anyhow::Result<T>>,
+    ) -> anyhow::Result<T> {
         let party = self.party()?;
-        let asked = self.asked();
+        let addresses = self.entry_addresses();
         let done = tokio::select! {
-            done = while_heard(self.patience(), work) => done,
-            problem = reach::hopeless(&party, asked) => anyhow::bail!("nobody answers who could:{problem}"),
+            done = while_heard(self.time_limit(), work) => done,
+            problem = probe::permanent_failure(&party, addresses) => anyhow::bail!("none of the addresses can be used:{problem}"),
         };
         if let Some(done) = done {
             return done;
         }
-        let causes = reach::worded(asked, &reach::visit(&party, asked).await);
+        let causes = probe::describe(addresses, &probe::probe_all(&party, addresses).await);
         anyhow::bail!(
-            "no answer within {} s: has anybody a majority, and room (kvctl status)? Is the leader among those who were asked? A change that was \
-             asked for may still be made, or not{causes}",
+            "no answer within {} s. Run `kvctl status` to check that a majority is up and \
+                 the store is not full, and make sure that the leader's address is in the \
+                 list. A requested change may or may not still take effect{causes}",
             self.timeout
         )
     }
 
-    /// Prints an answer: for people, or as JSON.
-    fn print(&self, answer: &impl Serialize, words: impl FnOnce() -> String) -> anyhow::Result<()> {
+    /// Prints a result as JSON, or as the text that `describe` returns.
+    fn print(
+        &self,
+        answer: &impl Serialize,
+        describe: impl FnOnce() -> String,
+    ) -> anyhow::Result<()> {
         if self.json {
             println!("{}", serde_json::to_string(answer)?);
         } else {
-            println!("{}", words());
+            println!("{}", describe());
         }
         Ok(())
     }

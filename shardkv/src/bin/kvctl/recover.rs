@@ -1,4 +1,4 @@
-//! Shards that were given to a group that is gone.
+//! Recovers the shards that were assigned to a group that is gone for good.
 
 use bytes::Bytes;
 use kvraft::clerk::{Group, ROUND_PAUSE};
@@ -12,12 +12,12 @@ use shardkv::{
 };
 use tarpc::{client::RpcError, context};
 
-use crate::history::{Held, History};
+use crate::history::{History, Ownership};
 
-/// Brings back all shards that others wait to get from `gone`: as they were before it got them, if the group that had
-/// them still has the contents. What only it had begins empty. Says so for each shard. Configuration `newest` has to
-/// be one without that group.
-pub(crate) async fn bring_back(
+/// Completes all transfers that are waiting for group `gone`, and returns one message per shard. If
+/// a shard's previous owner still has its data, that data is used. Otherwise the shard starts
+/// empty. Configuration `newest` must not contain the group.
+pub(crate) async fn recover_shards(
     history: &mut History,
     directory: &Directory,
     gone: Gid,
@@ -25,34 +25,36 @@ pub(crate) async fn bring_back(
 ) -> Vec<String> {
     let mut report = Vec::new();
     for shard in 0..N_SHARDS {
-        // Who got it from the group, and when.
-        let (mut destination, mut held) = (None, history.before(shard, newest + 1).await);
-        while let Some(Held { by, since }) = held
-            && by != gone
+        // Find the owner that followed `gone`, and when it was assigned the shard.
+        let (mut destination, mut ownership) = (None, history.before(shard, newest + 1).await);
+        while let Some(Ownership { gid, since }) = ownership
+            && gid != gone
         {
-            destination = held;
-            held = history.before(shard, since).await;
+            destination = ownership;
+            ownership = history.before(shard, since).await;
         }
-        let (Some(destination), Some(held)) = (destination, held) else { continue };
+        let (Some(destination), Some(ownership)) = (destination, ownership) else { continue };
         let wanted = HandOver { shard, num: destination.since };
-        let destinations = Servers::of(history, directory, destination).await;
-        if !destinations.wait_for(wanted).await {
+        let destinations = GroupClient::of(history, directory, destination).await;
+        if !destinations.awaits(wanted).await {
             continue;
         }
-        let had = history.before(shard, held.since).await;
-        report.push(match had {
+        let previous = history.before(shard, ownership.since).await;
+        report.push(match previous {
             None => {
                 destinations.bring(wanted, empty()).await;
-                format!("shard {shard} begins empty: group {gone} was the first to have it")
+                format!("shard {shard} starts empty, because group {gone} was its first owner")
             }
-            Some(had) => {
-                let sources = Servers::of(history, directory, had).await;
-                let given = HandOver { shard, num: held.since };
-                if destinations.take_from(wanted, &sources, given).await {
-                    format!("shard {shard} is as group {} gave it away", had.by)
+            Some(previous) => {
+                let sources = GroupClient::of(history, directory, previous).await;
+                let given = HandOver { shard, num: ownership.since };
+                if destinations.copy_from(wanted, &sources, given).await {
+                    format!("shard {shard} was recovered from group {}", previous.gid)
                 } else {
                     destinations.bring(wanted, empty()).await;
-                    format!("shard {shard} is lost, and begins empty: only group {gone} had it")
+                    format!(
+                        "shard {shard} is lost and starts empty, because only group {gone} had it"
+                    )
                 }
             }
         });
@@ -64,19 +66,19 @@ fn empty() -> Bytes {
     SHARD.encode(&Shard::default()).expect("a shard can be encoded").into()
 }
 
-/// The servers of a group, which are asked until one answers.
-struct Servers {
+/// RPC clients for one group. Each call is retried until a server answers.
+struct GroupClient {
     transfers: Group<TransferServiceClient<TransferEnd>>,
     pieces: Group<ShardPieceServiceClient<ShardPieceEnd>>,
     shards: Group<ShardKvServiceClient<ServerEnd>>,
 }
 
-impl Servers {
-    async fn of(history: &mut History, directory: &Directory, held: Held) -> Servers {
-        let config = history.at(held.since).await;
-        let ends = config.groups[&held.by].iter().map(|address| directory.end(address));
+impl GroupClient {
+    async fn of(history: &mut History, directory: &Directory, ownership: Ownership) -> GroupClient {
+        let config = history.at(ownership.since).await;
+        let ends = config.groups[&ownership.gid].iter().map(|address| directory.end(address));
         let ends: Vec<_> = ends.collect();
-        Servers {
+        GroupClient {
             transfers: Group::new(
                 ends.iter().map(|end| TransferServiceClient::from(end.client())).collect(),
             ),
@@ -89,29 +91,29 @@ impl Servers {
         }
     }
 
-    /// Whether they have to get this shard, and have not.
-    async fn wait_for(&self, id: HandOver) -> bool {
+    /// Returns whether this group is still waiting for the transfer's data.
+    async fn awaits(&self, id: HandOver) -> bool {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.awaits(context::current(), id).await
         };
-        until(&self.transfers, ask).await
+        retry(&self.transfers, ask).await
     }
 
-    /// Brings them what others had to give, piece by piece, and has it deleted there. Returns whether those still had
-    /// it.
-    async fn take_from(&self, wanted: HandOver, sources: &Servers, given: HandOver) -> bool {
+    /// Copies a departing shard from `sources` to this group, chunk by chunk, and then deletes it
+    /// there. Returns false if `sources` no longer has the shard.
+    async fn copy_from(&self, wanted: HandOver, sources: &GroupClient, given: HandOver) -> bool {
         let first = async |server: TransferServiceClient<TransferEnd>| {
             server.contents(context::current(), given).await
         };
-        let Some(mut contents) = until(&sources.transfers, first).await else { return false };
+        let Some(mut contents) = retry(&sources.transfers, first).await else { return false };
         loop {
-            let next = next_piece(&contents).expect("groups give shards");
+            let next = next_piece(&contents).expect("the source group sent a valid chunk");
             self.bring(wanted, contents).await;
             let Some(number) = next else { break };
             let piece = async |server: ShardPieceServiceClient<ShardPieceEnd>| {
                 server.piece(context::current(), given, number).await
             };
-            contents = until(&sources.pieces, piece).await;
+            contents = retry(&sources.pieces, piece).await;
         }
         sources.delete(given).await;
         true
@@ -121,18 +123,18 @@ impl Servers {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.bring(context::current(), id, contents.clone()).await
         };
-        until(&self.transfers, ask).await;
+        retry(&self.transfers, ask).await;
     }
 
     async fn delete(&self, id: HandOver) {
         let ask = async |server: ShardKvServiceClient<ServerEnd>| {
             server.delete(context::current(), id).await
         };
-        until(&self.shards, ask).await;
+        retry(&self.shards, ask).await;
     }
 }
 
-async fn until<E: Clone, T>(
+async fn retry<E: Clone, T>(
     servers: &Group<E>,
     ask: impl AsyncFn(E) -> Result<Result<T, Refusal>, RpcError>,
 ) -> T {

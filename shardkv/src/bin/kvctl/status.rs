@@ -1,4 +1,4 @@
-//! Who leads, and who lags.
+//! `kvctl status`, which shows the servers' roles and lag, and fails if the cluster is unhealthy.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -13,26 +13,26 @@ use shardctrler::{Clerk, NO_GROUP};
 use shardkv::real_server::Directory;
 
 use crate::{
-    Whom,
+    ConnectionArgs,
     history::History,
-    reach,
-    waiting::{self, Waiting},
+    probe,
+    waiting::{self, UnservedShard},
 };
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
-/// How often a server that is behind is asked again.
+/// How often to poll a lagging server, to see whether it catches up.
 const LAG_INTERVAL: Duration = Duration::from_millis(50);
 
-/// One server, as it is reported.
+/// The report on one server.
 #[derive(PartialEq, Eq, Serialize)]
-struct Line {
+struct ServerReport {
     address: String,
-    /// Missing if it does not answer.
+    /// `None` if the server does not answer.
     #[serde(flatten)]
     status: Option<Status>,
-    /// Shards of its group that nobody serves.
+    /// The shards of the server's group that are not being served.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    waiting: Vec<Waiting>,
+    waiting: Vec<UnservedShard>,
 }
 
 #[derive(PartialEq, Eq, Serialize)]
@@ -42,41 +42,45 @@ struct Status {
     role: String,
     term: u64,
     applied: u64,
-    /// Entries that its leader has committed, and it has not applied; unknown without a leader.
+    /// The number of committed entries that the server has not applied. Unknown without a leader.
     lag: Option<u64>,
     is_full: bool,
     redis: Option<String>,
 }
 
-pub(crate) async fn run(whom: &Whom, watch: bool) -> anyhow::Result<()> {
-    let directory = Directory::new(whom.party()?);
+pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Result<()> {
+    let directory = Directory::new(connection.party()?);
     let mut before = Vec::new();
     loop {
-        let (lines, waiting) = look(whom, &directory).await?;
-        // What changes with every command is no news.
-        let news = |lines: &[Line]| -> Vec<_> {
-            let role =
-                |line: &Line| line.status.as_ref().map(|status| (status.role.clone(), status.term));
+        let (lines, waiting) = collect_status(connection, &directory).await?;
+        // Ignore the log indices, which change with every command.
+        let summary = |lines: &[ServerReport]| -> Vec<_> {
+            let role = |line: &ServerReport| {
+                line.status.as_ref().map(|status| (status.role.clone(), status.term))
+            };
             lines.iter().map(|line| (role(line), line.waiting.len())).collect()
         };
-        if news(&lines) != news(&before) || !watch {
-            let words = || lines.iter().map(worded).chain(waiting.iter().map(Waiting::worded));
-            whom.print(&lines, || words().collect::<Vec<_>>().join("\n"))?;
+        if summary(&lines) != summary(&before) || !watch {
+            let text =
+                || lines.iter().map(describe).chain(waiting.iter().map(UnservedShard::describe));
+            connection.print(&lines, || text().collect::<Vec<_>>().join("\n"))?;
         }
         if !watch {
             let mut servers = lines.iter().flat_map(|line| &line.status);
             if !servers.clone().any(|server| server.role == "leader") {
-                // Who lacks data may be why.
-                if let Some(problem) = servers.find_map(lacking) {
+                // A server that lacks data may be the reason.
+                if let Some(problem) = servers.find_map(data_loss_problem) {
                     anyhow::bail!(problem);
                 }
-                let asked = whom.asked();
-                let found = reach::visit(&whom.party()?, asked).await;
-                anyhow::bail!("nobody leads{}", reach::worded(asked, &found));
+                let addresses = connection.entry_addresses();
+                let found = probe::probe_all(&connection.party()?, addresses).await;
+                anyhow::bail!("there is no leader{}", probe::describe(addresses, &found));
             }
             let problems = join_all(lines.iter().map(|line| problem(&directory, line))).await;
-            let problems =
-                problems.into_iter().flatten().chain(waiting.iter().filter_map(Waiting::problem));
+            let problems = problems
+                .into_iter()
+                .flatten()
+                .chain(waiting.iter().filter_map(UnservedShard::problem));
             let problems: Vec<String> = problems.collect();
             anyhow::ensure!(problems.is_empty(), problems.join("; "));
             return Ok(());
@@ -86,20 +90,24 @@ pub(crate) async fn run(whom: &Whom, watch: bool) -> anyhow::Result<()> {
     }
 }
 
-/// All servers, group by group: Lab 3 has one, Lab 4 the controller's and those that it knows. And the shards that
-/// wait.
-async fn look(whom: &Whom, directory: &Directory) -> anyhow::Result<(Vec<Line>, Vec<Waiting>)> {
-    if whom.controller.is_empty() {
+/// Returns the status of all servers, group by group, and the shards that are not being served.
+async fn collect_status(
+    connection: &ConnectionArgs,
+    directory: &Directory,
+) -> anyhow::Result<(Vec<ServerReport>, Vec<UnservedShard>)> {
+    if connection.controller.is_empty() {
         anyhow::ensure!(
-            !whom.servers.is_empty(),
-            Usage("whom to ask? say --servers or --controller HOST:PORT,…".into())
+            !connection.servers.is_empty(),
+            Usage("no servers given; pass --servers or --controller HOST:PORT,…".into())
         );
-        return Ok((ask(directory, &whom.servers).await, Vec::new()));
+        return Ok((ask(directory, &connection.servers).await, Vec::new()));
     }
-    let mut lines = ask(directory, &whom.controller).await;
-    let mut clerk = Clerk::new(&whom.controller()?);
-    // Without a majority it cannot say which groups there are; how its own servers are is to be seen all the same.
-    let newest = tokio::time::timeout(whom.patience(), clerk.newest()).await.unwrap_or_default();
+    let mut lines = ask(directory, &connection.controller).await;
+    let mut clerk = Clerk::new(&connection.controller()?);
+    // Without a majority, the controller cannot list the groups, but its own servers are still
+    // shown.
+    let newest =
+        tokio::time::timeout(connection.time_limit(), clerk.newest()).await.unwrap_or_default();
     let (mut leading, mut owners) = (BTreeSet::new(), vec![NO_GROUP; lines.len()]);
     for (&gid, servers) in &newest.groups {
         let group = ask(directory, servers).await;
@@ -111,28 +119,33 @@ async fn look(whom: &Whom, directory: &Directory) -> anyhow::Result<(Vec<Line>, 
     }
     let mut history = History::new(clerk);
     let waiting = waiting::find(&mut history, directory, &newest, &leading);
-    let waiting = tokio::time::timeout(whom.patience(), waiting).await.unwrap_or_default();
+    let waiting = tokio::time::timeout(connection.time_limit(), waiting).await.unwrap_or_default();
     for (line, owner) in lines.iter_mut().zip(owners) {
         line.waiting = waiting.iter().filter(|waiting| waiting.owner == owner).cloned().collect();
     }
     Ok((lines, waiting))
 }
 
-/// What is wrong with a server whose disk was replaced.
-fn lacking(server: &Status) -> Option<String> {
+/// Describes the problem of a server that has lost data, if it has.
+fn data_loss_problem(server: &Status) -> Option<String> {
     let problem = match &*server.role {
-        "waiting" | "learner" => "lacks data, and does not vote before it has caught up",
-        "lost" => "elects nobody, because most servers of its group have lost data: see its log",
+        "waiting" | "learner" => "lacks data, and will not vote until it has caught up",
+        "lost" => {
+            "cannot elect a leader, because most servers of its group have lost data; see its log"
+        }
         _ => return None,
     };
     Some(format!("{} {problem}", server.name))
 }
 
-/// What is wrong with a server, if anything. One that is behind is given some time: it may just have heard of the
-/// last entries.
-async fn problem(directory: &Directory, Line { address, status, .. }: &Line) -> Option<String> {
+/// Describes a server's problem, if it has one. A lagging server gets some time to catch up,
+/// because it may be just about to apply the latest entries.
+async fn problem(
+    directory: &Directory,
+    ServerReport { address, status, .. }: &ServerReport,
+) -> Option<String> {
     let Some(server) = status else { return Some(format!("{address} does not answer")) };
-    if let Some(problem) = lacking(server) {
+    if let Some(problem) = data_loss_problem(server) {
         return Some(problem);
     }
     let name = &server.name;
@@ -143,25 +156,26 @@ async fn problem(directory: &Directory, Line { address, status, .. }: &Line) -> 
             tokio::time::sleep(LAG_INTERVAL).await;
         }
     };
-    let is_behind = lag > 0 && tokio::time::timeout(reach::ANSWER_MAX, catches_up).await.is_err();
+    let is_behind = lag > 0 && tokio::time::timeout(probe::TIMEOUT, catches_up).await.is_err();
     is_behind.then(|| format!("{name} lags behind its leader, and does not catch up"))
 }
 
-async fn ask(directory: &Directory, addresses: &[String]) -> Vec<Line> {
+async fn ask(directory: &Directory, addresses: &[String]) -> Vec<ServerReport> {
     let ends: Vec<End> = addresses.iter().map(|address| directory.end(address)).collect();
-    let answers = status::ask_within(&ends, reach::ANSWER_MAX).await;
+    let answers = status::ask_within(&ends, probe::TIMEOUT).await;
     let committed = status::leader(answers.iter().flatten()).map(|leader| leader.commit_index);
     let lines = addresses.iter().zip(answers);
-    let line = |(address, status): (&String, Option<ServerStatus>)| Line {
+    let line = |(address, status): (&String, Option<ServerStatus>)| ServerReport {
         address: address.clone(),
-        status: status.map(|status| described(status, committed)),
+        status: status.map(|status| to_report(status, committed)),
         waiting: Vec::new(),
     };
     lines.map(line).collect()
 }
 
-/// `committed`: what the leader of its group has committed, if there is one.
-fn described(server: ServerStatus, committed: Option<u64>) -> Status {
+/// Converts a status for the report. `committed` is the leader's commit index, if there is a
+/// leader.
+fn to_report(server: ServerStatus, committed: Option<u64>) -> Status {
     Status {
         lag: committed.map(|committed| committed.saturating_sub(server.last_applied)),
         name: server.name,
@@ -174,7 +188,7 @@ fn described(server: ServerStatus, committed: Option<u64>) -> Status {
     }
 }
 
-fn worded(Line { address, status, .. }: &Line) -> String {
+fn describe(ServerReport { address, status, .. }: &ServerReport) -> String {
     let Some(server) = status else { return format!("{address:22} does not answer") };
     let lag = server.lag.map_or(String::new(), |lag| format!("  lag {lag}"));
     let redis = server.redis.as_ref().map_or(String::new(), |redis| format!("  redis {redis}"));
@@ -189,9 +203,9 @@ fn worded(Line { address, status, .. }: &Line) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: a server that lags is found. Method: one that has heard of more than it has done.
+    /// The lag is measured from the last applied entry, not from the server's own commit index.
     #[test]
-    fn a_server_lags_by_what_it_has_not_applied() {
+    fn lag_counts_the_unapplied_entries() {
         let server = ServerStatus {
             name: "kv-0".into(),
             pid: 1,
@@ -206,7 +220,7 @@ mod tests {
             redis: None,
         };
         let lags =
-            [Some(10), Some(3), None].map(|committed| described(server.clone(), committed).lag);
+            [Some(10), Some(3), None].map(|committed| to_report(server.clone(), committed).lag);
         assert_eq!(lags, [Some(6), Some(0), None]);
     }
 }

@@ -1,4 +1,4 @@
-//! Shards that nobody serves, because a group does not answer or is about to fetch them.
+//! Finds the shards that are not being served, because a group is down or a transfer is running.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,55 +13,55 @@ use shardkv::{
 };
 use tarpc::context;
 
-use crate::{history::History, reach};
+use crate::{history::History, probe};
 
-/// A shard that waits.
+/// A shard that is not being served.
 #[derive(Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Waiting {
+pub(crate) struct UnservedShard {
     shard: usize,
-    /// Whose it is.
+    /// The shard's owner in the newest configuration.
     #[serde(skip)]
     pub(crate) owner: Gid,
-    /// Who keeps it waiting.
+    /// The group that the shard is waiting for.
     #[serde(rename = "for")]
     cause: Gid,
     /// Whether that group has a leader.
     answers: bool,
-    /// For how long, as far as the servers know that have it or want it.
+    /// How long the transfer has been waiting, according to its source and destination.
     seconds: Option<u64>,
 }
 
-impl Waiting {
-    pub(crate) fn worded(&self) -> String {
-        let Waiting { shard, cause, answers, seconds, .. } = self;
+impl UnservedShard {
+    pub(crate) fn describe(&self) -> String {
+        let UnservedShard { shard, cause, answers, seconds, .. } = self;
         if *cause == NO_GROUP {
-            return format!("shard {shard} is served by nobody: all groups have left");
+            return format!("shard {shard} has no owner, because all groups have left");
         }
         let time = seconds.map_or("waits".into(), |seconds| format!("has waited {seconds} s"));
-        let why = if *answers { "is on its way there or from there" } else { "does not answer" };
+        let why = if *answers { "is transferring it" } else { "does not answer" };
         format!("shard {shard} {time} for group {cause}, which {why}")
     }
 
-    /// What is wrong: not if it is on its way, or meant to be nobody's.
+    /// Describes the problem, unless the shard is merely moving or has no owner on purpose.
     pub(crate) fn problem(&self) -> Option<String> {
-        (!self.answers && self.cause != NO_GROUP).then(|| self.worded())
+        (!self.answers && self.cause != NO_GROUP).then(|| self.describe())
     }
 }
 
-/// All of them, by what the groups of the newest configuration say. `leading` are those that have a leader.
+/// Returns all shards that are not being served. `leading` holds the groups that have a leader.
 pub(crate) async fn find(
     history: &mut History,
     directory: &Directory,
     newest: &Config,
     leading: &BTreeSet<Gid>,
-) -> Vec<Waiting> {
+) -> Vec<UnservedShard> {
     let servers: Vec<End> =
         newest.groups.values().flatten().map(|address| directory.end(address)).collect();
     let transfers = transfers(&servers).await;
     let mut waiting = Vec::new();
     for shard in 0..N_SHARDS {
         let owner = newest.shards[shard];
-        // Each transfer of a shard waits for the one before.
+        // The transfers of a shard happen in order, so the oldest is the one that blocks.
         let first = transfers.iter().find(|(id, _)| id.shard == shard);
         let (cause, answers) = match first {
             Some((id, _)) => cause(history, directory, leading, *id).await,
@@ -69,7 +69,7 @@ pub(crate) async fn find(
             None if newest.num == 0 || leading.contains(&owner) => continue,
             None => (owner, false),
         };
-        waiting.push(Waiting {
+        waiting.push(UnservedShard {
             shard,
             owner,
             cause,
@@ -80,14 +80,11 @@ pub(crate) async fn find(
     waiting
 }
 
-/// Transfers that are not over, and since how many seconds.
+/// Returns the unfinished transfers, with their ages in seconds.
 async fn transfers(servers: &[End]) -> BTreeMap<HandOver, u64> {
     let ask = async |server: &End| {
         let client = TransferServiceClient::from(server.client());
-        tokio::time::timeout(reach::ANSWER_MAX, client.transfers(context::current()))
-            .await
-            .ok()?
-            .ok()
+        tokio::time::timeout(probe::TIMEOUT, client.transfers(context::current())).await.ok()?.ok()
     };
     let mut longest = BTreeMap::new();
     for transfer in join_all(servers.iter().map(ask)).await.into_iter().flatten().flatten() {
@@ -97,7 +94,8 @@ async fn transfers(servers: &[End]) -> BTreeMap<HandOver, u64> {
     longest
 }
 
-/// Which of the two groups does not do its part: the one that does not answer, or else the one that fetches.
+/// Returns the group that a transfer is waiting for, and whether that group has a leader. This is
+/// the destination, unless only the source is down.
 async fn cause(
     history: &mut History,
     directory: &Directory,
@@ -106,9 +104,10 @@ async fn cause(
 ) -> (Gid, bool) {
     let destination = history.at(id.num).await.shards[id.shard];
     let source = history.before(id.shard, id.num).await;
-    for (gid, num) in [Some((destination, id.num)), source.map(|held| (held.by, held.since))]
-        .into_iter()
-        .flatten()
+    for (gid, num) in
+        [Some((destination, id.num)), source.map(|ownership| (ownership.gid, ownership.since))]
+            .into_iter()
+            .flatten()
     {
         if leading.contains(&gid) {
             continue;
@@ -121,7 +120,7 @@ async fn cause(
             .flatten()
             .map(|address| directory.end(address))
             .collect();
-        if status::leader(status::ask_within(&ends, reach::ANSWER_MAX).await.iter().flatten())
+        if status::leader(status::ask_within(&ends, probe::TIMEOUT).await.iter().flatten())
             .is_none()
         {
             return (gid, false);

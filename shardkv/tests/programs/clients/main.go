@@ -1,4 +1,4 @@
-// What a program with go-redis does. Arguments: single or cluster, and the addresses of servers.
+// A test program that uses go-redis. Arguments: single or cluster, and the servers' addresses.
 package main
 
 import (
@@ -23,7 +23,7 @@ func main() {
 	if mode == "single" {
 		client = redis.NewClient(&redis.Options{Addr: addresses[0], MaxRetries: 10})
 	} else {
-		// Reads go to servers that do not lead, too.
+		// ReadOnly sends reads to followers too.
 		client = redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses, ReadOnly: true, MaxRedirects: 10})
 	}
 	key, other := "{go-redis-"+mode+"}key", "{go-redis-"+mode+"}other"

@@ -1,4 +1,5 @@
-// What a program with node-redis or ioredis does. Arguments: the library, single or cluster, and the addresses of servers.
+// A test program that uses node-redis or ioredis. Arguments: the library, single or cluster, and
+// the servers' addresses.
 const assert = require("node:assert/strict");
 const [library, mode, ...addresses] = process.argv.slice(2);
 const places = addresses.map((address) => {
@@ -6,12 +7,12 @@ const places = addresses.map((address) => {
   return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };
 });
 
-// Both as one function that takes a command in words.
+// Connects, and gives both libraries the same interface.
 async function connect() {
   if (library === "ioredis") {
     const Redis = require("ioredis");
     const client = mode === "single" ? new Redis(places[0]) : new Redis.Cluster(places);
-    client.on("error", () => {}); // It comes back by itself.
+    client.on("error", () => {}); // The client reconnects by itself.
     return {
       ask: (...words) => client.call(...words),
       transaction: async (...commands) => {

@@ -1,5 +1,5 @@
 <?php
-// What a program with phpredis does. Arguments: single or cluster, and the addresses of servers.
+// A test program that uses phpredis. Arguments: single or cluster, and the servers' addresses.
 [, $mode] = $argv;
 $addresses = array_slice($argv, 2);
 
@@ -31,7 +31,7 @@ expect($client->del($key, $other), 1);
 stream_set_blocking(STDIN, false);
 for ($count = 0; !feof(STDIN) && fread(STDIN, 1) !== null; $count++) {
     try {
-        // As in the next request to a web server.
+        // Reconnect after an error, as the next request to a web server would.
         $client ??= connect($mode, $addresses);
         if ($client->append("list-phpredis-$mode", "$count,") === false) {
             throw new RedisException($client->getLastError() ?? "no answer");

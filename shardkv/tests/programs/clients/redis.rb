@@ -1,4 +1,4 @@
-# What a program with redis-rb does. Arguments: single or cluster, and the addresses of servers.
+# A test program that uses redis-rb. Arguments: single or cluster, and the servers' addresses.
 require "redis"
 
 mode, *addresses = ARGV

@@ -1,4 +1,4 @@
-"""What a program with redis-py does. Arguments: single or cluster, and the addresses of servers."""
+"""A test program that uses redis-py. Arguments: single or cluster, and the servers' addresses."""
 
 import sys
 import threading
@@ -42,13 +42,13 @@ if mode == "single":
         pipeline.set(key, "changed").lpush(other, "x")
         try:
             pipeline.execute()
-            raise AssertionError("a transaction with a command that does not exist was carried out")
+            raise AssertionError("a transaction with a command that does not exist was executed")
         except redis.ResponseError as error:
             assert "unknown command" in str(error), error
     expect(client.get(key), "13")
 try:
     client.set(key, "x", ex=10)
-    raise AssertionError("the key would have to expire")
+    raise AssertionError("SET with EX was accepted")
 except redis.ResponseError as error:
     assert "do not expire" in str(error), error
 expect(client.getdel(key), "13")

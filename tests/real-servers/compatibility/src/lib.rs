@@ -1,9 +1,10 @@
-//! What was released keeps working: the promise of `docs/src/compatibility.md`, as tests. All that stands here is as it was when it was released: anybody who has to
-//! change a line of it breaks the programs and scripts of others. Replace a function by a second one, and deprecate the first.
+//! Tests that what was released keeps working, as `docs/src/compatibility.md` promises. These tests
+//! use the interfaces exactly as they were released. If you have to change such a use, you are
+//! breaking other people's programs, so add a new function and deprecate the old one instead.
 //!
-//! | file | whose |
+//! | file | protects |
 //! | --- | --- |
 //! | `tests/interfaces` | programs written against our crates |
-//! | `tests/commands.rs`, `data/commands.txt` | scripts that call `make` and `lab`, and `cargo package` |
+//! | `tests/commands.rs`, `data/commands.txt` | scripts that call `make`, `lab` and `cargo package` |
 //!
-//! Data folders of the real servers are opened by `shardkv/tests/programs/released.rs`.
+//! `shardkv/tests/programs/released_data.rs` opens the data directories of earlier releases.

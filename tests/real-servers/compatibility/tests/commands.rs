@@ -1,4 +1,5 @@
-//! Command lines that scripts may have in them: `data/commands.txt` has all of the first release, commit d9b76f1.
+//! Checks the command lines that scripts may use. `data/commands.txt` lists all those of the first
+//! release, commit d9b76f1.
 
 use std::{
     collections::BTreeSet,
@@ -13,7 +14,7 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("it is in the workspace")
 }
 
-/// The rest of each recorded line that begins with this word.
+/// Returns the rest of each recorded line that starts with `kind`.
 fn recorded(kind: &str) -> impl Iterator<Item = &'static str> {
     RECORDED.lines().filter_map(move |line| line.strip_prefix(kind)?.strip_prefix(' '))
 }
@@ -22,7 +23,8 @@ fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
-/// Goal: every target of `make` is there, and reads its variables. Method: make's own list of rules, in which nothing is built.
+/// Every released `make` target still exists, and its variables are still read. This inspects
+/// make's database of rules, and builds nothing.
 #[test]
 fn make_has_all_targets_and_variables() {
     let mut make = Command::new("make");
@@ -50,7 +52,8 @@ fn make_has_all_targets_and_variables() {
     }
 }
 
-/// Goal: every command of `lab` takes its options. Method: the page of commands, which a test of `staff` compares with each `--help`.
+/// Every released `lab` command still has its options. This reads the manual, which a test in
+/// `staff` compares with each `--help`.
 #[test]
 fn lab_has_all_commands_and_options() {
     let page = fs::read_to_string(root().join("docs/src/commands.md")).expect("it is there");
@@ -58,7 +61,7 @@ fn lab_has_all_commands_and_options() {
         let (command, option) = line.split_once(' ').unwrap_or((line, ""));
         let row = page.lines().find(|row| row.starts_with(&format!("| `lab {command}` |")));
         let row = row.unwrap_or_else(|| panic!("lab {command} has gone"));
-        // Those of `lab test` have a table of their own.
+        // The options of `lab test` have their own table.
         let place = if command == "test" { &page } else { row };
         assert!(
             option.is_empty() || place.contains(&format!("`{option}`")),
@@ -67,7 +70,7 @@ fn lab_has_all_commands_and_options() {
     }
 }
 
-/// Goal: every library can be packed, so its manifest says all that others need. Method: `cargo package`, without the builds.
+/// `cargo package` works for every library, so its manifest is complete for outside users.
 #[test]
 fn every_library_can_be_packed() {
     let libraries = [

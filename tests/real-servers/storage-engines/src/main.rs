@@ -1,8 +1,9 @@
-//! Storage for Raft: the log of our own compared with two engines, a B-tree and a log-structured tree. `make bench-engines`, or in another folder, on another
-//! disk: `make bench-engines ARGS=/mnt/disk`.
+//! Compares our log with two storage engines: redb (a B-tree) and fjall (a log-structured merge
+//! tree). Run `make bench-engines`, or choose a disk with `make bench-engines ARGS=/mnt/disk`.
 //!
-//! Each is given what a busy leader saves: a small head, and some new records, durable before the next save; and now and then a snapshot is
-//! taken, after which the older records can go. They take turns on the same disk, and what counts are the ratios.
+//! Each engine gets the workload of a busy leader. Every save writes a small header and some new
+//! records, and must be durable before the next. Old records are discarded from time to time, as
+//! after a snapshot. The engines run alternately on the same disk, so the ratios are meaningful.
 
 mod stores;
 
@@ -15,16 +16,16 @@ use std::{
 use anyhow::Context;
 use stores::{Fjall, Ours, Redb, Store};
 
-/// How many records become durable together: one client, some, many.
+/// The numbers of records per save, which correspond to the numbers of concurrent clients.
 const BATCHES: [u64; 4] = [1, 16, 64, 256];
 const RECORD_BYTES: usize = 300;
-/// How long a turn takes, and how many each has.
+/// The length of one engine's turn, and the number of turns.
 const TURN: Duration = Duration::from_millis(700);
 const TURNS: usize = 5;
-/// So many records are kept at least; twice as many are halved.
+/// The number of records that are kept when old ones are discarded.
 const KEPT: u64 = 50_000;
 
-/// What has come of it.
+/// The results of a measurement.
 #[derive(Clone, Copy, Debug, Default)]
 struct Measured {
     records: u64,
@@ -35,7 +36,7 @@ struct Measured {
 fn main() -> anyhow::Result<()> {
     let folder = std::env::args().nth(1).map_or_else(|| PathBuf::from("."), PathBuf::from);
     let folder = tempfile::tempdir_in(&folder).with_context(|| folder.display().to_string())?;
-    println!("records per second, and bytes written for each of {RECORD_BYTES}\n");
+    println!("records per second, and bytes written per record of {RECORD_BYTES} bytes\n");
     println!("| records per save | ours | redb | fjall |\n| --- | --- | --- | --- |");
     for batch in BATCHES {
         let path = |name: &str| folder.path().join(format!("{name}-{batch}"));
@@ -79,9 +80,9 @@ fn take_turn(
     Ok(())
 }
 
-/// Bytes that this process has sent to the disk.
+/// Returns the total bytes that this process has written to disk.
 fn written() -> anyhow::Result<u64> {
     let text = fs::read_to_string("/proc/self/io")?;
     let line = text.lines().find_map(|line| line.strip_prefix("write_bytes: "));
-    Ok(line.context("an unknown format")?.parse()?)
+    Ok(line.context("unexpected format in /proc/self/io")?.parse()?)
 }

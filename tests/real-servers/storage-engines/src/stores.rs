@@ -1,4 +1,4 @@
-//! Three ways to keep numbered records and a head.
+//! Three implementations of a store for numbered records and a header.
 
 use std::{ops::Range, path::Path};
 
@@ -7,11 +7,11 @@ use fjall::{Database as FjallDatabase, Keyspace, KeyspaceCreateOptions, PersistM
 use raft::{Persister, persister::Change};
 use redb::{Database, ReadableTable, TableDefinition};
 
-/// What Raft asks of storage.
+/// The operations that Raft needs from its storage.
 pub(crate) trait Store {
-    /// Saves a head and these records, each with the same content: durable on return.
+    /// Saves a header and these records, which all have the same contents, and makes them durable.
     fn save(&mut self, numbers: Range<u64>, record: &[u8]) -> anyhow::Result<()>;
-    /// Records before this number can go.
+    /// Discards the records before number `first`.
     fn forget(&mut self, first: u64) -> anyhow::Result<()>;
 }
 

@@ -1,4 +1,5 @@
-//! What programs ask of Redis, and what it answers: a model for the checker. A request is about two keys of one place, which have the same slot.
+//! Random Redis requests, and a model of Redis for the linearizability checker. Each request uses
+//! two keys with the same hash tag, so they have the same slot.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +7,9 @@ use linearizability::Model;
 use rand::{RngExt, rngs::SmallRng, seq::IndexedRandom};
 use redis_protocol::resp2::types::{BytesFrame, Resp2Frame};
 
-/// What is asked, with `K` and `L` for the keys in either order, and `N` for a number.
-const LINES: [&str; 15] = [
+/// Templates for commands. `K` and `L` stand for the two keys in either order, and `N` for a
+/// number.
+const TEMPLATES: [&str; 15] = [
     "GET K",
     "MGET K L",
     "SET K N",
@@ -24,41 +26,46 @@ const LINES: [&str; 15] = [
     "INCR K",
     "DECRBY K N",
 ];
-/// So many commands make a transaction.
-const TOGETHER: usize = 3;
+/// The number of commands in a transaction.
+const TRANSACTION_LENGTH: usize = 3;
 
 /// One command, or a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Request {
-    /// What its keys have in braces.
-    pub place: String,
-    /// Its commands, as one types them.
+    /// The hash tag of its keys.
+    pub hash_tag: String,
+    /// Its commands, in inline syntax.
     pub lines: Vec<String>,
 }
 
 impl Request {
-    /// Any, about this place. If every `number` is used once, answers tell what they have seen.
-    pub fn random(rng: &mut SmallRng, place: String, number: u64) -> Request {
-        let count = if rng.random_ratio(1, 4) { TOGETHER } else { 1 };
+    /// Returns a random request. If `number` is unique, a reply shows which write it has seen.
+    pub fn random(rng: &mut SmallRng, hash_tag: String, number: u64) -> Request {
+        let count = if rng.random_ratio(1, 4) { TRANSACTION_LENGTH } else { 1 };
         let lines = (0..count).map(|_| {
-            let (line, keys) = (LINES.choose(rng).expect("there are lines"), ["a", "b"]);
-            written(line, &place, if rng.random() { keys } else { [keys[1], keys[0]] }, number)
+            let (line, keys) = (TEMPLATES.choose(rng).expect("there are lines"), ["a", "b"]);
+            instantiate(
+                line,
+                &hash_tag,
+                if rng.random() { keys } else { [keys[1], keys[0]] },
+                number,
+            )
         });
-        Request { lines: lines.collect(), place }
+        Request { lines: lines.collect(), hash_tag }
     }
 
-    /// What both keys have.
-    pub fn look(place: String) -> Request {
-        Request { lines: vec![written("MGET K L", &place, ["a", "b"], 0)], place }
+    /// Returns a request that reads both keys.
+    pub fn read_both(hash_tag: String) -> Request {
+        Request { lines: vec![instantiate("MGET K L", &hash_tag, ["a", "b"], 0)], hash_tag }
     }
 
-    /// Whether everything stays as it is.
+    /// Returns whether the request leaves the keys unchanged.
     pub fn is_read(&self) -> bool {
         self.lines.iter().all(|line| line.starts_with("GET ") || line.starts_with("MGET "))
     }
 }
 
-fn written(line: &str, place: &str, [key, other]: [&str; 2], number: u64) -> String {
+fn instantiate(line: &str, hash_tag: &str, [key, other]: [&str; 2], number: u64) -> String {
     let words = line.split(' ').map(|word| match word {
         "K" => format!("{{{place}}}{key}"),
         "L" => format!("{{{place}}}{other}"),
@@ -68,7 +75,7 @@ fn written(line: &str, place: &str, [key, other]: [&str; 2], number: u64) -> Str
     words.collect::<Vec<_>>().join(" ")
 }
 
-/// Redis, as far as it is asked here.
+/// A model of the Redis commands that the requests use.
 #[derive(Clone, Copy, Debug)]
 pub struct Redis;
 
@@ -77,7 +84,7 @@ type Keys = BTreeMap<String, String>;
 impl Model for Redis {
     type State = Keys;
     type Input = Request;
-    /// `None`: nobody knows.
+    /// `None` if the outcome is unknown.
     type Output = Option<BytesFrame>;
 
     fn init(&self) -> Keys {
@@ -90,14 +97,14 @@ impl Model for Redis {
             return Some(keys);
         }
         let mut answers: Vec<_> =
-            request.lines.iter().map(|line| carry_out(&mut keys, line)).collect();
+            request.lines.iter().map(|line| execute(&mut keys, line)).collect();
         let expected =
             if answers.len() == 1 { answers.remove(0) } else { BytesFrame::Array(answers) };
         answer.as_ref().is_none_or(|answer| *answer == expected).then_some(keys)
     }
 
     fn partition<'a>(&self, request: &'a Request) -> Option<&'a str> {
-        Some(&request.place)
+        Some(&request.hash_tag)
     }
 
     fn only_reads(&self, request: &Request, answer: &Option<BytesFrame>) -> bool {
@@ -108,7 +115,7 @@ impl Model for Redis {
         format!(
             "{} -> {}",
             request.lines.join("; "),
-            answer.as_ref().map_or("unknown".into(), shown)
+            answer.as_ref().map_or("unknown".into(), describe)
         )
     }
 
@@ -117,22 +124,22 @@ impl Model for Redis {
     }
 }
 
-/// Whether a server says that it has done nothing: it had no majority, or its group does not have the keys.
+/// Returns whether the server reports that it has not executed the request.
 pub fn is_refused(answer: &BytesFrame) -> bool {
     matches!(answer, BytesFrame::Error(text) if text.starts_with("CLUSTERDOWN "))
 }
 
-fn shown(answer: &BytesFrame) -> String {
+fn describe(answer: &BytesFrame) -> String {
     match answer {
         BytesFrame::Array(answers) => {
-            format!("[{}]", answers.iter().map(shown).collect::<Vec<_>>().join(", "))
+            format!("[{}]", answers.iter().map(describe).collect::<Vec<_>>().join(", "))
         }
         BytesFrame::Null => "nothing".into(),
         answer => answer.as_str().map_or_else(|| format!("{answer:?}"), Into::into),
     }
 }
 
-fn carry_out(keys: &mut Keys, line: &str) -> BytesFrame {
+fn execute(keys: &mut Keys, line: &str) -> BytesFrame {
     let ok = || BytesFrame::SimpleString("OK".into());
     let maybe = |value: Option<String>| {
         value.map_or(BytesFrame::Null, |value| BytesFrame::BulkString(value.into()))
@@ -172,7 +179,7 @@ fn carry_out(keys: &mut Keys, line: &str) -> BytesFrame {
         }
         ["INCR", key] => add(keys, key, 1),
         ["DECRBY", key, number] => add(keys, key, -number.parse::<i64>().expect("a number")),
-        _ => panic!("nobody asks for {line:?}"),
+        _ => panic!("the model does not support {line:?}"),
     }
 }
 
@@ -196,8 +203,8 @@ mod tests {
     use super::*;
 
     fn verdict(lines: &[&str], answer: BytesFrame) -> Verdict {
-        let lines = lines.iter().map(|line| written(line, "x", ["a", "b"], 7)).collect();
-        let (input, output) = (Request { place: "x".into(), lines }, Some(answer));
+        let lines = lines.iter().map(|line| instantiate(line, "x", ["a", "b"], 7)).collect();
+        let (input, output) = (Request { hash_tag: "x".into(), lines }, Some(answer));
         check(
             &Redis,
             &[Operation { client: 0, input, output, call: 1, ret: 2 }],
@@ -206,7 +213,7 @@ mod tests {
         .verdict
     }
 
-    /// Goal: what is done twice or by halves is seen. Method: transactions, and answers of which only one is Redis's.
+    /// The model accepts Redis's replies, and rejects those of a command that was executed twice.
     #[test]
     fn only_the_answers_of_redis_are_possible() {
         let (two, three) = (BytesFrame::Integer(2), BytesFrame::Integer(3));
@@ -229,11 +236,11 @@ mod tests {
         assert_eq!(verdict(&["INCR K"], three), Verdict::Illegal);
     }
 
-    /// Goal: "nothing was done" is checked like any other answer. Method: a write that was refused, and a read that finds its value or does not.
+    /// A server's claim that it has not executed a write is checked like any other reply.
     #[test]
     fn a_refused_command_has_changed_nothing() {
         let refused = BytesFrame::Error(
-            "CLUSTERDOWN nobody leads the servers of this key: nothing was done".into(),
+            "CLUSTERDOWN the group of this key has no leader; the command was not executed".into(),
         );
         let history = |found: BytesFrame| {
             let answers = [("SET K N", refused.clone()), ("GET K", found)];
@@ -241,8 +248,8 @@ mod tests {
                 answers.into_iter().zip(0..).map(|((line, answer), index)| Operation {
                     client: 0,
                     input: Request {
-                        place: "x".into(),
-                        lines: vec![written(line, "x", ["a", "b"], 7)],
+                        hash_tag: "x".into(),
+                        lines: vec![instantiate(line, "x", ["a", "b"], 7)],
                     },
                     output: Some(answer),
                     call: 2 * index,
@@ -255,11 +262,11 @@ mod tests {
     }
 
     #[test]
-    fn all_that_is_asked_is_in_the_model() {
+    fn the_model_supports_every_generated_command() {
         let (mut rng, mut keys) = (SmallRng::seed_from_u64(1), Keys::new());
         for number in 0..1000 {
             let request = Request::random(&mut rng, "x".into(), number);
-            request.lines.iter().for_each(|line| drop(carry_out(&mut keys, line)));
+            request.lines.iter().for_each(|line| drop(execute(&mut keys, line)));
         }
     }
 }

@@ -1,36 +1,39 @@
-//! The folder that a run has for itself.
+//! Prepares the output folder of a run.
 
 use std::{fs, io, path::Path};
 
-/// Says whose folder it is.
+/// A file that marks a folder as the output of a run.
 const MARK: &str = "torture-run";
-/// What cargo puts into its own folder, all of which can be made again.
+/// The file that marks cargo's target folder, whose contents can always be rebuilt.
 const BUILD_MARK: &str = "CACHEDIR.TAG";
 
-/// Makes `folder`, empty. What an earlier run has left there goes.
+/// Creates `folder`, and removes the output of any earlier run from it.
 ///
 /// # Errors
-/// If it has other files: nothing of them is touched. Or if it cannot be made.
+/// Returns an error if the folder cannot be created, or contains other files. Those files are left
+/// untouched.
 pub fn make_empty(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         let is_empty = folder.read_dir()?.next().is_none();
         let is_built =
             folder.canonicalize()?.ancestors().any(|above| above.join(BUILD_MARK).exists());
         if !is_empty && !is_built && !folder.join(MARK).exists() {
-            let why =
-                format!("{} has files that no run has made: name a new folder", folder.display());
+            let why = format!(
+                "{} contains files that are not from an earlier run; choose a new folder",
+                folder.display()
+            );
             return Err(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why));
         }
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    fs::write(folder.join(MARK), "The next run into this folder removes all that is here.\n")
+    fs::write(folder.join(MARK), "The next run that uses this folder deletes all its contents.\n")
 }
 
-/// Copies a folder that has only files.
+/// Copies a folder that has no subfolders.
 ///
 /// # Errors
-/// If one of them cannot be read or written.
+/// Returns an error if a file cannot be read or written.
 pub fn copy(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir(to)?;
     from.read_dir()?.try_for_each(|entry| {
@@ -44,7 +47,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_a_run_has_made_is_removed() {
+    fn only_the_output_of_a_run_is_removed() {
         let above = std::env::temp_dir().join(format!("make-empty-{}", std::process::id()));
         let (folder, old) = (above.join("run"), above.join("run/old"));
         fs::create_dir_all(&folder).unwrap();
@@ -53,7 +56,7 @@ mod tests {
         make_empty(&folder).unwrap();
         assert!(!old.exists());
         fs::write(above.join("thesis"), "mine").unwrap();
-        assert!(make_empty(&above).unwrap_err().to_string().contains("no run has made"));
+        assert!(make_empty(&above).unwrap_err().to_string().contains("not from an earlier run"));
         assert_eq!(fs::read_to_string(above.join("thesis")).unwrap(), "mine");
         fs::write(above.join(BUILD_MARK), "").unwrap();
         make_empty(&above).unwrap();

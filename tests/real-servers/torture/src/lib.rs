@@ -1,8 +1,8 @@
-//! Real servers of the labs as processes, and the network between them: what `make torture` and `make bench-cluster` stand on. Empty without the
-//! feature `real`.
+//! Runs the labs' real servers as processes and controls the network between them, for `make
+//! torture` and `make bench-cluster`. This crate is empty without the feature `real`.
 #![cfg(feature = "real")]
 
-pub mod cables;
 pub mod commands;
 pub mod folder;
+pub mod proxies;
 pub mod servers;

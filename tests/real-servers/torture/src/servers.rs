@@ -1,4 +1,4 @@
-//! The servers as processes: started, stopped, killed, and watched.
+//! Starts, stops and monitors the server processes of one group.
 
 use std::{
     fs,
@@ -17,59 +17,61 @@ use nix::{
     unistd::Pid,
 };
 
-use crate::cables::Cables;
+use crate::proxies::Proxies;
 
-/// The name that servers and clients know their cluster by.
+/// The name of the cluster.
 const CLUSTER: &str = "torture";
-/// A disk that has failed must have ended its server by then, if anything was to be written.
-const END_MAX: Duration = Duration::from_secs(10);
-/// When nothing goes wrong any more, a server that has lost its data has it again within this time.
-const WHOLE_MAX: Duration = Duration::from_secs(60);
+/// A server must exit within this time after a write to its disk has failed.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Without further faults, a server that has lost its data must recover within this time.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A group of servers on this machine.
 pub struct Servers {
-    /// What they are called, with their number behind.
+    /// The group's name. Each server's name is this, followed by its number.
     pub name: String,
     program: PathBuf,
     folder: PathBuf,
     addresses: Vec<SocketAddr>,
-    /// The peers' addresses as each server knows them.
+    /// For each server, the value of its `--peers` flag.
     peers: Vec<String>,
-    /// Their addresses for servers of other groups.
-    pub doors: Vec<String>,
-    /// Where they talk to Redis clients, if they are to.
+    /// The addresses through which other groups reach these servers.
+    pub external_addresses: Vec<String>,
+    /// The addresses for Redis clients, or nothing if the servers accept none.
     pub redis: Vec<SocketAddr>,
     running: Vec<Option<Child>>,
     ends: Vec<End>,
-    /// Further arguments of each.
+    /// Additional arguments for every server.
     pub arguments: Vec<String>,
-    /// How often a server was started.
+    /// The total number of times that a server has been started.
     pub starts: usize,
 }
 
 impl Servers {
-    /// Places for `count` servers of `program`, which keep their data and what they say in `folder`. With `cables`, they reach each other
-    /// through those, and so do servers of other groups.
+    /// Prepares `count` servers of `program`, with their data and logs in `folder`, but does not
+    /// start them. If `proxies` is given, all traffic between servers goes through it.
     pub async fn new(
         name: &str,
         program: &Path,
         folder: &Path,
         count: usize,
-        cables: Option<&Arc<Cables>>,
+        proxies: Option<&Arc<Proxies>>,
     ) -> anyhow::Result<Servers> {
         let addresses = (0..count).map(|_| free_address()).collect::<anyhow::Result<Vec<_>>>()?;
         let mut peers = Vec::new();
         for from in 0..=count {
-            let mut seen = Vec::new();
+            let mut view = Vec::new();
             for (to, &address) in addresses.iter().enumerate() {
-                seen.push(match cables {
-                    Some(cables) if from != to => cables.lay(from, to, address).await?.to_string(),
+                view.push(match proxies {
+                    Some(proxies) if from != to => {
+                        proxies.start_proxy(from, to, address).await?.to_string()
+                    }
                     _ => address.to_string(),
                 });
             }
-            peers.push(seen);
+            peers.push(view);
         }
-        let doors = peers.pop().unwrap_or_default();
+        let external_addresses = peers.pop().unwrap_or_default();
         let party = Party::new(CLUSTER, "client")?;
         let ends = addresses.iter().map(|address| party.end(&address.to_string())).collect();
         let running = addresses.iter().map(|_| None).collect();
@@ -78,8 +80,8 @@ impl Servers {
             program: program.into(),
             folder: folder.into(),
             addresses,
-            peers: peers.into_iter().map(|seen| seen.join(",")).collect(),
-            doors,
+            peers: peers.into_iter().map(|view| view.join(",")).collect(),
+            external_addresses,
             redis: Vec::new(),
             running,
             ends,
@@ -88,33 +90,33 @@ impl Servers {
         })
     }
 
-    /// How many places there are.
+    /// Returns the number of servers.
     pub fn count(&self) -> usize {
         self.addresses.len()
     }
 
-    /// New connections to all servers, for one client.
+    /// Opens new connections to all servers, for one client.
     pub fn ends(&self) -> Vec<End> {
-        let party = Party::new(CLUSTER, "client").expect("two names");
+        let party = Party::new(CLUSTER, "client").expect("the names are valid");
         self.addresses.iter().map(|address| party.end(&address.to_string())).collect()
     }
 
-    /// The folder of a server's data.
+    /// Returns a server's data directory.
     pub fn data(&self, server: usize) -> PathBuf {
         self.folder.join(format!("{}-{server}", self.name))
     }
 
-    /// What a server says.
+    /// Returns the path of a server's log file.
     pub fn log(&self, server: usize) -> PathBuf {
         self.folder.join(format!("{}-{server}.log", self.name))
     }
 
-    /// The server's process.
+    /// Returns a server's process ID, if it is running.
     pub fn pid(&self, server: usize) -> Option<u32> {
         self.running[server].as_ref().map(Child::id)
     }
 
-    /// Starts a server on the folder that it had before. `variables` are for its environment.
+    /// Starts a server on its existing data directory, with these environment variables.
     pub fn start(&mut self, server: usize, variables: &[(&str, String)]) -> anyhow::Result<()> {
         self.start_with(server, &[], variables)
     }
@@ -126,7 +128,7 @@ impl Servers {
         flags: &[&str],
         variables: &[(&str, String)],
     ) -> anyhow::Result<()> {
-        assert!(self.running[server].is_none(), "server {server} runs already");
+        assert!(self.running[server].is_none(), "server {server} is already running");
         let log = fs::OpenOptions::new().append(true).create(true).open(self.log(server))?;
         let child = Command::new(&self.program)
             .args([
@@ -153,9 +155,9 @@ impl Servers {
         Ok(())
     }
 
-    /// `kill -9`. Of one that has ended by itself, nobody knows why: that is an error.
+    /// Kills a server with SIGKILL. It is an error if the server has already exited by itself.
     pub fn kill(&mut self, server: usize) -> anyhow::Result<()> {
-        self.must_run(server)?;
+        self.ensure_running(server)?;
         if let Some(mut child) = self.running[server].take() {
             child.kill()?;
             child.wait()?;
@@ -163,38 +165,42 @@ impl Servers {
         Ok(())
     }
 
-    /// Stops a server in the middle of whatever it does, or has it go on.
+    /// Sends a signal to a server, to pause or resume it.
     pub fn signal(&self, server: usize, signal: Signal) -> anyhow::Result<()> {
-        let pid = self.pid(server).context("it does not run")?;
+        let pid = self.pid(server).context("the server is not running")?;
         Ok(kill(Pid::from_raw(pid.cast_signed()), signal)?)
     }
 
-    /// Waits until a server has ended by itself, as it must when its disk fails.
-    pub async fn must_end(&mut self, server: usize) -> anyhow::Result<ExitStatus> {
+    /// Waits until a server exits by itself, as it must when its disk fails.
+    pub async fn wait_for_exit(&mut self, server: usize) -> anyhow::Result<ExitStatus> {
         let since = Instant::now();
-        let child = self.running[server].as_mut().context("it does not run")?;
+        let child = self.running[server].as_mut().context("the server is not running")?;
         loop {
             if let Some(status) = child.try_wait()? {
                 self.running[server] = None;
-                ensure!(!status.success(), "{}-{server} calls a failed disk a success", self.name);
+                ensure!(
+                    !status.success(),
+                    "{}-{server} exited successfully after a disk failure",
+                    self.name
+                );
                 return Ok(status);
             }
             ensure!(
-                since.elapsed() < END_MAX,
-                "{}-{server} goes on with a disk that has failed",
+                since.elapsed() < EXIT_TIMEOUT,
+                "{}-{server} keeps running after a disk failure",
                 self.name
             );
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
 
-    /// A server that should be there is there.
-    pub fn must_run(&mut self, server: usize) -> anyhow::Result<()> {
+    /// Fails if a server has exited unexpectedly.
+    pub fn ensure_running(&mut self, server: usize) -> anyhow::Result<()> {
         if let Some(child) = &mut self.running[server]
             && let Some(status) = child.try_wait()?
         {
             bail!(
-                "{}-{server} has ended by itself, with {status}: see {}",
+                "{}-{server} exited unexpectedly ({status}); see {}",
                 self.name,
                 self.log(server).display()
             );
@@ -202,11 +208,11 @@ impl Servers {
         Ok(())
     }
 
-    /// Waits until every server takes part, and has all that was committed before.
-    pub async fn must_be_whole(&mut self) -> anyhow::Result<()> {
+    /// Waits until every server votes and has applied all entries that were committed before.
+    pub async fn wait_until_recovered(&mut self) -> anyhow::Result<()> {
         let (since, mut committed) = (Instant::now(), None);
         loop {
-            (0..self.count()).try_for_each(|server| self.must_run(server))?;
+            (0..self.count()).try_for_each(|server| self.ensure_running(server))?;
             let known: Vec<_> = ask(&self.ends).await.into_iter().flatten().collect();
             committed = committed.or_else(|| leader(&known).map(|leader| leader.commit_index));
             let takes_part = |server: &ServerStatus| {
@@ -217,15 +223,15 @@ impl Servers {
                 return Ok(());
             }
             ensure!(
-                since.elapsed() < WHOLE_MAX,
-                "some of {} never take part again: {known:#?}",
+                since.elapsed() < RECOVERY_TIMEOUT,
+                "some servers of {} did not recover: {known:#?}",
                 self.name
             );
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     }
 
-    /// Who leads now, of those that answer.
+    /// Returns the current leader among the servers that answer.
     pub async fn leader(&self) -> Option<usize> {
         let known = ask(&self.ends).await;
         let leader = leader(known.iter().flatten())?.name.clone();
@@ -234,7 +240,7 @@ impl Servers {
 }
 
 impl Drop for Servers {
-    /// Nothing is left running, whatever happened. One that is dead already is no matter.
+    /// Kills all servers that are still running.
     fn drop(&mut self) {
         for child in self.running.iter_mut().flatten() {
             child.kill().and_then(|()| child.wait().map(drop)).ok();
@@ -242,7 +248,8 @@ impl Drop for Servers {
     }
 }
 
-/// A port that nobody has, below those which the system gives to callers: a server that is restarted must get it again.
+/// Returns an address with a free port. The port is below the ephemeral range, so that no outgoing
+/// connection takes it while its server is being restarted.
 pub fn free_address() -> anyhow::Result<SocketAddr> {
     let ports = std::iter::repeat_with(|| rand::random_range(10_000..32_000));
     let mut addresses = ports.take(1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));

@@ -1,23 +1,23 @@
-//! `make torture` for some seconds of each lab, as a part of `make test-cluster`.
+//! Runs `make torture` briefly for each lab, as part of `make test-cluster`.
 
 use std::{
     path::Path,
     process::{Command, Output},
 };
 
-/// Long enough for some ten faults, restarts among them.
+/// Long enough for about ten faults, including restarts.
 const MINUTES: &str = "--minutes=0.4";
 
-/// Goal: whatever happens to the machines, nothing acknowledged is lost, and all answers were possible. Method: the real program, on the servers that
-/// cargo has built next to it; one lab after the other, since each wants all cores.
+/// Runs the torture program on the servers that cargo has built next to it. The labs run one after
+/// the other, because each uses all cores.
 #[test]
-fn tortured_servers_answer_what_is_possible() {
+fn histories_are_linearizable_under_faults() {
     for lab in [3, 4] {
         let Output { status, stdout, stderr } = torture(lab);
-        let said =
+        let output =
             format!("{}{}", String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
-        println!("{said}");
-        assert!(status.success(), "Lab {lab} has ended with {status}, see above");
+        println!("{output}");
+        assert!(status.success(), "the run of Lab {lab} failed ({status}); see its output above");
     }
 }
 
@@ -33,5 +33,5 @@ fn torture(lab: u8) -> Output {
         .arg(programs)
         .arg("--out")
         .arg(out);
-    command.output().expect("it can be started")
+    command.output().expect("the program starts")
 }

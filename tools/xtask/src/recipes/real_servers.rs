@@ -103,7 +103,7 @@ pub(crate) fn check_compat(request: &Request) -> Result {
 }
 
 pub(crate) fn bench_peers(request: &Request) -> Result {
-    run_separate_workspace(request, "openraft", "peers")
+    run_separate_workspace(request, "openraft-bench", "peers")
 }
 
 pub(crate) fn bench_engines(request: &Request) -> Result {

@@ -1,4 +1,4 @@
-//! Every lab, used as its course describes it.
+//! Uses every lab's crate as the course describes it.
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc, time::Duration};
 
@@ -24,7 +24,7 @@ pub(crate) fn run<T>(work: impl Future<Output = T>) -> T {
     runtime.expect("a runtime").block_on(work)
 }
 
-/// Ends of `owner` to the servers of these names.
+/// Creates endpoints from `owner` to the servers with these names.
 pub(crate) fn ends(net: &Network, owner: &str, servers: &[String]) -> Vec<End> {
     let end = |server: &String| {
         let name = format!("{owner} to {server}");
@@ -84,7 +84,7 @@ fn labgob_gives_back_what_it_was_given() {
     assert_eq!(decoder.get::<u64>().expect("a number"), 7);
     assert_eq!(decoder.get::<String>().expect("a text"), "seven");
     decoder.finish().expect("that was all");
-    // What is on people's disks: the bytes, too, stay the same.
+    // `encoded_len` must agree with the actual encoding.
     assert_eq!(labgob::encode(&(1_u64, "a", Some(true))).expect("encoded").len() as u64, {
         labgob::encoded_len(&(1_u64, "a", Some(true))).expect("encoded") as u64
     });
@@ -112,7 +112,8 @@ fn raft_agrees_on_commands_and_goes_on_with_its_persister() {
         };
         let (index, term, leads) = leader.start(b"command".to_vec());
         assert!(index == 1 && term >= 1 && leads);
-        // All of them, before one is killed: nobody else may commit what a dead leader has left (§5.4.2).
+        // Wait for all servers before killing any. A new leader could not commit the entry
+        // (§5.4.2).
         for (_, receiver, _) in &servers {
             let applied = receiver.recv().await;
             assert_eq!(
@@ -132,7 +133,7 @@ fn raft_agrees_on_commands_and_goes_on_with_its_persister() {
     });
 }
 
-/// A service of one's own, on Lab 3.
+/// A custom service built on Lab 3.
 #[derive(Default)]
 struct Counter(u64);
 
@@ -263,7 +264,7 @@ fn shardctrler_and_shardkv_divide_keys_among_groups() {
     });
 }
 
-/// An application of one's own, on Lab 1.
+/// A custom application for Lab 1.
 struct Lengths;
 
 impl Application for Lengths {
@@ -277,11 +278,11 @@ impl Application for Lengths {
 }
 
 #[test]
-fn mapreduce_runs_applications_of_ones_own() {
+fn mapreduce_runs_custom_applications() {
     let folder = tempfile::tempdir().expect("a folder");
     let file: PathBuf = folder.path().join("words.txt");
     std::fs::write(&file, "to be or not to be").expect("written");
-    // It writes into the current folder, which all tests of this program share.
+    // `run` writes to the current directory, which all tests in this binary share.
     std::env::set_current_dir(folder.path()).expect("it is there");
     sequential::run(&Lengths, std::slice::from_ref(&file)).expect("it runs");
     assert_eq!(std::fs::read_to_string("mr-out-0").expect("the result"), "2 5\n3 1\n");

@@ -1,4 +1,5 @@
-//! Programs as people have written them against the first release, commit d9b76f1. They have to compile as they are, and to do the same.
+//! Programs written against the first release, commit d9b76f1. They must keep compiling unchanged,
+//! and behave the same.
 
 mod labs;
 mod signatures;

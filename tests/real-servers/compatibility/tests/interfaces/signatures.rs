@@ -1,4 +1,4 @@
-//! What functions take and return. A function that takes one argument more, or another type, does not fit here.
+//! Checks the signatures of released functions. A changed argument or result fails to compile here.
 
 use std::time::Duration;
 
@@ -14,9 +14,9 @@ use shardkv::{MakeEnd, Place, ShardKvServer};
 
 type History = [Operation<linearizability::kv::Input, String>];
 
-/// Goal: all of these can be called as before. Method: give each to a variable of its type.
+/// Assigns each function to a variable of its released type.
 #[test]
-fn functions_are_what_they_were() {
+fn released_signatures_are_unchanged() {
     let _: fn(&u64) -> Result<Vec<u8>, EncodeError> = labgob::encode;
     let _: fn(&u64, &mut Vec<u8>) -> Result<(), EncodeError> = labgob::encode_into;
     let _: fn(&[u8]) -> Result<u64, DecodeError> = labgob::decode;

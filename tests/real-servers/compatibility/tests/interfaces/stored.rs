@@ -1,5 +1,5 @@
-//! The names of what stands in data folders. **A line of the list never changes:** folders that people have begin with these bytes. Whatever else is stored gets a line
-//! of its own.
+//! The type tags in data directories. **Never change a tag in this list**, because users' data
+//! contains these bytes. Add a new line for each new stored type.
 
 use kvraft::{Kv, KvServer, StateMachine, session::ExactlyOnce};
 use labgob::Tag;
@@ -36,9 +36,9 @@ fn snapshot(machine: &impl StateMachine) -> Vec<u8> {
     bytes
 }
 
-/// Goal: a log that was written before a type moved is read after it. Method: what a server of Lab 3 saves.
+/// A log must stay readable after its types have been moved or renamed.
 #[test]
-fn a_log_has_its_old_names() {
+fn the_tags_in_a_log_are_unchanged() {
     run(async {
         let (net, persister) = (Network::new(6, Latency::None), Persister::new());
         let peers =
@@ -59,10 +59,10 @@ fn a_log_has_its_old_names() {
     assert_eq!(tag(Some(SHARD)), Some(SHARD_CONTENTS));
 }
 
-/// The same for snapshots, of services without keys or clients.
+/// Checks the snapshots of services without keys or clients.
 #[test]
-fn snapshots_have_their_old_names() {
-    // Behind the first tag there is one byte: no clients.
+fn the_tags_in_snapshots_are_unchanged() {
+    // The first tag is followed by one byte, the length of the empty session table.
     let kv = snapshot(&ExactlyOnce::new(Kv::default()));
     assert_eq!([first(&kv), first(&kv[5..])], [KV_SESSIONS, KV_VALUES]);
     let controller = snapshot(&ExactlyOnce::new(ShardCtrler::default()));

@@ -1,0 +1,120 @@
+//! Measures puts per second through the whole stack, in real time on one thread: the clerk, labrpc
+//! with encoding on every hop, Raft with three servers, the session table and the state machine.
+//! Each clerk has one put in flight at a time.
+//!
+//! More clerks mean larger batches, which helps only up to a point. All calls pass through each
+//! stage together, and the state of 1,024 calls no longer fits into the CPU cache, so pointer
+//! chasing costs about twice as much. Bytes per call therefore matter more than instructions. Use
+//! `tests/real-servers/openraft-bench/examples/counted.rs` to count them.
+
+mod group;
+
+use std::time::{Duration, Instant};
+
+use criterion::{
+    BenchmarkGroup, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main,
+    measurement::WallTime,
+};
+use kvraft::{clerk::Identity, kv::Command};
+use tokio::runtime::Runtime;
+
+/// A group of servers, and the runtime that runs it.
+struct Group {
+    runtime: Runtime,
+    group: group::Group,
+}
+
+impl Group {
+    fn new(clerks: usize) -> Group {
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
+        let group = runtime.block_on(group::Group::start(clerks));
+        Group { runtime, group }
+    }
+
+    /// Creates a group that already stores this many keys.
+    fn filled(clerks: u64, keys: u64) -> Group {
+        let mut filled = Group::new(clerks as usize);
+        let own_keys = |clerk| move |put| format!("key-{clerk}-{put}");
+        filled.runtime.block_on(filled.group.put_on(keys / clerks, own_keys));
+        filled
+    }
+
+    /// Creates a group whose session table already holds this many clients.
+    fn remembering(clerks: u64, clients: u64) -> Group {
+        let Group { runtime, group } = Group::new(clerks as usize);
+        let leader =
+            group.servers.iter().find(|server| server.raft().get_state().1).expect("a leader");
+        runtime.block_on(async {
+            for _ in 0..clients / clerks {
+                let put = || {
+                    leader.rsm().submit(
+                        Identity::new()
+                            .request(Command::Put { key: "k".into(), value: "v".into() }),
+                    )
+                };
+                for done in futures::future::join_all((0..clerks).map(|_| put())).await {
+                    done.expect("the leader does not change");
+                }
+            }
+        });
+        Group { runtime, group }
+    }
+
+    /// Makes every clerk put its own key `count` times, and returns the elapsed time.
+    fn put(&mut self, count: u64) -> Duration {
+        let start = Instant::now();
+        self.runtime.block_on(self.group.put(count));
+        start.elapsed()
+    }
+}
+
+fn puts(c: &mut Criterion) {
+    let mut bench = c.benchmark_group("puts/clerks");
+    bench.throughput(Throughput::Elements(1)).sample_size(10);
+    for clerks in [1, 64, 256, 1024] {
+        let mut group = Group::new(clerks);
+        bench.bench_function(BenchmarkId::from_parameter(clerks), |b| {
+            // Round up to whole rounds of all clerks, and scale the time back.
+            b.iter_custom(|count| {
+                let rounds = count.div_ceil(clerks as u64);
+                group.put(rounds).mul_f64(count as f64 / (rounds * clerks as u64) as f64)
+            });
+        });
+    }
+}
+
+/// The number of clerks in the benchmarks that vary the size of the state.
+const CLERKS: u64 = 64;
+
+/// Measures puts on a group of the given size. The group is filled lazily, so that a run that skips
+/// this benchmark neither waits for the filling nor has it in its profile.
+fn puts_of(bench: &mut BenchmarkGroup<'_, WallTime>, size: u64, fill: fn(u64, u64) -> Group) {
+    let mut filled = None;
+    bench.bench_function(BenchmarkId::from_parameter(size), |b| {
+        let group = filled.get_or_insert_with(|| fill(CLERKS, size));
+        b.iter_custom(|count| {
+            let rounds = count.div_ceil(CLERKS);
+            group.put(rounds).mul_f64(count as f64 / (rounds * CLERKS) as f64)
+        });
+    });
+}
+
+/// Checks that the cost of a put does not depend on the number of keys, log entries or sessions. No
+/// snapshots are taken, so the log has one entry per key.
+fn size(c: &mut Criterion) {
+    let mut bench = c.benchmark_group("puts/keys and log entries before");
+    bench.throughput(Throughput::Elements(1)).sample_size(10);
+    for keys in [1_000, 10_000, 100_000, 1_000_000] {
+        puts_of(&mut bench, keys, Group::filled);
+    }
+    bench.finish();
+    let mut bench = c.benchmark_group("puts/clients before");
+    bench.throughput(Throughput::Elements(1)).sample_size(10);
+    for clients in [1_000, 100_000] {
+        puts_of(&mut bench, clients, Group::remembering);
+    }
+}
+
+criterion_group!(benches, puts, size);
+criterion_main!(benches);

@@ -1,0 +1,292 @@
+//! Helpers that start server processes and run `kvctl` against them.
+
+use std::{
+    fs,
+    io::{BufRead, BufReader},
+    path::{Path, PathBuf},
+    process::{Child, Command, Output, Stdio},
+    sync::mpsc,
+    thread,
+    time::{Duration, Instant},
+};
+
+use labrpc::tcp::Party;
+use serde_json::Value;
+use shardctrler::{Clerk, Config, Refusal};
+use tempfile::TempDir;
+
+/// Returns a command for one of the programs. Cargo builds each program only with the tests of its
+/// own crate, which is why `make test-cluster` tests all those crates together.
+pub(crate) fn program(name: &str) -> Command {
+    let path = Path::new(env!("CARGO_BIN_EXE_kvctl")).with_file_name(name);
+    assert!(path.exists(), "{} is not built: run `make test-cluster`", path.display());
+    Command::new(path)
+}
+
+/// Returns a random loopback address, so that this test's ports are free.
+pub(crate) fn host() -> String {
+    let [a, b, c, _] = rand::random::<u32>().to_le_bytes();
+    format!("127.{}.{b}.{}", a | 1, c | 1)
+}
+
+/// A server process, which is killed when this value is dropped.
+pub(crate) struct Server {
+    child: Child,
+    lines: mpsc::Receiver<String>,
+    log: Vec<String>,
+}
+
+impl Server {
+    /// Starts a server, and waits until it listens.
+    pub(crate) fn start(command: &mut Command) -> Server {
+        let mut child = command.stderr(Stdio::piped()).spawn().expect("the program starts");
+        let (sender, lines) = mpsc::channel();
+        let stderr = BufReader::new(child.stderr.take().expect("the stream is piped"));
+        thread::spawn(move || {
+            stderr.lines().map_while(Result::ok).try_for_each(|line| sender.send(line))
+        });
+        let mut server = Server { child, lines, log: Vec::new() };
+        server.wait_for_log("listens at");
+        server
+    }
+
+    /// Waits until the server logs a line that contains `text`.
+    #[track_caller]
+    pub(crate) fn wait_for_log(&mut self, text: &str) {
+        loop {
+            let Ok(line) = self.lines.recv() else {
+                panic!("the server exited without logging {text:?}: {:#?}", self.log)
+            };
+            self.log.push(line);
+            if self.log.last().is_some_and(|line| line.contains(text)) {
+                return;
+            }
+        }
+    }
+
+    pub(crate) fn pid(&self) -> u64 {
+        self.child.id().into()
+    }
+
+    /// Sends a signal, such as `STOP` to pause the server or `CONT` to resume it.
+    pub(crate) fn signal(&self, signal: &str) {
+        let status =
+            Command::new("kill").args([&format!("-{signal}"), &self.pid().to_string()]).status();
+        assert!(status.is_ok_and(|status| status.success()), "{signal}");
+    }
+
+    /// Shuts the server down cleanly, and waits until it has exited.
+    pub(crate) fn terminate(&mut self) {
+        self.signal("TERM");
+        assert!(self.child.wait().expect("the process can be waited for").success());
+    }
+
+    pub(crate) fn kill(&mut self) {
+        self.child.kill().expect("it can be killed");
+        self.child.wait().expect("the process can be waited for");
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        // The server may already have exited.
+        self.child.kill().ok();
+        self.child.wait().ok();
+    }
+}
+
+/// A group of three server processes.
+pub(crate) struct Group {
+    program: &'static str,
+    pub(crate) arguments: Vec<String>,
+    pub(crate) host: String,
+    first_port: u16,
+    /// The servers' data directories.
+    folders: [String; 3],
+    /// The temporary parent of the data directories, if this group created them.
+    _folder: Option<TempDir>,
+    pub(crate) servers: Vec<Server>,
+}
+
+/// The offset from a server's RPC port to its Redis port.
+const REDIS_PORT_OFFSET: u16 = 1000;
+
+impl Group {
+    /// Starts a new group with a long time limit for Redis writes, because the machine may be busy.
+    pub(crate) fn start(
+        program: &'static str,
+        host: &str,
+        first_port: u16,
+        arguments: &[&str],
+    ) -> Group {
+        let arguments = [arguments, &["--answer-ms-max", "60000"]].concat();
+        Group::with_default_timeout(program, host, first_port, &arguments)
+    }
+
+    /// Starts a new group with the default time limit for Redis writes, and waits until it is
+    /// healthy. A new server needs all its peers before it can vote, so a test must not kill one
+    /// earlier.
+    pub(crate) fn with_default_timeout(
+        program: &'static str,
+        host: &str,
+        first_port: u16,
+        arguments: &[&str],
+    ) -> Group {
+        let folder = tempfile::tempdir().expect("a folder");
+        let folders =
+            [0, 1, 2].map(|id| folder.path().join(id.to_string()).to_string_lossy().into_owned());
+        let group = Group::on_folders(program, host, first_port, arguments, folders);
+        group.wait_until_healthy();
+        Group { _folder: Some(folder), ..group }
+    }
+
+    /// Starts a group on the given data directories, and waits only until its servers listen.
+    pub(crate) fn on_folders(
+        program: &'static str,
+        host: &str,
+        first_port: u16,
+        arguments: &[&str],
+        folders: [String; 3],
+    ) -> Group {
+        let arguments = arguments.iter().map(|&argument| argument.to_owned()).collect();
+        let (host, servers) = (host.into(), Vec::new());
+        let mut group =
+            Group { program, arguments, host, first_port, folders, _folder: None, servers };
+        group.servers = (0..3).map(|id| Server::start(&mut group.command(id))).collect();
+        group
+    }
+
+    pub(crate) fn addresses(&self) -> String {
+        (0..3)
+            .map(|id| format!("{}:{}", self.host, self.first_port + id))
+            .collect::<Vec<_>>()
+            .join(",")
+    }
+
+    pub(crate) fn command(&self, id: u16) -> Command {
+        let mut command = program(self.program);
+        command.args(["--id", &id.to_string(), "--peers", &self.addresses()]);
+        command.args(["--data", &self.folders[usize::from(id)]]);
+        if self.program != "ctrlerd" {
+            command.args(["--redis", &self.redis(id)]);
+        }
+        command.args(&self.arguments);
+        command
+    }
+
+    /// Returns a server's address for Redis clients.
+    pub(crate) fn redis(&self, id: u16) -> String {
+        format!("{}:{}", self.host, self.first_port + REDIS_PORT_OFFSET + id)
+    }
+
+    /// Returns a server's data directory.
+    pub(crate) fn folder(&self, id: usize) -> &Path {
+        Path::new(&self.folders[id])
+    }
+
+    /// Returns whether a server has saved a snapshot.
+    pub(crate) fn has_snapshot(&self, id: usize) -> bool {
+        let mut files = fs::read_dir(&self.folders[id]).expect("it has data");
+        files.any(|file| {
+            file.is_ok_and(|file| file.file_name().to_string_lossy().starts_with("snapshot-"))
+        })
+    }
+
+    /// Waits until all servers vote and have caught up, and returns the output of `kvctl status`.
+    pub(crate) fn wait_until_healthy(&self) -> String {
+        let addresses = self.addresses();
+        let mut target = vec!["--servers", &addresses];
+        if let Some(flag) = self.arguments.iter().position(|argument| argument == "--tls") {
+            target.extend(["--tls", &self.arguments[flag + 1]]);
+        }
+        wait_until_healthy(&target)
+    }
+
+    /// Waits for a leader, and returns its index.
+    pub(crate) fn leader(&self) -> usize {
+        let pid = loop {
+            let output = kvctl(&["--servers", &self.addresses(), "--json", "status"]);
+            let lines: Value = serde_json::from_slice(&output.stdout).expect("valid JSON");
+            let lines = lines.as_array().expect("a line for each server");
+            if let Some(leader) = lines.iter().find(|line| line["role"] == "leader") {
+                break leader["pid"].as_u64();
+            }
+        };
+        self.servers
+            .iter()
+            .position(|server| Some(server.pid()) == pid)
+            .expect("the leader is one of these servers")
+    }
+
+    /// Kills the leader, and returns its index.
+    pub(crate) fn kill_leader(&mut self) -> usize {
+        let leader = self.leader();
+        self.servers[leader].kill();
+        leader
+    }
+
+    pub(crate) fn restart(&mut self, id: usize) {
+        self.servers[id] = Server::start(&mut self.command(id as u16));
+    }
+}
+
+pub(crate) fn kvctl(arguments: &[&str]) -> Output {
+    program("kvctl").args(arguments).output().expect("the program starts")
+}
+
+/// Waits until `kvctl status` with these arguments succeeds, and returns the output of that run.
+pub(crate) fn wait_until_healthy(target: &[&str]) -> String {
+    let mut report = String::new();
+    wait_until("`kvctl status` succeeds", || {
+        let output = kvctl(&[target, &["status"]].concat());
+        report = String::from_utf8_lossy(&output.stdout).into_owned();
+        output.status.success()
+    });
+    report
+}
+
+/// Waits until `condition` holds. Panics after two minutes, so that a failure is not a hang.
+#[track_caller]
+pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
+    let deadline = Instant::now() + Duration::from_secs(120);
+    while !condition() {
+        assert!(Instant::now() < deadline, "timed out waiting until {description}");
+        thread::yield_now();
+    }
+}
+
+/// Runs `kvctl`, asserts that it succeeds, and returns its output without the final newline.
+#[track_caller]
+pub(crate) fn kvctl_output(arguments: &[&str]) -> String {
+    let output = kvctl(arguments);
+    assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+}
+
+/// Creates two independent certificate authorities, each with a certificate for `host`.
+pub(crate) fn certificates(host: &str) -> [TempDir; 2] {
+    [(); 2].map(|()| {
+        let folder = tempfile::tempdir().expect("a folder");
+        kvctl_output(&["certs", &folder.path().to_string_lossy(), host]);
+        folder
+    })
+}
+
+/// Returns the folder to pass to `--tls` for a host.
+pub(crate) fn tls_folder(folder: &TempDir, host: &str) -> String {
+    let path: PathBuf = folder.path().join(host);
+    assert!(fs::exists(&path).expect("the path is accessible"));
+    path.to_string_lossy().into_owned()
+}
+
+/// Changes the configuration through a clerk, which bypasses the checks of `kvctl`.
+pub(crate) fn reconfigure_directly(
+    controller: &str,
+    change: impl AsyncFnOnce(&mut Clerk) -> Result<Config, Refusal>,
+) {
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    let party = Party::new("lab", "test").expect("the names are valid");
+    let ends: Vec<_> = controller.split(',').map(|address| party.end(address)).collect();
+    runtime.block_on(change(&mut Clerk::new(&ends))).expect("the controller accepts the change");
+}

@@ -1,0 +1,154 @@
+//! Data directories of earlier releases open without loss.
+//! `tests/real-servers/compatibility/data/README.md` describes their contents.
+
+use std::{
+    collections::BTreeMap,
+    fs::{self, File},
+    path::Path,
+    process::Stdio,
+};
+
+use flate2::read::GzDecoder;
+use kvraft::{KvClerk, real_server::text};
+use labrpc::{End, tcp::Party};
+use shardkv::real_server::{AnyClerk, Directory};
+
+use crate::harness::{Group, host, kvctl_output, program};
+
+/// The prefixes of the archives' names, one per release.
+const RELEASES: [&str; 3] = ["", "c895a2b-", "1494174-"];
+
+/// Unpacks a release's archive. Returns its folder, and a function that gives a group's data
+/// directories.
+fn unpacked(
+    release: &str,
+    name: &str,
+) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
+    let released =
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/real-servers/compatibility/data");
+    let archive =
+        File::open(released.join(format!("{release}{name}.tar.gz"))).expect("it is in the project");
+    let folder = tempfile::tempdir().expect("a folder");
+    tar::Archive::new(GzDecoder::new(archive)).unpack(folder.path()).expect("it can be unpacked");
+    let servers = folder.path().join(name).to_string_lossy().into_owned();
+    (folder, move |group| [0, 1, 2].map(|id| format!("{servers}/{group}-{id}")))
+}
+
+/// Returns the keys and values that a release's archives contain.
+fn written(release: &str) -> BTreeMap<String, String> {
+    let numbers = (0..500).map(|number| (format!("key-{number}"), format!("value {number}")));
+    let list = (0..100).map(|number| format!("{number},")).collect();
+    let bytes = |bytes: &[u8]| text::from_bytes(bytes);
+    let others = [
+        ("list".into(), list),
+        ("long".into(), "x".repeat(50_000)),
+        ("binary".into(), bytes(&(0..=u8::MAX).collect::<Vec<_>>())),
+        (bytes("schlüssel".as_bytes()), bytes("Grüße, 世界".as_bytes())),
+        ("key-500".into(), String::new()),
+        ("gone".into(), String::new()),
+        // The first release did not support INCR.
+        ("counter".into(), if release.is_empty() { "" } else { "42" }.into()),
+    ];
+    numbers.chain(others).collect()
+}
+
+fn read_all(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(async {
+        let mut clerk = make_clerk(&Party::new("lab", "reader").expect("the names are valid"));
+        for (key, value) in written(release) {
+            let found = clerk.submit(kvraft::kv::Command::Get { key: key.clone() }).await;
+            assert!(found == value, "{release}: {key} is {found:?}");
+        }
+    });
+}
+
+/// Reads every key from the data directories of servers that were shut down cleanly.
+#[test]
+fn data_of_lab_3_opens_without_loss() {
+    for release in RELEASES {
+        let (_folder, folders) = unpacked(release, "lab-3");
+        let group = Group::on_folders("kvserver", &host(), 7000, &[], folders("kv"));
+        read_all(release, |party| {
+            let ends: Vec<End> =
+                group.addresses().split(',').map(|address| party.end(address)).collect();
+            AnyClerk::Lab3(KvClerk::new(&ends))
+        });
+    }
+}
+
+/// Reads every key and the configuration from the data directories of servers that were killed. The
+/// configurations name 127.0.0.1, which the clerk replaces with this test's address.
+#[test]
+fn data_of_lab_4_opens_without_loss() {
+    let config = lab_4_of("");
+    assert!(config.starts_with("configuration 7\n"), "{config}");
+    assert!(
+        config.contains("group 1  shards 1 2 3 4  ")
+            && config.contains("group 2  shards 0 5 6 7 8 9  ")
+    );
+    lab_4_of("c895a2b-");
+    assert!(lab_4_of("1494174-").starts_with("configuration 7\n"));
+}
+
+/// Checks every key of a release's Lab 4 archive, and returns the newest configuration.
+fn lab_4_of(release: &str) -> String {
+    let ((_folder, folders), host) = (unpacked(release, "lab-4"), host());
+    let controller = Group::on_folders("ctrlerd", &host, 7200, &[], folders("controller"));
+    let start = |gid: &str, port| {
+        let arguments = ["--gid", gid, "--controller", &controller.addresses()];
+        Group::on_folders("shardserver", &host, port, &arguments, folders(&format!("group-{gid}")))
+    };
+    let _groups = [start("1", 7210), start("2", 7220)];
+    read_all(release, |party| {
+        let ends: Vec<End> =
+            controller.addresses().split(',').map(|address| party.end(address)).collect();
+        let directory = Directory::new(party.clone());
+        let make_end = move |address: &str| directory.end(&address.replace("127.0.0.1", &host));
+        AnyClerk::Lab4(Box::new(shardkv::Clerk::new(&ends, std::sync::Arc::new(make_end))))
+    });
+    kvctl_output(&["--controller", &controller.addresses(), "query"])
+}
+
+/// A server refuses data in a format that is newer than its own, and leaves that data unchanged.
+#[test]
+fn data_of_a_newer_version_is_refused() {
+    let (_folder, folders) = unpacked("", "lab-3");
+    let [folder, ..] = folders("kv");
+    let log = Path::new(&folder).join("log-00000007");
+    let mut bytes = fs::read(&log).expect("it exists");
+    assert!(bytes.starts_with(b"raft log v1\n"));
+    bytes[10] = b'9';
+    fs::write(&log, &bytes).expect("the file can be written");
+    let mut server = program("kvserver");
+    let output = server.args(["--id", "0", "--peers", "127.0.0.1:0", "--data", &folder]).output();
+    let output = output.expect("the program starts");
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        message.contains("log-00000007: a newer version") && output.status.code() == Some(1),
+        "{message}"
+    );
+    assert!(fs::read(&log).is_ok_and(|found| found == bytes));
+}
+
+/// The configuration file of a release is still accepted. The server gets as far as reporting that
+/// the certificates named in it are missing.
+#[test]
+fn a_configuration_file_is_read() {
+    let file = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../tests/real-servers/compatibility/data/kvserver.toml");
+    let mut server = program("kvserver");
+    let output = server
+        .arg("--config")
+        .arg(&file)
+        .stdin(Stdio::null())
+        .output()
+        .expect("the program starts");
+    let message = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        message.contains("/etc/kvserver/tls/ca.pem") && output.status.code() == Some(2),
+        "{message}"
+    );
+    assert!(fs::exists(file).expect("the path is accessible"));
+}

@@ -1,0 +1,140 @@
+//! A server whose data directory is removed or replaced by an older copy catches up by itself, and
+//! no acknowledged write is lost.
+
+use std::{fs, path::Path};
+
+use crate::harness::{Group, Server, host, kvctl, kvctl_output};
+
+fn copy(from: &Path, to: &Path) {
+    fs::create_dir_all(to).expect("the write succeeds");
+    for file in fs::read_dir(from).expect("it exists") {
+        let file = file.expect("it exists");
+        fs::copy(file.path(), to.join(file.file_name())).expect("the write succeeds");
+    }
+}
+
+/// The directory is first emptied, and then replaced by a copy that is valid but out of date.
+#[test]
+fn a_server_with_another_disk_catches_up() {
+    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let addresses = group.addresses();
+    let put = |key: &str| kvctl_output(&["--servers", &addresses, "put", key, "value"]);
+    put("first");
+    let (follower, backup) = ((group.leader() + 1) % 3, tempfile::tempdir().expect("a folder"));
+    let folder = group.folder(follower).to_owned();
+    copy(&folder, backup.path());
+    for (is_empty, message) in
+        [(true, "has lost its data"), (false, "may be older than what this server had")]
+    {
+        (0..20).for_each(|key| drop(put(&key.to_string())));
+        group.servers[follower].kill();
+        fs::remove_dir_all(&folder).expect("it exists");
+        if !is_empty {
+            copy(backup.path(), &folder);
+        }
+        group.restart(follower);
+        group.servers[follower].wait_for_log(message);
+        group.servers[follower].wait_for_log("has all its data again");
+    }
+    // The recovered server and the third one now form a majority.
+    let leader = group.kill_leader();
+    assert_ne!(leader, follower);
+    assert_eq!(kvctl_output(&["--servers", &addresses, "get", "first"]), "value");
+}
+
+/// Two servers store a write. One of them loses its disk and the other stops. The third server
+/// lacks the write, and must not be elected.
+#[test]
+fn a_server_that_has_lost_its_data_does_not_vote() {
+    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let addresses = group.addresses();
+    kvctl_output(&["--servers", &addresses, "put", "key", "before"]);
+    let leader = group.leader();
+    let [wiped, stopped] = [1, 2].map(|k| (leader + k) % 3);
+    group.servers[stopped].kill();
+    kvctl_output(&["--servers", &addresses, "put", "key", "acknowledged"]);
+    group.servers[wiped].kill();
+    group.servers[leader].kill();
+    fs::remove_dir_all(group.folder(wiped)).expect("it exists");
+    group.restart(wiped);
+    group.restart(stopped);
+    group.servers[wiped].wait_for_log("has lost its data");
+    let answer = kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]);
+    assert!(!answer.status.success(), "{}", String::from_utf8_lossy(&answer.stdout));
+    group.restart(leader);
+    assert_eq!(kvctl_output(&["--servers", &addresses, "get", "key"]), "acknowledged");
+    group.servers[wiped].wait_for_log("has all its data again");
+}
+
+/// Two of three servers lose their disks. The group continues from the remaining copy only after
+/// the operator has passed `--accept-loss`.
+#[test]
+fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
+    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let addresses = group.addresses();
+    kvctl_output(&["--servers", &addresses, "put", "key", "value"]);
+    let intact = group.leader();
+    let wiped = [1, 2].map(|k| (intact + k) % 3);
+    for server in wiped {
+        group.servers[server].kill();
+        fs::remove_dir_all(group.folder(server)).expect("it exists");
+    }
+    wiped.into_iter().for_each(|server| group.restart(server));
+    wiped.into_iter().for_each(|server| {
+        group.servers[server].wait_for_log("restart all servers of the group with --accept-loss")
+    });
+    let status = kvctl(&["--servers", &addresses, "status"]);
+    let message = String::from_utf8_lossy(&status.stderr);
+    assert!(
+        !status.status.success() && message.contains("most servers of its group have lost data"),
+        "{message}"
+    );
+    assert!(!kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]).status.success());
+    group.arguments.push("--accept-loss".into());
+    (0..3).for_each(|server| group.servers[server].kill());
+    (0..3).for_each(|server| group.restart(server));
+    assert_eq!(kvctl_output(&["--servers", &addresses, "get", "key"]), "value");
+    wiped
+        .into_iter()
+        .for_each(|server| group.servers[server].wait_for_log("has all its data again"));
+}
+
+/// Server 0 loses a write that only it and server 1 have, because its directory is restored from a
+/// copy or its log is truncated. It must not elect server 2 while server 1 is down.
+#[test]
+fn a_restored_copy_and_a_shortened_log_wait_for_all_other_servers() {
+    for is_restored in [true, false] {
+        let mut group = Group::start("kvserver", &host(), 7000, &[]);
+        let (addresses, backup) = (group.addresses(), tempfile::tempdir().expect("a folder"));
+        let folder = group.folder(0).to_owned();
+        kvctl_output(&["--servers", &addresses, "put", "key", "before"]);
+        group.wait_until_healthy();
+        group.servers[2].kill();
+        group.servers[0].signal("STOP");
+        copy(&folder, backup.path());
+        group.servers[0].signal("CONT");
+        kvctl_output(&["--servers", &addresses, "put", "key", "acknowledged"]);
+        group.servers[0].terminate();
+        group.servers[1].kill();
+        if is_restored {
+            fs::remove_dir_all(&folder).expect("it exists");
+            copy(backup.path(), &folder);
+        } else {
+            let log = folder.join("log-00000001");
+            let bytes = fs::read(&log).expect("it exists");
+            let value = bytes
+                .windows(12)
+                .position(|window| window == b"acknowledged")
+                .expect("it was saved");
+            fs::write(&log, &bytes[..value]).expect("the write succeeds");
+        }
+        group.servers[0] =
+            Server::start(group.command(0).args(is_restored.then_some("--restored")));
+        group.restart(2);
+        let answer = kvctl(&["--servers", &addresses, "--timeout", "3", "get", "key"]);
+        assert!(!answer.status.success(), "{}", String::from_utf8_lossy(&answer.stdout));
+        group.restart(1);
+        assert_eq!(kvctl_output(&["--servers", &addresses, "get", "key"]), "acknowledged");
+        group.servers[0].wait_for_log("has all its data again");
+    }
+}

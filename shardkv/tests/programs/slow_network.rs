@@ -1,0 +1,182 @@
+//! On a slow network, a request does not time out while its bytes are still being transmitted.
+
+use std::{
+    collections::BTreeMap,
+    io::{Read, Write},
+    net::{Shutdown, TcpListener, TcpStream},
+    sync::{Arc, Mutex},
+    thread,
+    time::{Duration, Instant},
+};
+
+use kvraft::{KvClerk, kv::Command};
+use labrpc::{End, tcp::Party};
+use redis::Commands;
+
+use crate::harness::{
+    Group, host, kvctl_output, reconfigure_directly, wait_until, wait_until_healthy,
+};
+
+/// A network link with limited bandwidth, which several connections share.
+#[derive(Clone)]
+struct SlowLink {
+    bytes_per_second: f64,
+    /// When the bytes that have been sent so far will have arrived.
+    busy_until: Arc<Mutex<Instant>>,
+}
+
+impl SlowLink {
+    fn new(megabits: u32) -> SlowLink {
+        let bytes_per_second = f64::from(megabits) * 1e6 / 8.0;
+        SlowLink { bytes_per_second, busy_until: Arc::new(Mutex::new(Instant::now())) }
+    }
+
+    /// Starts a proxy for each server of a group, and returns the proxies' addresses.
+    fn to(&self, group: &Group) -> String {
+        let addresses = group.addresses();
+        let through = addresses.split(',').map(|address| {
+            let (listener, address, link) = (
+                TcpListener::bind("127.0.0.1:0").expect("a free port"),
+                address.to_owned(),
+                self.clone(),
+            );
+            let outside = listener.local_addr().expect("the socket is bound").to_string();
+            thread::spawn(move || {
+                for near in listener.incoming().map_while(Result::ok) {
+                    let Ok(far) = TcpStream::connect(&address) else { continue };
+                    for (from, to) in [(&near, &far), (&far, &near)] {
+                        let ends = (
+                            from.try_clone().expect("the socket can be cloned"),
+                            to.try_clone().expect("the socket can be cloned"),
+                        );
+                        let link = link.clone();
+                        thread::spawn(move || link.forward(ends));
+                    }
+                }
+            });
+            outside
+        });
+        through.collect::<Vec<_>>().join(",")
+    }
+
+    fn forward(&self, (mut from, mut to): (TcpStream, TcpStream)) {
+        let mut buffer = [0; 16 << 10];
+        while let Ok(length @ 1..) = from.read(&mut buffer) {
+            let time = Duration::from_secs_f64(length as f64 / self.bytes_per_second);
+            let arrival = {
+                let mut busy_until = self.busy_until.lock().expect("not poisoned");
+                *busy_until = (*busy_until).max(Instant::now()) + time;
+                *busy_until
+            };
+            thread::sleep(arrival.saturating_duration_since(Instant::now()));
+            if to.write_all(&buffer[..length]).is_err() {
+                break;
+            }
+        }
+        // Either side may already have disconnected.
+        to.shutdown(Shutdown::Write).ok();
+    }
+}
+
+const MEGABYTE: usize = 1 << 20;
+
+/// A controller and two groups. The first group is reached through a slow link.
+struct Lab4 {
+    controller: Group,
+    first: Group,
+    second: Group,
+    first_proxies: String,
+}
+
+impl Lab4 {
+    fn start(link: &SlowLink) -> Lab4 {
+        let host = host();
+        let controller = Group::start("ctrlerd", &host, 7000, &[]);
+        let start = |gid: &str, port| {
+            Group::start(
+                "shardserver",
+                &host,
+                port,
+                &["--gid", gid, "--controller", &controller.addresses()],
+            )
+        };
+        let [first, second] = [start("1", 7100), start("2", 7200)];
+        let first_proxies = link.to(&first);
+        Lab4 { controller, first, second, first_proxies }
+    }
+
+    fn ask(&self, args: &[&str]) -> String {
+        kvctl_output(
+            &[&["--controller", &self.controller.addresses(), "--timeout", "60"], args].concat(),
+        )
+    }
+
+    /// Writes ten keys of one shard, with a megabyte each.
+    fn put_ten_megabytes(&self) {
+        let node = format!("redis://{}", self.first.redis(0));
+        let client = redis::Client::open(node).and_then(|client| client.get_connection());
+        let mut client = client.expect("it exists");
+        for number in 0..10 {
+            let () = client
+                .set(format!("{{one}}{number}"), "v".repeat(MEGABYTE))
+                .expect("the write succeeds");
+        }
+    }
+
+    #[track_caller]
+    fn assert_ten_megabytes(&self) {
+        for number in 0..10 {
+            assert_eq!(self.ask(&["get", &format!("{{one}}{number}")]).len(), MEGABYTE);
+        }
+    }
+}
+
+/// Moves ten megabytes over a link of 100 Mbit/s, which takes longer than the timeout of one RPC.
+#[test]
+fn a_large_shard_moves_over_a_slow_network() {
+    let lab = Lab4::start(&SlowLink::new(100));
+    lab.ask(&["join", "1", &lab.first_proxies]);
+    lab.put_ten_megabytes();
+    lab.ask(&["join", "2", &lab.second.addresses()]);
+    lab.ask(&["leave", "1"]);
+    lab.assert_ten_megabytes();
+    let target = ["--controller", &lab.controller.addresses()];
+    wait_until("all transfers are complete", || !wait_until_healthy(&target).contains("shard "));
+}
+
+/// All shards are assigned to a group that does not exist, and `kvctl` recovers them over the slow
+/// link.
+#[test]
+fn a_large_shard_is_recovered_over_a_slow_network() {
+    let lab = Lab4::start(&SlowLink::new(100));
+    lab.ask(&["join", "1", &lab.first_proxies]);
+    lab.put_ten_megabytes();
+    reconfigure_directly(&lab.controller.addresses(), async |clerk| {
+        clerk.join(BTreeMap::from([(3, vec!["nowhere:1".to_owned()])])).await?;
+        clerk.leave(&[1]).await
+    });
+    lab.ask(&["join", "2", &lab.second.addresses()]);
+    lab.ask(&["leave", "3", "--abandon"]);
+    lab.assert_ten_megabytes();
+}
+
+/// A clerk writes and reads a value that takes seconds to transmit in each direction.
+#[test]
+fn a_large_value_does_not_time_out_on_a_slow_network() {
+    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let addresses = SlowLink::new(16).to(&group);
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
+    runtime.block_on(async {
+        let party = Party::new("lab", "test").expect("the names are valid");
+        let ends: Vec<End> = addresses.split(',').map(|address| party.end(address)).collect();
+        let (mut clerk, value) = (KvClerk::new(&ends), "v".repeat(4 * MEGABYTE));
+        let put = Command::Put { key: "k".into(), value: value.clone() };
+        let both = async {
+            clerk.carry_out(put).await;
+            clerk.get("k").await
+        };
+        let found = tokio::time::timeout(Duration::from_secs(60), both).await;
+        assert!(found.expect("the transfer makes steady progress") == value);
+    });
+}

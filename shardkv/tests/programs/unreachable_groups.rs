@@ -1,0 +1,152 @@
+//! `kvctl` gives no shards to an unreachable group, and recovers those that such a group was given.
+
+use std::{collections::BTreeMap, process::Stdio};
+
+use crate::harness::{
+    Group, Server, host, kvctl, kvctl_output, program, reconfigure_directly, wait_until,
+};
+
+/// A controller, and one group that owns all shards and stores some keys.
+struct Lab4 {
+    host: String,
+    controller: Group,
+    first: Group,
+}
+
+const KEYS: usize = 18;
+
+impl Lab4 {
+    fn start() -> Lab4 {
+        let lab = Lab4::empty();
+        lab.ask(&["join", "1", &lab.first.addresses()]);
+        lab.put_all_keys();
+        lab
+    }
+
+    /// Starts the servers, but lets no group join.
+    fn empty() -> Lab4 {
+        let host = host();
+        let controller = Group::start("ctrlerd", &host, 7000, &[]);
+        let first = Lab4::group(&controller, &host, "1", 7100);
+        Lab4 { host, controller, first }
+    }
+
+    fn put_all_keys(&self) {
+        (0..KEYS).for_each(|key| drop(self.ask(&["put", &format!("key-{key}"), &key.to_string()])));
+    }
+
+    fn group(controller: &Group, host: &str, gid: &str, port: u16) -> Group {
+        Group::start(
+            "shardserver",
+            host,
+            port,
+            &["--gid", gid, "--controller", &controller.addresses()],
+        )
+    }
+
+    fn ask(&self, args: &[&str]) -> String {
+        kvctl_output(&[&["--controller", &self.controller.addresses()], args].concat())
+    }
+
+    #[track_caller]
+    fn assert_refused(&self, args: &[&str], code: i32, why: &str) {
+        let output = kvctl(&[&["--controller", &self.controller.addresses()], args].concat());
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(text.contains(why) && output.status.code() == Some(code), "{args:?}: {text}");
+    }
+
+    fn join_unchecked(&self, gid: u64, server: &str) {
+        let servers = BTreeMap::from([(gid, vec![server.to_owned()])]);
+        reconfigure_directly(&self.controller.addresses(), async |clerk| clerk.join(servers).await);
+    }
+
+    /// Returns the output of `kvctl status`, even if it reports a problem.
+    fn status(&self) -> String {
+        let output = kvctl(&["--controller", &self.controller.addresses(), "status"]);
+        String::from_utf8_lossy(&output.stdout).into_owned()
+    }
+
+    #[track_caller]
+    fn assert_all_keys(&self) {
+        for key in 0..KEYS {
+            assert_eq!(self.ask(&["get", &format!("key-{key}")]), key.to_string());
+        }
+    }
+}
+
+/// `kvctl join` rejects an invalid address, another group's, and one where no server listens. It
+/// waits for a group that is still starting.
+#[test]
+fn only_a_group_that_answers_gets_shards() {
+    let lab = Lab4::start();
+    let (controller, first) = (lab.controller.addresses(), lab.first.addresses());
+    let dead_address = format!("{}:1", lab.host);
+    lab.assert_refused(&["join", "3", "nonsense"], 2, "nonsense");
+    lab.assert_refused(&["join", "3", &first], 2, "group-1-0, not a server of group 3");
+    lab.assert_refused(&["join", "3", &controller], 2, "controller-0, not a server of group 3");
+    lab.assert_refused(
+        &["join", "3", &dead_address, "--timeout", "1"],
+        1,
+        &format!("{dead_address}: Connection refused"),
+    );
+    assert!(lab.ask(&["query"]).starts_with("configuration 1\n"));
+    let second = format!("{0}:7200,{0}:7201,{0}:7202", lab.host);
+    let mut join = program("kvctl");
+    join.args(["join", "2", &second, "--timeout", "60", "--controller", &controller])
+        .stdout(Stdio::null());
+    let mut join = join.spawn().expect("the program starts");
+    let mut second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
+    assert!(join.wait().is_ok_and(|status| status.success()));
+    lab.assert_all_keys();
+    second.servers[1..].iter_mut().for_each(Server::kill);
+    lab.assert_refused(&["leave", "1", "--timeout", "1"], 1, "group 2 gets no shards");
+    lab.assert_refused(&["move", "0", "2", "--timeout", "1"], 1, "group 2 gets no shards");
+}
+
+/// Shards that were assigned to a group with an invalid or dead address are recovered with their
+/// data.
+#[test]
+fn shards_come_back_from_a_group_that_never_answered() {
+    let mut lab = Lab4::start();
+    lab.join_unchecked(3, "nonsense");
+    let status = lab.status();
+    assert!(status.contains("for group 3, which does not answer"), "{status}");
+    lab.ask(&["leave", "3"]);
+    lab.assert_all_keys();
+    lab.join_unchecked(4, &format!("{}:1", lab.host));
+    lab.ask(&["leave", "4"]);
+    // Group 1 has to apply these configurations first.
+    wait_until("group 4 is reported", || {
+        lab.status().contains("for group 4, which does not answer")
+    });
+    let follower = (lab.first.leader() + 1) % 3;
+    lab.first.servers[follower].kill();
+    lab.assert_refused(&["leave", "1", "--abandon"], 2, "group 1 answers");
+    lab.ask(&["leave", "4", "--abandon"]);
+    lab.assert_all_keys();
+    wait_until("all servers have forgotten group 4", || !lab.status().contains("group 4"));
+}
+
+/// Shards that only a lost group had start empty and can be used again, and other shards are
+/// unaffected. The first lost group never existed, and the second is killed while it owns shards.
+#[test]
+fn shards_that_only_a_lost_group_had_start_empty() {
+    let lab = Lab4::empty();
+    lab.join_unchecked(3, "nonsense");
+    lab.ask(&["join", "1", &lab.first.addresses()]);
+    lab.ask(&["leave", "3"]);
+    lab.put_all_keys();
+    let second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
+    lab.ask(&["join", "2", &second.addresses()]);
+    // The status lists no transfers before they start either, so first wait for group 2 to serve.
+    lab.assert_all_keys();
+    wait_until("group 1 has deleted its copies", || !lab.status().contains("shard "));
+    drop(second);
+    lab.ask(&["leave", "2", "--abandon"]);
+    let values = (0..KEYS).map(|key| (key.to_string(), lab.ask(&["get", &format!("key-{key}")])));
+    let lost: Vec<String> =
+        values.filter(|(put, value)| put != value).map(|(_, value)| value).collect();
+    assert!((1..KEYS).contains(&lost.len()) && lost.iter().all(String::is_empty), "{lost:?}");
+    lab.put_all_keys();
+    lab.assert_all_keys();
+}

@@ -1,0 +1,187 @@
+//! Compares our cluster with etcd. Both run alternately on the same disk, so the ratios are
+//! meaningful even if the machine's speed varies.
+
+mod etcd;
+mod load;
+mod recovery;
+mod waits;
+
+use std::{
+    fs,
+    net::SocketAddr,
+    path::{Path, PathBuf},
+    process::ExitCode,
+    time::{Duration, Instant},
+};
+
+use anyhow::Context;
+use clap::Parser;
+use torture::servers::{Servers, free_address};
+
+use crate::{
+    etcd::Etcd,
+    load::{Kind, Measurement, Target},
+};
+
+/// Compares three servers of Lab 3 with three servers of etcd
+#[derive(Debug, Parser)]
+struct Arguments {
+    /// The path of the kvserver program
+    #[arg(long, value_name = "FILE")]
+    server: PathBuf,
+    /// The numbers of clients to measure
+    #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64, 256, 1024])]
+    clients: Vec<usize>,
+    /// How long each system is under load in each round
+    #[arg(long, default_value_t = 3.0)]
+    seconds: f64,
+    /// The number of rounds
+    #[arg(long, default_value_t = 3)]
+    rounds: usize,
+    /// Measure only how long a server takes to restart, for each of these numbers of keys
+    #[arg(long, value_delimiter = ',', value_name = "KEYS")]
+    recovery: Vec<usize>,
+    /// Measure only the longest client latency, during a snapshot and next to values of 32 MiB, for
+    /// each of these numbers of keys
+    #[arg(long, value_delimiter = ',', value_name = "KEYS", conflicts_with = "recovery")]
+    waits: Vec<usize>,
+    /// The folder for the data of both systems
+    #[arg(long, value_name = "FOLDER", default_value = "target/bench-cluster")]
+    out: PathBuf,
+}
+
+const SERVERS: usize = 3;
+
+fn main() -> ExitCode {
+    let arguments = Arguments::parse();
+    let runtime = tokio::runtime::Runtime::new().expect("the runtime starts");
+    match runtime.block_on(run(&arguments)) {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(error) => {
+            eprintln!("error: {error:#}");
+            ExitCode::FAILURE
+        }
+    }
+}
+
+async fn run(arguments: &Arguments) -> anyhow::Result<()> {
+    let out = &arguments.out;
+    torture::folder::make_empty(out)?;
+    if !arguments.recovery.is_empty() {
+        return recovery::measure(&arguments.server, out, &arguments.recovery).await;
+    }
+    if !arguments.waits.is_empty() {
+        return waits::measure(&arguments.server, out, &arguments.waits).await;
+    }
+    let mut ours = Servers::new("kv", &arguments.server, out, SERVERS, None).await?;
+    (0..SERVERS).try_for_each(|server| ours.start(server, &[]))?;
+    let addresses = (0..SERVERS)
+        .map(|_| Ok((free_address()?, free_address()?)))
+        .collect::<anyhow::Result<Vec<_>>>()?;
+    let mut etcd = Etcd::start(out, &addresses)?;
+    until_there_is_a_leader(&ours, &etcd).await?;
+    println!(
+        "| operation | clients | ours/s | etcd/s | ratio | our p50, p99, p99.9 (ms) | etcd's |"
+    );
+    println!("| --- | --- | --- | --- | --- | --- | --- |");
+    for kind in [Kind::Put, Kind::Get] {
+        for &clients in &arguments.clients {
+            compare(arguments, kind, clients, &ours, &etcd).await?;
+        }
+    }
+    let pids = (0..SERVERS).filter_map(|server| ours.pid(server)).collect::<Vec<_>>();
+    println!(
+        "resident memory of the largest server: ours {} MB, etcd {} MB",
+        memory(&pids)?,
+        memory(&etcd.pids())?
+    );
+    fail_over(&mut ours, &mut etcd).await
+}
+
+async fn until_there_is_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<()> {
+    let both = async {
+        while ours.leader().await.is_none() || etcd.leader().await.is_none() {
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(30), both).await.context("no leader within 30 s")
+}
+
+async fn compare(
+    arguments: &Arguments,
+    kind: Kind,
+    clients: usize,
+    ours: &Servers,
+    etcd: &Etcd,
+) -> anyhow::Result<()> {
+    let time = Duration::from_secs_f64(arguments.seconds);
+    let leader = etcd.address(etcd.leader().await.context("etcd has no leader")?);
+    let (mut this, mut other) = (Measurement::default(), Measurement::default());
+    let our_pids: Vec<_> = (0..SERVERS).filter_map(|server| ours.pid(server)).collect();
+    for _ in 0..arguments.rounds {
+        let before = written(&our_pids)?;
+        this += load::measure(&Target::Ours(ours), kind, clients, time).await?;
+        this.written += written(&our_pids)? - before;
+        let before = written(&etcd.pids())?;
+        other += load::measure(&Target::Etcd(leader), kind, clients, time).await?;
+        other.written += written(&etcd.pids())? - before;
+    }
+    let ratio = this.per_second() / other.per_second();
+    println!(
+        "| {kind:?} | {clients} | {:.0} | {:.0} | {ratio:.2} | {} | {} |",
+        this.per_second(),
+        other.per_second(),
+        this.latencies(),
+        other.latencies()
+    );
+    if matches!(kind, Kind::Put) {
+        println!(
+            "| … bytes written per put | | {} | {} | | | |",
+            this.bytes_each(),
+            other.bytes_each()
+        );
+    }
+    Ok(())
+}
+
+/// Measures the time from killing the leader to the next successful put.
+async fn fail_over(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
+    let leader = ours.leader().await.context("no leader")?;
+    let ends = ours.ends();
+    let since = Instant::now();
+    ours.kill(leader)?;
+    load::first_success(&ends).await;
+    let this = since.elapsed();
+    let leader = etcd.leader().await.context("etcd has no leader")?;
+    let others: Vec<SocketAddr> =
+        (0..SERVERS).filter(|&one| one != leader).map(|one| etcd.address(one)).collect();
+    let since = Instant::now();
+    etcd.kill(leader)?;
+    load::first_success_of_etcd(&others).await;
+    println!(
+        "from killing the leader to the next put: ours {} ms, etcd {} ms",
+        this.as_millis(),
+        since.elapsed().as_millis()
+    );
+    Ok(())
+}
+
+/// Returns the resident memory of the largest process, in MB.
+fn memory(pids: &[u32]) -> anyhow::Result<u64> {
+    let of = |pid: &u32| proc_field(*pid, "status", "VmRSS:").map(|kilobytes| kilobytes / 1024);
+    Ok(pids.iter().map(of).collect::<anyhow::Result<Vec<_>>>()?.into_iter().max().unwrap_or(0))
+}
+
+/// Returns the total bytes that these processes have written to disk.
+fn written(pids: &[u32]) -> anyhow::Result<u64> {
+    pids.iter().map(|pid| proc_field(*pid, "io", "write_bytes:")).sum()
+}
+
+fn proc_field(pid: u32, file: &str, name: &str) -> anyhow::Result<u64> {
+    let text = fs::read_to_string(Path::new("/proc").join(pid.to_string()).join(file))?;
+    let line = text
+        .lines()
+        .find_map(|line| line.strip_prefix(name))
+        .context("unexpected format in /proc")?;
+    Ok(line.trim().trim_end_matches(" kB").parse()?)
+}

@@ -1,0 +1,165 @@
+//! Measures the longest latency of a put in a large store, during a snapshot and while another
+//! client writes very large values.
+
+use std::{
+    iter::once,
+    ops::Range,
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use anyhow::{Context, ensure};
+use kvraft::{
+    KvClerk,
+    real_server::status::{ServerStatus, ask},
+};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpStream,
+    task::JoinSet,
+    time::sleep,
+};
+use torture::servers::{Servers, free_address};
+
+use crate::SERVERS;
+
+/// The number of clients whose latency is measured.
+const CLIENTS: usize = 16;
+const VALUE_BYTES: usize = 100;
+/// The number of keys in each `MSET` that fills the store.
+const FILL_KEYS: usize = 1000;
+/// Just under the limit of 32 MiB for a whole command.
+const LONG_BYTES: usize = (32 << 20) - 1024;
+/// The number of large values that are written, one after the other.
+const LONG_VALUES: usize = 8;
+/// The servers' `--log-bytes-max`.
+const LOG_BYTES_MAX: u64 = 64 << 20;
+/// A server that takes no snapshot within this time has crashed or hangs.
+const SNAPSHOT_MAX: Duration = Duration::from_secs(600);
+/// How often to poll the servers' status.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Fills three servers, and takes the measurements at each number of keys.
+pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
+    let mut servers = Servers::new("waits", server, out, SERVERS, None).await?;
+    servers.redis = (0..SERVERS).map(|_| free_address()).collect::<anyhow::Result<_>>()?;
+    servers.arguments.push(format!("--log-bytes-max={LOG_BYTES_MAX}"));
+    (0..SERVERS).try_for_each(|server| servers.start(server, &[]))?;
+    servers.wait_until_recovered().await?;
+    println!(
+        "| keys | longest wait at a snapshot | next to values of 32 MiB | slowest of these values |"
+    );
+    println!("| --- | --- | --- | --- |");
+    let mut filled = 0;
+    for &keys in keys {
+        fill(&servers, filled..keys).await?;
+        filled = keys;
+        let (at_snapshot, ()) = longest_wait(&servers, keys, next_snapshots(&servers)).await?;
+        let (next_to_long, long) = longest_wait(&servers, keys, set_long_values(&servers)).await?;
+        println!("| {keys} | {at_snapshot:.0?} | {next_to_long:.2?} | {long:.2?} |");
+    }
+    Ok(())
+}
+
+fn key(number: usize) -> String {
+    format!("key-{number:08}")
+}
+
+/// Sets the keys with these numbers, and waits until the servers have compacted their logs.
+async fn fill(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<()> {
+    let (mut stream, value) = (connect(servers).await?, "x".repeat(VALUE_BYTES));
+    for first in numbers.clone().step_by(FILL_KEYS) {
+        let pairs =
+            (first..numbers.end).take(FILL_KEYS).flat_map(|number| [key(number), value.clone()]);
+        call(&mut stream, &command(once("MSET".into()).chain(pairs).collect())).await?;
+    }
+    until_all(servers, |server| server.raft_state_bytes < LOG_BYTES_MAX).await
+}
+
+/// Runs clients that write until `meanwhile` completes. Returns the longest put, and its result.
+async fn longest_wait<T>(
+    servers: &Servers,
+    keys: usize,
+    meanwhile: impl Future<Output = anyhow::Result<T>>,
+) -> anyhow::Result<(Duration, T)> {
+    let (ends, is_over) = (servers.ends(), Arc::new(AtomicBool::new(false)));
+    let mut clients = JoinSet::new();
+    for _ in 0..CLIENTS {
+        let (mut clerk, is_over) = (KvClerk::new(&ends), is_over.clone());
+        let (value, mut longest) = ("y".repeat(VALUE_BYTES), Duration::ZERO);
+        // This first put finds the leader, and is not measured.
+        clerk.put(&key(0), &value).await;
+        clients.spawn(async move {
+            while !is_over.load(Ordering::Relaxed) {
+                let since = Instant::now();
+                clerk.put(&key(rand::random_range(0..keys)), &value).await;
+                longest = longest.max(since.elapsed());
+            }
+            longest
+        });
+    }
+    let result = meanwhile.await?;
+    is_over.store(true, Ordering::Relaxed);
+    Ok((clients.join_all().await.into_iter().max().unwrap_or_default(), result))
+}
+
+/// Waits until every server has a snapshot that it started after this call.
+async fn next_snapshots(servers: &Servers) -> anyhow::Result<()> {
+    let known = ask(&servers.ends()).await;
+    let committed =
+        known.iter().flatten().map(|server| server.commit_index).max().context("no server")?;
+    // A log ends at or after `commit_index`, so it starts no earlier than that minus its length.
+    until_all(servers, |server| server.commit_index > committed + server.log_entries).await
+}
+
+async fn until_all(servers: &Servers, holds: impl Fn(&ServerStatus) -> bool) -> anyhow::Result<()> {
+    let (ends, since) = (servers.ends(), Instant::now());
+    while !ask(&ends).await.iter().all(|server| server.as_ref().is_some_and(&holds)) {
+        ensure!(
+            since.elapsed() < SNAPSHOT_MAX,
+            "a server has made no snapshot within {SNAPSHOT_MAX:?}"
+        );
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(())
+}
+
+/// Writes the large values, and returns the longest time that one took.
+async fn set_long_values(servers: &Servers) -> anyhow::Result<Duration> {
+    let mut stream = connect(servers).await?;
+    let set = command(vec!["SET".into(), "long".into(), "z".repeat(LONG_BYTES)]);
+    let mut longest = Duration::ZERO;
+    for _ in 0..LONG_VALUES {
+        let since = Instant::now();
+        call(&mut stream, &set).await?;
+        longest = longest.max(since.elapsed());
+    }
+    Ok(longest)
+}
+
+/// Connects to the leader as a Redis client.
+async fn connect(servers: &Servers) -> anyhow::Result<TcpStream> {
+    let leader = servers.leader().await.context("no leader")?;
+    Ok(TcpStream::connect(servers.redis[leader]).await?)
+}
+
+/// Encodes a command in the Redis protocol.
+fn command(words: Vec<String>) -> String {
+    let count = format!("*{}\r\n", words.len());
+    once(count)
+        .chain(words.into_iter().map(|word| format!("${}\r\n{word}\r\n", word.len())))
+        .collect()
+}
+
+/// Sends a command, and checks that the reply is OK.
+async fn call(stream: &mut TcpStream, command: &str) -> anyhow::Result<()> {
+    let mut answer = [0; 5];
+    stream.write_all(command.as_bytes()).await?;
+    stream.read_exact(&mut answer).await?;
+    ensure!(answer == *b"+OK\r\n", "a command failed: {}…", answer.escape_ascii());
+    Ok(())
+}

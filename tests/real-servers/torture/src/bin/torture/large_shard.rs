@@ -1,0 +1,117 @@
+//! In Lab 4, periodically fills one shard with 100 MB and moves it over a slow network, while the
+//! other faults continue.
+
+use std::{
+    sync::{Arc, atomic::Ordering},
+    time::{Duration, Instant},
+};
+
+use kvraft::kv::Command;
+use shardctrler::Clerk;
+use shardkv::{
+    key2shard,
+    real_server::{AnyClerk, kept_key},
+};
+use tokio::sync::Mutex;
+use torture::proxies::Proxies;
+
+use crate::clients::Recorder;
+
+/// The pause before each move.
+const PAUSE: Duration = Duration::from_secs(90);
+const STEP: Duration = Duration::from_millis(100);
+/// The number of keys, with ten megabytes each. More and smaller values would cause more snapshots.
+const KEYS: usize = 10;
+const VALUE_BYTES: usize = 10 << 20;
+/// 100 Mbit/s.
+const BYTES_PER_SECOND: u64 = 12_500_000;
+
+/// A client that writes large values, moves their shard, and checks that they have arrived.
+pub(crate) struct LargeShardMover {
+    pub(crate) clerk: AnyClerk,
+    pub(crate) controller: Clerk,
+    /// The links of all groups.
+    pub(crate) proxies: Vec<Arc<Proxies>>,
+    pub(crate) recorder: Arc<Recorder>,
+    pub(crate) since: Instant,
+    /// Held by the task that changes the configuration.
+    pub(crate) config_lock: Arc<Mutex<()>>,
+}
+
+impl LargeShardMover {
+    /// Runs until the test is over.
+    pub(crate) async fn run(mut self) -> anyhow::Result<()> {
+        for round in 0.. {
+            let start = Instant::now();
+            while start.elapsed() < PAUSE {
+                if self.is_over() {
+                    return Ok(());
+                }
+                tokio::time::sleep(STEP).await;
+            }
+            let config_lock = self.config_lock.clone();
+            let _guard = config_lock.lock().await;
+            if self.is_over() {
+                return Ok(());
+            }
+            self.put(|key| value(round, key)).await;
+            self.recorder.log(self.since, "a shard with 100 MB moves over a slow network");
+            self.proxies.iter().for_each(|proxies| proxies.limit(BYTES_PER_SECOND));
+            self.move_away().await?;
+            for key in 0..KEYS {
+                let found = self.ask(Command::Get { key: name(key) }).await;
+                let length = found.len();
+                anyhow::ensure!(
+                    found == value(round, key),
+                    "{} is lost or damaged: it has {length} bytes",
+                    name(key)
+                );
+            }
+            self.recorder.log(self.since, "all 100 MB have arrived");
+            self.proxies.iter().for_each(|proxies| proxies.limit(0));
+            self.put(|_| String::new()).await;
+        }
+        Ok(())
+    }
+
+    fn is_over(&self) -> bool {
+        self.recorder.is_over.load(Ordering::Relaxed)
+    }
+
+    async fn put(&mut self, value: impl Fn(usize) -> String) {
+        for key in 0..KEYS {
+            self.ask(Command::Put { key: name(key), value: value(key) }).await;
+        }
+    }
+
+    async fn ask(&mut self, command: Command) -> String {
+        let answer = self.clerk.submit(command).await;
+        self.recorder.count_answer();
+        answer
+    }
+
+    /// Moves the shard to another group, waiting until there is one.
+    async fn move_away(&mut self) -> anyhow::Result<()> {
+        let shard = key2shard(&kept_key(&name(0), kvraft::real_server::slot(&name(0))));
+        while !self.is_over() {
+            let config = self.controller.newest().await;
+            if let Some(gid) = config.groups.keys().find(|gid| **gid != config.shards[shard]) {
+                // The move fails if that group has left in the meantime, which is harmless.
+                self.controller.move_shard(shard, *gid).await.ok();
+                break;
+            }
+            tokio::time::sleep(STEP).await;
+        }
+        Ok(())
+    }
+}
+
+/// Returns the name of a key. The hash tag puts all these keys into one shard.
+fn name(key: usize) -> String {
+    format!("{{large}}{key}")
+}
+
+fn value(round: usize, key: usize) -> String {
+    let text = format!("{round}.{key} ");
+    text.repeat(VALUE_BYTES / text.len())
+}

@@ -1,0 +1,240 @@
+//! Injects the faults of the schedule, and repairs each one afterwards.
+
+use std::{
+    fs,
+    path::PathBuf,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use linearizability::{Annotation, AnnotationKind};
+use nix::sys::signal::Signal;
+
+use torture::{
+    folder::copy,
+    proxies::{LinkState, Proxies},
+    servers::Servers,
+};
+
+use crate::{
+    clients::Recorder,
+    clock,
+    schedule::{self, Fault, Step, Victim},
+};
+
+/// The longest delay of a slow network.
+const SLOW_MAX: Duration = Duration::from_millis(100);
+/// How long a follower is cut off before the leader is killed, in [`Fault::Usurp`].
+const FOLLOWER_LAG: Duration = Duration::from_millis(100);
+/// A follower that hears nothing from its leader for this long has started an election.
+const ELECTION_MAX: Duration = Duration::from_millis(1500);
+/// After a quiet period of at least this length, wait for the clients to make progress. A shorter
+/// one is meant to hit servers that are still recovering.
+const SETTLED: Duration = Duration::from_millis(500);
+
+/// If a server with a failed disk has not exited after this time, force it to write something.
+const IDLE_MAX: Duration = Duration::from_secs(1);
+
+/// One group of servers, and the means to inject faults into it.
+pub(crate) struct Nemesis {
+    /// The servers.
+    pub(crate) servers: Servers,
+    /// The links between them.
+    pub(crate) proxies: Arc<Proxies>,
+    /// The shared history, whose logical clock dates the faults.
+    pub(crate) recorder: Arc<Recorder>,
+    /// When the run started.
+    pub(crate) since: Instant,
+    /// The faults that have been injected so far.
+    pub(crate) done: Vec<Annotation>,
+    /// The path of libfaketime, if it is installed.
+    pub(crate) faketime: Option<PathBuf>,
+    /// The IDs of all processes that have been started.
+    pub(crate) pids: Vec<u32>,
+    /// Determines the faults and, with the number of starts, which unsynced writes survive a kill.
+    pub(crate) seed: u64,
+}
+
+impl Drop for Nemesis {
+    fn drop(&mut self) {
+        self.pids.iter().copied().for_each(clock::clean_up);
+    }
+}
+
+impl Nemesis {
+    /// Injects one fault after the other until `time` has passed.
+    pub(crate) async fn run(mut self, time: Duration) -> anyhow::Result<Nemesis> {
+        for step in schedule::steps(self.seed, self.servers.count()) {
+            tokio::time::sleep(step.quiet).await;
+            if step.quiet >= SETTLED {
+                self.recorder.wait_for_progress().await;
+            }
+            if self.since.elapsed() >= time {
+                break;
+            }
+            self.recorder.log(self.since, &format!("{}: {step}", self.servers.name));
+            self.run_step(step).await?;
+        }
+        self.servers.wait_until_recovered().await?;
+        Ok(self)
+    }
+
+    /// Starts a server with a disk that loses unsynced writes, and a clock that can be changed.
+    pub(crate) fn start(&mut self, server: usize) -> anyhow::Result<()> {
+        self.start_with(server, &[])
+    }
+
+    fn start_with(&mut self, server: usize, flags: &[&str]) -> anyhow::Result<()> {
+        let chance = self.seed.wrapping_add(self.servers.starts as u64);
+        let mut variables = vec![("FORGETFUL_DISK", chance.to_string())];
+        if let Some(library) = &self.faketime {
+            self.set_clock(server, "+0")?;
+            variables.extend(clock::variables(library, &self.clock_file(server)));
+        }
+        self.servers.start_with(server, flags, &variables)?;
+        self.pids.extend(self.servers.pid(server));
+        Ok(())
+    }
+
+    /// Starts all servers.
+    pub(crate) fn start_all(&mut self) -> anyhow::Result<()> {
+        (0..self.servers.count()).try_for_each(|server| self.start(server))
+    }
+
+    fn clock_file(&self, server: usize) -> PathBuf {
+        self.servers.data(server).with_extension("clock")
+    }
+
+    fn set_clock(&self, server: usize, ahead: &str) -> std::io::Result<()> {
+        fs::write(self.clock_file(server), ahead)
+    }
+
+    /// Injects one fault, waits until it is over, and records it.
+    pub(crate) async fn run_step(&mut self, step: Step) -> anyhow::Result<()> {
+        let server = match step.victim {
+            Victim::Server(server) => server,
+            // If there is no leader, use server 0.
+            Victim::Leader => self.servers.leader().await.unwrap_or(0),
+        };
+        let at = self.recorder.stamp(self.since);
+        self.inject(step, server).await?;
+        let until = Some(self.recorder.stamp(self.since));
+        let kind = match step.fault {
+            Fault::Isolate | Fault::Deafen => AnnotationKind::Partition,
+            Fault::Pause | Fault::Slow | Fault::ClockJumps => AnnotationKind::Note,
+            _ => AnnotationKind::Crash,
+        };
+        self.done.push(Annotation {
+            at,
+            until,
+            text: format!("{step} ({}-{server})", self.servers.name),
+            kind,
+        });
+        self.ensure_running()
+    }
+
+    /// Fails if any server has exited unexpectedly.
+    pub(crate) fn ensure_running(&mut self) -> anyhow::Result<()> {
+        (0..self.servers.count()).try_for_each(|server| self.servers.ensure_running(server))
+    }
+
+    async fn inject(&mut self, step: Step, server: usize) -> anyhow::Result<()> {
+        match step.fault {
+            Fault::Kill => {
+                self.servers.kill(server)?;
+                tokio::time::sleep(step.lasts).await;
+                self.start(server)?;
+            }
+            Fault::KillAll => {
+                (0..self.servers.count()).try_for_each(|server| self.servers.kill(server))?;
+                tokio::time::sleep(step.lasts).await;
+                self.start_all()?;
+            }
+            Fault::Pause => {
+                self.servers.signal(server, Signal::SIGSTOP)?;
+                tokio::time::sleep(step.lasts).await;
+                self.servers.signal(server, Signal::SIGCONT)?;
+            }
+            Fault::Isolate => self.proxies.set_around(server, LinkState::Cut),
+            Fault::Deafen => self.proxies.set_to(server, LinkState::Cut),
+            Fault::Slow => self.proxies.set_all(LinkState::Slow(SLOW_MAX)),
+            Fault::ClockJumps => {
+                self.set_clock(server, "+5h")?;
+                tokio::time::sleep(step.lasts).await;
+                self.set_clock(server, "+0")?;
+            }
+            Fault::DiskFull => self.fail_disk(server, "full").await?,
+            Fault::SyncFails => self.fail_disk(server, "sync").await?,
+            Fault::Usurp => self.usurp(server, step.lasts).await?,
+            Fault::NewDisk => {
+                self.servers.wait_until_recovered().await?;
+                self.servers.kill(server)?;
+                fs::remove_dir_all(self.servers.data(server))?;
+                tokio::time::sleep(step.lasts).await;
+                self.start(server)?;
+            }
+            Fault::OldCopy => self.restore_old_copy(server, step.lasts).await?,
+        }
+        if matches!(step.fault, Fault::Isolate | Fault::Deafen | Fault::Slow) {
+            tokio::time::sleep(step.lasts).await;
+            self.proxies.set_all(LinkState::Open);
+        }
+        Ok(())
+    }
+
+    /// Makes a server's disk fail and waits for the server to exit. Then repairs the disk and
+    /// restarts the server.
+    async fn fail_disk(&mut self, server: usize, fault: &str) -> anyhow::Result<()> {
+        let file = self.servers.data(server).join("fault");
+        fs::write(&file, fault)?;
+        match tokio::time::timeout(IDLE_MAX, self.servers.wait_for_exit(server)).await {
+            Ok(ended) => drop(ended?),
+            Err(_) => {
+                // An idle server writes nothing. Cutting it off forces a new term, which it must
+                // save.
+                self.proxies.set_around(server, LinkState::Cut);
+                tokio::time::sleep(ELECTION_MAX).await;
+                self.proxies.set_all(LinkState::Open);
+                self.servers.wait_for_exit(server).await?;
+            }
+        }
+        fs::remove_file(&file)?;
+        self.start(server)
+    }
+
+    /// Injects [`Fault::OldCopy`]. The replaced directory becomes the old copy for the next time.
+    async fn restore_old_copy(&mut self, server: usize, lasts: Duration) -> anyhow::Result<()> {
+        let data = self.servers.data(server);
+        let (old, new) = (data.with_extension("old"), data.with_extension("new"));
+        if !old.exists() {
+            self.servers.kill(server)?;
+            copy(&data, &old)?;
+            self.start(server)?;
+            tokio::time::sleep(lasts).await;
+        }
+        // The other servers must be running and have all their data.
+        self.servers.wait_until_recovered().await?;
+        self.servers.kill(server)?;
+        fs::rename(&data, &new)?;
+        fs::rename(&old, &data)?;
+        fs::rename(&new, &old)?;
+        self.start_with(server, &["--restored"])?;
+        self.servers.wait_until_recovered().await
+    }
+
+    /// Injects [`Fault::Usurp`].
+    async fn usurp(&mut self, mut leader: usize, lasts: Duration) -> anyhow::Result<()> {
+        leader = self.servers.leader().await.unwrap_or(leader);
+        let count = self.servers.count();
+        let (behind, ahead) = ((leader + 1) % count, (leader + 2) % count);
+        self.proxies.set_around(behind, LinkState::Cut);
+        tokio::time::sleep(FOLLOWER_LAG).await;
+        self.servers.kill(leader)?;
+        self.proxies.set_all(LinkState::Open);
+        self.proxies.set_around(ahead, LinkState::Cut);
+        self.start(leader)?;
+        tokio::time::sleep(lasts + Duration::from_secs(1)).await;
+        self.proxies.set_all(LinkState::Open);
+        Ok(())
+    }
+}

@@ -1,0 +1,102 @@
+//! The schedule of faults, which is derived from the seed.
+
+use std::{fmt, time::Duration};
+
+use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::IndexedRandom};
+
+/// The server that a fault affects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Victim {
+    /// The leader at that moment.
+    Leader,
+    /// A server, by its number.
+    Server(usize),
+}
+
+/// A fault, which lasts for the duration of its step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Fault {
+    /// `kill -9`. The disk loses its unsynced writes, as in a power failure.
+    Kill,
+    /// Kills all servers at once.
+    KillAll,
+    /// SIGSTOP. When the server resumes, its clock has jumped.
+    Pause,
+    /// All messages from and to the server are held, and delivered afterwards.
+    Isolate,
+    /// The server can send messages, but receives none.
+    Deafen,
+    /// All messages take up to a tenth of a second.
+    Slow,
+    /// The server's wall clock jumps hours ahead, and then back.
+    ClockJumps,
+    /// All writes to the disk fail.
+    DiskFull,
+    /// All syncs fail.
+    SyncFails,
+    /// The server restarts with an empty disk.
+    NewDisk,
+    /// The server restarts from an older copy of its data directory.
+    OldCopy,
+    /// Exposes a leader that counts its own unsynced entries towards a majority. One follower is
+    /// cut off and falls behind. Then the leader is killed and restarted, and the other follower is
+    /// cut off. The remaining two form a majority, which must have every acknowledged write.
+    Usurp,
+}
+
+/// One step of the schedule: a quiet period, followed by a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Step {
+    /// The length of the quiet period.
+    pub(crate) quiet: Duration,
+    /// The fault to inject.
+    pub(crate) fault: Fault,
+    /// The affected server.
+    pub(crate) victim: Victim,
+    /// How long the fault lasts.
+    pub(crate) lasts: Duration,
+}
+
+impl fmt::Display for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let victim = match (self.fault, self.victim) {
+            (Fault::KillAll | Fault::Slow | Fault::Usurp, _) => String::new(),
+            (_, Victim::Leader) => " the leader".into(),
+            (_, Victim::Server(server)) => format!(" server {server}"),
+        };
+        write!(f, "{:?}{victim}, {} ms", self.fault, self.lasts.as_millis())
+    }
+}
+
+/// Returns the endless schedule for a seed.
+pub(crate) fn steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
+    const FAULTS: [(Fault, u32); 12] = [
+        (Fault::Kill, 8),
+        (Fault::Usurp, 6),
+        (Fault::KillAll, 2),
+        (Fault::Pause, 3),
+        (Fault::Isolate, 3),
+        (Fault::Deafen, 2),
+        (Fault::Slow, 1),
+        (Fault::ClockJumps, 1),
+        (Fault::DiskFull, 1),
+        (Fault::SyncFails, 1),
+        (Fault::NewDisk, 2),
+        (Fault::OldCopy, 2),
+    ];
+    let mut rng = SmallRng::seed_from_u64(seed);
+    std::iter::repeat_with(move || {
+        let millis = |rng: &mut SmallRng, range| Duration::from_millis(rng.random_range(range));
+        let (fault, _) =
+            *FAULTS.choose_weighted(&mut rng, |fault| fault.1).expect("there are faults");
+        // Sometimes strike again at once, before a new leader has established itself.
+        let quiet = if rng.random_ratio(1, 4) { 0..100 } else { 500..2500 };
+        let lasts = if rng.random_ratio(1, 4) { 1000..4000 } else { 50..1000 };
+        let victim = if rng.random() {
+            Victim::Leader
+        } else {
+            Victim::Server(rng.random_range(0..servers))
+        };
+        Step { quiet: millis(&mut rng, quiet), fault, victim, lasts: millis(&mut rng, lasts) }
+    })
+}
