@@ -60,11 +60,11 @@
 //! those old entries, no new entry will ever come. A new leader that has such entries therefore
 //! appends a no-op. The service does this rather than Raft, because Raft's tests expect particular
 //! indices.
-
+//!
 //! # Real servers
 //!
-//! The feature `programs` adds the module `real_server`, which contains what `kvserver` needs in order
-//! to run as a real process. The lab's tests do not build it.
+//! The feature `programs` adds the module `real_server`, which contains what `kvserver` needs in
+//! order to run as a real process. The lab's tests do not build it.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn an_index_nobody_waits_for_changes_nothing() {
+    fn an_index_without_a_caller_changes_nothing() {
         let (mut waiting, mut receivers) = three();
         waiting.applied(3, &entry("30"), "three");
         assert_eq!(answers(&mut receivers), [None, None, None]);

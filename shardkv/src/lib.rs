@@ -85,8 +85,8 @@
 //!
 //! # Limitations
 //!
-//! In the lab, a shard is sent in one message and stored in one log entry (`transport.rs`). The real
-//! servers send a large shard in chunks.
+//! In the lab, a shard is sent in one message and stored in one log entry (`transport.rs`). The
+//! real servers send a large shard in chunks.
 
 #![warn(clippy::disallowed_methods)]
 

@@ -9,15 +9,19 @@ use crate::harness::{Group, Server, certificates, host, kvctl, kvctl_output, tls
 /// `kvctl` explains a missing address, an invalid one, and one where no server listens.
 #[test]
 fn a_missing_address_is_named() {
-    let nobody = &*format!("{}:1", host());
+    let dead_address = &*format!("{}:1", host());
     for (arguments, code, message) in [
         (&["get", "k"][..], 2, "--servers"),
         (&["query"], 2, "--controller"),
-        (&["--servers", nobody, "--timeout", "1", "get", "k"], 1, "no answer within 1 s"),
-        (&["--servers", nobody, "--timeout", "1", "get", "k"], 1, "refused"),
-        (&["--controller", nobody, "--timeout", "1", "status"], 1, "there is no leader"),
-        (&["get", "k", "--servers", &format!("{nobody}, localhost")], 2, "the port is missing"),
-        (&["--tls", "nowhere", "--servers", nobody, "get", "k"], 2, "ca.pem"),
+        (&["--servers", dead_address, "--timeout", "1", "get", "k"], 1, "no answer within 1 s"),
+        (&["--servers", dead_address, "--timeout", "1", "get", "k"], 1, "refused"),
+        (&["--controller", dead_address, "--timeout", "1", "status"], 1, "there is no leader"),
+        (
+            &["get", "k", "--servers", &format!("{dead_address}, localhost")],
+            2,
+            "the port is missing",
+        ),
+        (&["--tls", "nowhere", "--servers", dead_address, "get", "k"], 2, "ca.pem"),
     ] {
         let output = kvctl(arguments);
         let text = String::from_utf8_lossy(&output.stderr);

@@ -23,7 +23,8 @@ fn term(group: &Group) -> u64 {
     group.leader();
     let lines = kvctl(&["--servers", &group.addresses(), "--json", "status"]).stdout;
     let lines: Vec<Value> = serde_json::from_slice(&lines).expect("valid JSON");
-    let leader = lines.iter().find(|line| line["role"] == "leader").expect("it goes on leading");
+    let leader =
+        lines.iter().find(|line| line["role"] == "leader").expect("there is still a leader");
     leader["term"].as_u64().expect("a number")
 }
 

@@ -156,7 +156,8 @@ impl<S: Store> Dispatcher<S> {
         }
     }
 
-    /// Like [`Dispatcher::begin_steps`], but keeps a pipeline from holding many large replies at once.
+    /// Like [`Dispatcher::begin_steps`], but keeps a pipeline from holding many large replies at
+    /// once.
     fn begin_data<'a>(
         &'a self,
         steps: Vec<Step>,

@@ -5,6 +5,7 @@
 //! | file | protects |
 //! | --- | --- |
 //! | `tests/interfaces` | programs written against our crates |
+//! | `tests/manifests.rs` | solutions written from a blank handout |
 //! | `tests/commands.rs`, `data/commands.txt` | scripts that call `make`, `lab` and `cargo package` |
 //!
 //! `shardkv/tests/programs/released_data.rs` opens the data directories of earlier releases.

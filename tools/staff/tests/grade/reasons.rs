@@ -31,7 +31,7 @@ skip = false
 "#;
 
 /// Where the service answers a Get.
-const GET: &str = "self.carry_out(Op { client, number, key, change: Change::None }).await";
+const GET: &str = "self.execute(Op { client, number, key, change: Change::None }).await";
 /// The leader answers from its own map, and asks nobody whether it still leads.
 const GET_FROM_THE_MAP: &str = "let _ = (client, number);
         match self.raft.get_state() {
