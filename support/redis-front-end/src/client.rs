@@ -230,7 +230,7 @@ mod tests {
     use crate::parse;
 
     fn send(client: &mut Client, line: &str) -> Task {
-        let args: Vec<bytes::Bytes> = line.split(' ').map(|word| word.to_owned().into()).collect();
+        let args: Vec<bytes::Bytes> = line.split(' ').map(|arg| arg.to_owned().into()).collect();
         client.handle(parse(&args))
     }
 

@@ -249,6 +249,8 @@ mod tests {
     fn supported_commands_are_parsed() {
         let step = |step| Ok(Command::Data(step, ReplyFormat::Unchanged));
         assert_eq!(parse_line("get k"), step(Step::Get("k".into())));
+        assert_eq!(parse_line("INCR k"), step(Step::Add("k".into(), 1)));
+        assert_eq!(parse_line("DECR k"), step(Step::Add("k".into(), -1)));
         assert_eq!(parse_line("DECRBY k 5"), step(Step::Add("k".into(), -5)));
         let set = |only, give_old| step(set_step(vec![("k".into(), "v".into())], only, give_old));
         assert_eq!(parse_line("SET k v"), set(Condition::Always, false));
@@ -267,7 +269,7 @@ mod tests {
 
     #[test]
     fn unsupported_commands_are_rejected_with_a_reason() {
-        for (line, args) in [
+        for (line, expected) in [
             ("SET k v EX 10", "keys do not expire"),
             ("SET k v NX XX", "syntax error"),
             ("EXPIRE k 10", "keys do not expire"),
@@ -286,7 +288,7 @@ mod tests {
             ("CONFIG SET a b", "only GET"),
         ] {
             let error_reply = parse_line(line).expect_err(line);
-            assert!(error_reply.0.contains(args), "{line}: {error_reply}");
+            assert!(error_reply.0.contains(expected), "{line}: {error_reply}");
         }
     }
 

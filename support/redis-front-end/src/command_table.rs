@@ -207,4 +207,17 @@ mod tests {
         assert!(command("getkeys ping").is_err_and(|args| args.0.contains("no key arguments")));
         assert!(command("getkeys").is_err());
     }
+
+    /// A write that counted as a read would bypass the log, and never reach the other servers.
+    #[test]
+    fn the_table_and_the_steps_agree_on_what_is_a_read() {
+        for spec in COMMANDS.iter().filter(|spec| spec.keys != Keys::None) {
+            let mut args = vec![Bytes::from_static(b"1"); spec.arity.unsigned_abs() as usize];
+            args[0] = spec.name.into();
+            let Ok(crate::Command::Data(step, _)) = crate::parse(&args) else {
+                panic!("{} is not a data command", spec.name)
+            };
+            assert_eq!(step.is_read(), matches!(spec.access, Access::Read), "{}", spec.name);
+        }
+    }
 }

@@ -70,7 +70,7 @@ impl<S: Store> Dispatcher<S> {
             match next {
                 Ok(Some((args, _))) if args.is_empty() => {}
                 Ok(Some((args, since))) if !client.has_quit => {
-                    let bytes = args.iter().map(|word| word.len() + size_of::<Bytes>()).sum();
+                    let bytes = args.iter().map(|arg| arg.len() + size_of::<Bytes>()).sum();
                     let is_pipelined = !pipeline.slots.is_empty();
                     let (slots, reply) = block_if_large(bytes, || {
                         self.begin((&mut client, &retry_order), &args, since, is_pipelined)
