@@ -24,7 +24,7 @@ pub(crate) type ApplyLoop<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
 /// The behaviour of a server that depends on its storage. The labs use [`InMemory`].
 pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
-    /// Gets a command into the log by calling `append`, and returns the channel for its result.
+    /// Adds a command to the log by calling `append`, and returns the channel for its result.
     fn start(
         &self,
         server: &Shared<S>,

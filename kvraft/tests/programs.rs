@@ -11,7 +11,7 @@ use std::{
 use clap::Parser;
 use kvraft::{
     KvServer,
-    real_server::{KvStore, Place, Settings, status},
+    real_server::{KvStore, ServerProcess, Settings, status},
 };
 use labrpc::{End, Latency, Network};
 use raft::{Persister, Raft, apply_channel};
@@ -229,20 +229,20 @@ async fn the_settings_take_effect() {
     ];
     let line =
         Arguments::parse_from([&line[..], &["--peers", &format!("{silent},{own}")]].concat());
-    let mut place = Place::take(line.settings, "kv").await.expect("its ports are free");
-    let names = place.peers.iter().map(|end| end.client::<(), ()>().server_name());
+    let mut process = ServerProcess::take(line.settings, "kv").await.expect("its ports are free");
+    let names = process.peers.iter().map(|end| end.client::<(), ()>().server_name());
     assert_eq!(names.collect::<Vec<_>>(), ["kv-0", "kv-1"].map(|name| Some(name.to_owned())));
 
-    let peers = place.peers.iter().map(End::client).collect();
-    let server = KvServer::start(peers, place.me, place.persister.clone(), None);
+    let peers = process.peers.iter().map(End::client).collect();
+    let server = KvServer::start(peers, process.me, process.persister.clone(), None);
     let services =
-        place.with_status(server.services(), server.raft()).expect("its ports are known");
+        process.with_status(server.services(), server.raft()).expect("its ports are known");
     let answer =
         status::ask(&[End::local(services.clone())]).await.remove(0).expect("the server answers");
     assert_eq!(answer.redis.as_deref(), Some("kv.example:6379"));
 
-    let store = KvStore::new(server.raft().clone(), &services, place.peers.clone());
-    place.open_redis(server.raft(), store).expect("its port is open");
+    let store = KvStore::new(server.raft().clone(), &services, process.peers.clone());
+    process.open_redis(server.raft(), store).expect("its port is open");
     let mut client = TcpStream::connect(redis).await.expect("the server is listening");
     client.write_all(b"GET k\r\nQUIT\r\n").await.expect("the server is listening");
     let mut answer = String::new();

@@ -18,7 +18,7 @@ use crate::{
 pub(crate) type ActiveTransport = SingleMessage;
 /// The transport that this build uses.
 #[cfg(feature = "servers")]
-pub(crate) type ActiveTransport = crate::real_server::Parts;
+pub(crate) type ActiveTransport = crate::real_server::ChunkedTransport;
 
 /// A way of moving data between groups and clients. A value of this type is part of a group's
 /// replicated state, where it holds any shards that have arrived only in part.

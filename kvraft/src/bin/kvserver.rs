@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use kvraft::{
     KvServer,
-    real_server::{self, KvStore, Place, Settings},
+    real_server::{self, KvStore, ServerProcess, Settings},
 };
 use labrpc::End;
 
@@ -26,11 +26,11 @@ fn main() -> ExitCode {
 }
 
 async fn run(Arguments { settings, log_bytes_max }: Arguments) -> anyhow::Result<()> {
-    let mut place = Place::take(settings, "kv").await?;
-    let peers = place.peers.iter().map(End::client).collect();
-    let server = KvServer::start(peers, place.me, place.persister.clone(), Some(log_bytes_max));
-    let services = place.with_status(server.services(), server.raft())?;
-    let store = KvStore::new(server.raft().clone(), &services, place.peers.clone());
-    place.open_redis(server.raft(), store)?;
-    place.serve(services, server.raft()).await
+    let mut process = ServerProcess::take(settings, "kv").await?;
+    let peers = process.peers.iter().map(End::client).collect();
+    let server = KvServer::start(peers, process.me, process.persister.clone(), Some(log_bytes_max));
+    let services = process.with_status(server.services(), server.raft())?;
+    let store = KvStore::new(server.raft().clone(), &services, process.peers.clone());
+    process.open_redis(server.raft(), store)?;
+    process.serve(services, server.raft()).await
 }

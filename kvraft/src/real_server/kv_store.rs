@@ -7,9 +7,9 @@ use raft::{Persister, Raft, Term};
 use redis_front_end::{ClientOptions, Dispatcher, ShutdownLock};
 
 use super::{
-    redis::{Part, SLOTS, Store, StoreAdapter},
+    redis::{SLOTS, SlotOwner, Store, StoreAdapter},
     settings::ANSWER_MS_MAX,
-    status::{Informant, Members},
+    status::{Members, StatusReporter},
 };
 use crate::{KvClerk, kv::Command};
 
@@ -40,7 +40,7 @@ impl Store for KvStore {
     }
 
     async fn submit(clerk: &mut KvClerk, command: Command) -> String {
-        clerk.carry_out(command).await
+        clerk.submit_any_size(command).await
     }
 
     async fn submit_in_turn(
@@ -56,25 +56,32 @@ impl Store for KvStore {
         is_leader.then_some(term)
     }
 
-    async fn parts(&self) -> Vec<Part> {
+    async fn parts(&self) -> Vec<SlotOwner> {
         let group = self.group.iter().enumerate().map(|(id, end)| (id.to_string(), end.clone()));
-        vec![Part { slots: vec![0..=SLOTS - 1], servers: self.members.ask(group.collect()).await }]
+        vec![SlotOwner {
+            slots: vec![0..=SLOTS - 1],
+            servers: self.members.ask(group.collect()).await,
+        }]
     }
 }
 
 /// The Redis front end of a server of Lab 3, for clients in the same process. Clones are handles to
 /// the same front end.
 #[derive(Clone)]
-pub struct KvDoor(Arc<Dispatcher<StoreAdapter<KvStore>>>);
+pub struct KvFrontEnd(Arc<Dispatcher<StoreAdapter<KvStore>>>);
 
-impl KvDoor {
+impl KvFrontEnd {
     /// Creates the front end. `persister` is this server's storage.
-    pub fn new(store: KvStore, persister: Persister) -> KvDoor {
-        let reporter =
-            Informant { name: String::new(), raft: store.raft.clone(), persister, redis: None };
+    pub fn new(store: KvStore, persister: Persister) -> KvFrontEnd {
+        let reporter = StatusReporter {
+            name: String::new(),
+            raft: store.raft.clone(),
+            persister,
+            redis: None,
+        };
         let client_options =
             ClientOptions { redirect: false, write_timeout: Duration::from_millis(ANSWER_MS_MAX) };
-        KvDoor(Arc::new(Dispatcher::new(
+        KvFrontEnd(Arc::new(Dispatcher::new(
             StoreAdapter { store, reporter },
             client_options,
             ShutdownLock::default(),

@@ -46,8 +46,14 @@ impl Command {
 }
 
 impl Request<Command> {
-    /// If this request is large, returns a small probe that only the right server can answer.
+    /// The earlier name of [`Request::probe`].
+    #[doc(hidden)]
     pub fn scout(&self) -> Option<Request<Command>> {
+        self.probe()
+    }
+
+    /// If this request is large, returns a small probe that only the right server can answer.
+    pub fn probe(&self) -> Option<Request<Command>> {
         // Lab 4 assigns keys to shards by their first byte.
         let command = Command::Get { key: self.command.key().chars().take(1).collect() };
         // The probe needs another client ID, or it would make the large request outdated. That ID
@@ -90,13 +96,19 @@ async fn poll_blocking<T>(work: impl Future<Output = T>) -> T {
 
 impl KvClerk {
     /// Like [`Clerk::submit`](crate::Clerk::submit), but suitable for commands of any size.
-    pub async fn carry_out(&mut self, command: Command) -> String {
+    pub async fn submit_any_size(&mut self, command: Command) -> String {
         let request = self.identity.request(command);
         self.retry_until_answered(&request).await
     }
 
-    /// Like [`KvClerk::carry_out`], but waits for `turn` before it tries any server other than the
-    /// one that answered last. A large command always waits for `turn`.
+    /// The earlier name of [`KvClerk::submit_any_size`].
+    #[doc(hidden)]
+    pub async fn carry_out(&mut self, command: Command) -> String {
+        self.submit_any_size(command).await
+    }
+
+    /// Like [`KvClerk::submit_any_size`], but waits for `turn` before it tries any server other
+    /// than the one that answered last. A large command always waits for `turn`.
     pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,
@@ -114,11 +126,11 @@ impl KvClerk {
 
     /// Sends the request until a server answers it.
     async fn retry_until_answered(&mut self, request: &Request<Command>) -> String {
-        let scout = request.scout();
+        let probe = request.probe();
         loop {
-            let answer = match &scout {
+            let answer = match &probe {
                 None => self.group.ask_all(|server| ask::<Kv>(server, request)).await,
-                Some(scout) => match self.group.ask_all(|server| ask::<Kv>(server, scout)).await {
+                Some(probe) => match self.group.ask_all(|server| ask::<Kv>(server, probe)).await {
                     Some(_) => {
                         self.group.ask_last(request, |server| ask::<Kv>(server, request)).await
                     }
@@ -172,7 +184,7 @@ mod tests {
         let mut clerk = KvClerk::new(&ends);
         clerk.group.leader = 1;
         let value = "v".repeat(LARGE_BYTES);
-        let put = clerk.carry_out(Command::Put { key: "k".into(), value: value.clone() });
+        let put = clerk.submit_any_size(Command::Put { key: "k".into(), value: value.clone() });
         assert_eq!(
             timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"),
             "server 1 answers"
@@ -180,7 +192,7 @@ mod tests {
         assert_eq!(*received.lock().expect("not poisoned"), [(1, false), (1, true)]);
         received.lock().expect("not poisoned").clear();
         clerk.group.leader = 0;
-        let put = clerk.carry_out(Command::Put { key: "k".into(), value });
+        let put = clerk.submit_any_size(Command::Put { key: "k".into(), value });
         timeout(ANSWER_TIMEOUT, put).await.expect_err("server 0 rejects large commands");
         assert!(
             received.lock().expect("not poisoned").iter().all(|(server, _)| *server == 0),
@@ -209,7 +221,8 @@ mod tests {
             }
         });
         let mut clerk = KvClerk::new(&[connect(&net, 0, service)]);
-        let put = clerk.carry_out(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
+        let put =
+            clerk.submit_any_size(Command::Put { key: "k".into(), value: "v".repeat(2 << 20) });
         timeout(20 * ANSWER_TIMEOUT, put).await.expect("the timeout is long enough");
         let received = received.lock().expect("not poisoned").clone();
         assert_eq!(received, [(clerk.identity.id, 1); 2]);
@@ -221,8 +234,8 @@ mod tests {
     fn a_probe_has_the_same_shard_and_another_client_id() {
         let put = Command::Put { key: "über".into(), value: "v".repeat(LARGE_BYTES) };
         let request = Identity::new().request(put);
-        let scout = request.scout().expect("it is large");
-        assert_eq!(scout.command, Command::Get { key: "ü".into() });
-        assert_ne!(scout.client, request.client);
+        let probe = request.probe().expect("it is large");
+        assert_eq!(probe.command, Command::Get { key: "ü".into() });
+        assert_ne!(probe.client, request.client);
     }
 }

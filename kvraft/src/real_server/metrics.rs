@@ -6,7 +6,7 @@ use labrpc::tcp::Wire;
 use raft::Persister;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::status::{Informant, ServerStatus};
+use super::status::{ServerStatus, StatusReporter};
 
 const REQUEST_BYTES_MAX: usize = 8 << 10;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
@@ -16,11 +16,11 @@ pub(super) const TOO_MANY_CLIENTS: &str =
     "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
 /// Answers one HTTP request, and closes the connection.
-pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: Informant) -> io::Result<()> {
+pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> io::Result<()> {
     let path = tokio::time::timeout(REQUEST_TIMEOUT, path(&mut wire)).await??;
     // Ignore the query parameters that Prometheus may add.
     let (status, text) = match path.as_deref().and_then(|path| path.split('?').next()) {
-        Some("/metrics") => ("200 OK", render(&reporter.tell().await, &reporter.persister)),
+        Some("/metrics") => ("200 OK", render(&reporter.report().await, &reporter.persister)),
         _ => ("404 Not Found", "not found; try GET /metrics\n".into()),
     };
     let head = format!(
@@ -139,7 +139,7 @@ mod tests {
         let (persister, end) =
             (Persister::new(), Network::new(1, Latency::None).make_end("me").client());
         let raft = Raft::make(vec![end], 0, persister.clone(), apply_channel().0);
-        let reporter = Informant { name: "me".into(), raft, persister, redis: None };
+        let reporter = StatusReporter { name: "me".into(), raft, persister, redis: None };
         let (_client, server) = duplex(1);
         let client_task =
             tokio::time::timeout(2 * REQUEST_TIMEOUT, serve(Box::new(server), reporter)).await;

@@ -36,11 +36,15 @@ use clap::Parser;
 use labrpc::tcp::PROTOCOL;
 use raft::persister::FORMAT;
 
-pub use self::process::Place;
-pub use kv_store::{KvDoor, KvStore};
-pub use redis::{Part, SLOTS, Store, slot};
+pub use self::process::ServerProcess;
+pub use kv_store::{KvFrontEnd, KvStore};
+pub use redis::{SLOTS, SlotOwner, Store, slot};
 pub use settings::{CLUSTER, Settings, address, paths};
 pub use steps::Steps;
+
+// The earlier names of renamed types.
+#[doc(hidden)]
+pub use self::{KvFrontEnd as KvDoor, ServerProcess as Place, SlotOwner as Part};
 
 /// The exit code for invalid arguments or an invalid configuration. Other errors exit with 1.
 const USAGE_EXIT_CODE: u8 = 2;

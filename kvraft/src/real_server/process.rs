@@ -16,11 +16,11 @@ use super::{
     port::{self, Port},
     redis::{Store, StoreAdapter},
     settings::FollowerMode,
-    status::Informant,
+    status::StatusReporter,
 };
 
 /// The environment of a server process. In the labs, the tests provide the equivalent.
-pub struct Place {
+pub struct ServerProcess {
     /// The server's identity on the network.
     pub party: Party,
     /// The endpoints of the servers in its group, in the order of their IDs.
@@ -40,13 +40,13 @@ pub struct Place {
     shutdown_lock: ShutdownLock,
 }
 
-impl Place {
+impl ServerProcess {
     /// Binds the ports and opens the data directory that the settings describe. `group` is the
     /// prefix of the names of the group's servers.
     ///
     /// # Errors
     /// Returns an error if the settings are invalid, or a port or the directory is in use.
-    pub async fn take(settings: Settings, group: &str) -> anyhow::Result<Place> {
+    pub async fn take(settings: Settings, group: &str) -> anyhow::Result<ServerProcess> {
         log::start();
         let me = settings.id;
         let own = own_address(&settings)?;
@@ -101,7 +101,7 @@ impl Place {
             redirect: settings.elsewhere == FollowerMode::Moved,
             write_timeout: Duration::from_millis(settings.answer_ms_max),
         };
-        Ok(Place {
+        Ok(ServerProcess {
             name: name(me),
             party,
             peers,
@@ -117,9 +117,9 @@ impl Place {
     }
 
     /// Returns the source of this server's status reports.
-    fn reporter(&self, raft: &Raft) -> Informant {
+    fn reporter(&self, raft: &Raft) -> StatusReporter {
         let (name, persister) = (self.name.clone(), self.persister.clone());
-        Informant { name, raft: raft.clone(), persister, redis: self.advertised.clone() }
+        StatusReporter { name, raft: raft.clone(), persister, redis: self.advertised.clone() }
     }
 
     /// Adds the status service, and Raft's services for real servers, to `services`.

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use raft::Term;
 use redis_front_end::{Batch, Group, Node};
 
-use super::status::{Informant, SILENT, ServerStatus};
+use super::status::{SILENT, ServerStatus, StatusReporter};
 use crate::kv::Command;
 
 /// The number of slots into which Redis Cluster divides all keys.
@@ -73,12 +73,12 @@ pub trait Store: Send + Sync + 'static {
     fn keeps(&self, slot: u16) -> Option<Term>;
 
     /// Returns all groups, with their slots and servers.
-    fn parts(&self) -> impl Future<Output = Vec<Part>> + Send;
+    fn parts(&self) -> impl Future<Output = Vec<SlotOwner>> + Send;
 }
 
 /// A group of servers, and the slots that it owns.
 #[derive(Clone, Debug)]
-pub struct Part {
+pub struct SlotOwner {
     /// The slots that the group owns.
     pub slots: Vec<RangeInclusive<u16>>,
     /// The servers whose status is known, with the most recent leader first.
@@ -89,7 +89,7 @@ pub struct Part {
 /// this server.
 pub(super) struct StoreAdapter<S> {
     pub(super) store: S,
-    pub(super) reporter: Informant,
+    pub(super) reporter: StatusReporter,
 }
 
 impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
@@ -135,7 +135,7 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
     }
 
     async fn groups(&self) -> Vec<Group> {
-        let group = |Part { slots, servers }| Group {
+        let group = |SlotOwner { slots, servers }| Group {
             slots,
             servers: servers.into_iter().map(node).collect(),
         };
@@ -143,7 +143,7 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
     }
 
     async fn status(&self) -> Node {
-        node(self.reporter.tell().await)
+        node(self.reporter.report().await)
     }
 
     fn size_limit(&self) -> Option<usize> {

@@ -86,9 +86,10 @@ pub(super) enum FollowerMode {
     Moved,
 }
 
-fn store_bytes_max(text: &str) -> Result<usize, String> {
-    let bytes: usize = text.parse().map_err(|error| format!("{error}"))?;
-    if bytes > STORE_BYTES_MAX { Err(format!("at most {STORE_BYTES_MAX}")) } else { Ok(bytes) }
+fn store_bytes_max(text: &str) -> anyhow::Result<usize> {
+    let bytes: usize = text.parse()?;
+    anyhow::ensure!(bytes <= STORE_BYTES_MAX, "the maximum is {STORE_BYTES_MAX}");
+    Ok(bytes)
 }
 
 /// Parses an address, ignoring the white space around it.
@@ -145,7 +146,7 @@ mod tests {
     /// It must always be possible to send the whole store to a follower that has fallen behind.
     #[test]
     fn a_store_fits_into_one_message() {
-        assert_eq!(store_bytes_max(&STORE_BYTES_MAX.to_string()), Ok(STORE_BYTES_MAX));
+        assert_eq!(store_bytes_max(&STORE_BYTES_MAX.to_string()).ok(), Some(STORE_BYTES_MAX));
         assert!(store_bytes_max(&(STORE_BYTES_MAX + 1).to_string()).is_err());
     }
 }

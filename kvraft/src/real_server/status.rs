@@ -69,16 +69,25 @@ pub type StatusEnd = ClientEnd<StatusServiceRequest, StatusServiceResponse>;
 
 /// Produces the status reports of one server.
 #[derive(Clone, Debug)]
-pub struct Informant {
+pub struct StatusReporter {
     pub(super) name: String,
     pub(super) raft: Raft,
     pub(super) persister: Persister,
     pub(super) redis: Option<String>,
 }
 
-impl Informant {
-    /// Returns the server's current status.
+#[doc(hidden)]
+pub use self::StatusReporter as Informant;
+
+impl StatusReporter {
+    /// The earlier name of [`StatusReporter::report`].
+    #[doc(hidden)]
     pub async fn tell(&self) -> ServerStatus {
+        self.report().await
+    }
+
+    /// Returns the server's current status.
+    pub async fn report(&self) -> ServerStatus {
         // `Raft::status` returns `None` while Raft is locked.
         let status = loop {
             match self.raft.status() {
@@ -110,9 +119,9 @@ impl Informant {
     }
 }
 
-impl StatusService for Informant {
+impl StatusService for StatusReporter {
     async fn status(self, _: context::Context) -> ServerStatus {
-        self.tell().await
+        self.report().await
     }
 }
 
@@ -277,7 +286,8 @@ pub(super) mod tests {
                 std::future::pending::<Result<StatusServiceResponse, ServerError>>()
             })
         };
-        let reporter = Informant { name: "b".into(), raft: raft.clone(), persister, redis: None };
+        let reporter =
+            StatusReporter { name: "b".into(), raft: raft.clone(), persister, redis: None };
         let ends = [end("a", silent()), end("b", reporter.service()), end("c", silent())];
         let start = Instant::now();
         let answer = ask(&ends).await;

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::Parser;
-use kvraft::real_server::{self, Place, Settings};
+use kvraft::real_server::{self, ServerProcess, Settings};
 use labrpc::End;
 use shardctrler::{Gid, NO_GROUP};
 use shardkv::{
@@ -34,25 +34,26 @@ fn main() -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
-    let mut place = Place::take(arguments.settings, &format!("group-{}", arguments.gid)).await?;
-    let directory = Directory::new(place.party.clone());
+    let mut process =
+        ServerProcess::take(arguments.settings, &format!("group-{}", arguments.gid)).await?;
+    let directory = Directory::new(process.party.clone());
     let controller: Vec<End> =
         arguments.controller.iter().map(|address| directory.end(address)).collect();
     let registration = Registration::new(arguments.gid, controller.clone());
     let server = ShardKvServer::start(shardkv::Place {
-        peers: place.peers.iter().map(End::client).collect(),
-        me: place.me,
-        persister: place.persister.clone(),
+        peers: process.peers.iter().map(End::client).collect(),
+        me: process.me,
+        persister: process.persister.clone(),
         raft_state_bytes_max: Some(arguments.log_bytes_max),
         gid: arguments.gid,
         controller: registration.guarded_controller(),
         make_end: directory.make_end(),
     });
     let services = server.services().with(Transfers::of(server.clone()).service());
-    let services = place.with_status(services, server.raft())?;
-    place.open_redis(server.raft(), ShardStore::new(server.clone(), directory, controller))?;
+    let services = process.with_status(services, server.raft())?;
+    process.open_redis(server.raft(), ShardStore::new(server.clone(), directory, controller))?;
     tokio::select! {
-        ended = place.serve(services, server.raft()) => ended,
+        ended = process.serve(services, server.raft()) => ended,
         Err(refusal) = registration.register(server.raft()) => Err(refusal),
     }
 }

@@ -1,8 +1,8 @@
 //! The transport of the real servers, which moves a large shard in chunks of about a megabyte.
 //!
 //! Each chunk is a log entry of its own. The group therefore keeps serving its other shards during
-//! a long transfer, and a new leader resumes where the previous one stopped. The public names and
-//! the RPCs call a chunk a "piece".
+//! a long transfer, and a new leader resumes where the previous one stopped. The RPCs call a chunk
+//! a "piece".
 
 use std::collections::BTreeMap;
 
@@ -26,13 +26,13 @@ use crate::{
 };
 
 /// The type tag of a chunk.
-const PIECE: Tag = Tag::new("shardkv piece");
+const CHUNK: Tag = Tag::new("shardkv piece");
 /// The type tag of the incomplete shards in a snapshot.
-const PARTS: Tag = Tag::new("shardkv parts");
+const INCOMPLETE_SHARDS: Tag = Tag::new("shardkv parts");
 
 /// One chunk of a shard, as it is sent and stored in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Piece {
+pub struct Chunk {
     /// The source group's ID for the transfer. Chunks of different transfers must not be mixed.
     of: HandOver,
     /// The number of this chunk. The first is 0, but the numbers are not consecutive.
@@ -42,7 +42,7 @@ pub struct Piece {
     contents: Shard,
 }
 
-impl Piece {
+impl Chunk {
     /// Encodes the chunk with this number. Returns `None` if the shard is small enough to be sent
     /// in one message.
     fn encode(of: HandOver, shard: &Shard, number: u64) -> Option<Bytes> {
@@ -50,8 +50,8 @@ impl Piece {
         if number == 0 && next.is_none() {
             return None;
         }
-        let chunk = Piece { of, number, next, contents };
-        Some(PIECE.encode(&chunk).expect("a shard can be encoded").into())
+        let chunk = Chunk { of, number, next, contents };
+        Some(CHUNK.encode(&chunk).expect("a shard can be encoded").into())
     }
 }
 
@@ -61,7 +61,7 @@ impl Piece {
 /// # Errors
 /// Returns an error if `contents` is neither a chunk nor a shard.
 pub fn next_piece(contents: &[u8]) -> Result<Option<u64>, DecodeError> {
-    match PIECE.decode::<Piece>(contents) {
+    match CHUNK.decode::<Chunk>(contents) {
         Ok(chunk) => Ok(chunk.next),
         Err(_) => SHARD.decode::<Shard>(contents).map(|_| None),
     }
@@ -75,27 +75,28 @@ struct IncompleteShard {
     contents: Shard,
 }
 
-/// The shards of which only some chunks have arrived.
+/// The transport that sends large shards in chunks. It holds the shards of which only some chunks
+/// have arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Parts(BTreeMap<HandOver, IncompleteShard>);
+pub struct ChunkedTransport(BTreeMap<HandOver, IncompleteShard>);
 
-impl Parts {
+impl ChunkedTransport {
     /// Returns the number of the next chunk to request, or `None` if no chunk has arrived yet.
     fn next_chunk(&self, id: HandOver) -> Option<u64> {
         self.0.get(&id).filter(|shard| shard.of == id).map(|shard| shard.next)
     }
 
     /// Returns whether `chunk` continues the chunks that have arrived, or starts a new series.
-    fn is_next(&self, id: HandOver, chunk: &Piece) -> bool {
+    fn is_next(&self, id: HandOver, chunk: &Chunk) -> bool {
         let incomplete = self.0.get(&id).filter(|shard| shard.of == chunk.of);
         incomplete.map_or(0, |shard| shard.next) == chunk.number
     }
 }
 
-impl Transport for Parts {
+impl Transport for ChunkedTransport {
     /// Encodes the first chunk of a large shard, or all of a small one.
     fn encode(id: HandOver, shard: &Shard) -> Bytes {
-        Piece::encode(id, shard, 0).unwrap_or_else(|| SingleMessage::encode(id, shard))
+        Chunk::encode(id, shard, 0).unwrap_or_else(|| SingleMessage::encode(id, shard))
     }
 
     async fn pull(destination: &Shared, id: HandOver, source: &mut Group<Server>) -> Option<Bytes> {
@@ -107,14 +108,14 @@ impl Transport for Parts {
 
     /// Ignores a chunk that is a duplicate or out of order.
     fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
-        let Ok(chunk) = PIECE.decode::<Piece>(contents) else {
+        let Ok(chunk) = CHUNK.decode::<Chunk>(contents) else {
             self.0.remove(&id);
             return SingleMessage.receive(id, contents);
         };
         if !self.is_next(id, &chunk) {
             return None;
         }
-        let Piece { of, next, contents, .. } = chunk;
+        let Chunk { of, next, contents, .. } = chunk;
         let earlier = self.0.remove(&id).filter(|shard| shard.of == of);
         let mut shard = earlier.map_or_else(Shard::default, |shard| shard.contents);
         shard.add(contents);
@@ -132,7 +133,7 @@ impl Transport for Parts {
     where
         F: Future<Output = Result<Option<Result<String, E>>, RpcError>>,
     {
-        let Some(probe) = request.scout() else {
+        let Some(probe) = request.probe() else {
             return SingleMessage::send(group, request, attempt).await;
         };
         if let Err(refusal) = SingleMessage::send(group, &probe, &attempt).await? {
@@ -151,12 +152,16 @@ impl Transport for Parts {
     /// Writes nothing if no shard is incomplete, so that older releases can read the snapshot.
     fn snapshot(&self, out: &mut Vec<u8>) {
         if !self.0.is_empty() {
-            PARTS.encode_into(self, out).expect("shards can be encoded");
+            INCOMPLETE_SHARDS.encode_into(self, out).expect("shards can be encoded");
         }
     }
 
     fn restore(from: &mut Decoder<'_>) -> Result<Self, DecodeError> {
-        if from.is_empty() { Ok(Parts::default()) } else { from.get_tagged(PARTS) }
+        if from.is_empty() {
+            Ok(ChunkedTransport::default())
+        } else {
+            from.get_tagged(INCOMPLETE_SHARDS)
+        }
     }
 
     fn bytes(&self) -> usize {
@@ -169,7 +174,7 @@ impl ShardKv {
     pub(super) fn lacks(&self, id: HandOver, contents: &[u8]) -> bool {
         let is_awaited = self.arrivals().get(&id).is_some_and(|arrival| !arrival.installed);
         is_awaited
-            && PIECE.decode(contents).ok().is_none_or(|chunk| self.transport.is_next(id, &chunk))
+            && CHUNK.decode(contents).ok().is_none_or(|chunk| self.transport.is_next(id, &chunk))
     }
 }
 
@@ -188,7 +193,7 @@ impl ShardPieceService for ShardKvServer {
     async fn piece(self, _: Context, id: HandOver, number: u64) -> Result<Bytes, Refusal> {
         let departing = self.rsm().inspect(|group| group.departures().get(&id).cloned());
         let Some(Departure::Ready(contents)) = departing else { return Err(Refusal::NotReady) };
-        Piece::encode(id, &contents, number).ok_or(Refusal::NotReady)
+        Chunk::encode(id, &contents, number).ok_or(Refusal::NotReady)
     }
 }
 

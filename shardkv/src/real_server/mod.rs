@@ -18,19 +18,23 @@ use std::{
 use kvraft::{
     KvClerk,
     kv::Command,
-    real_server::{Part, SLOTS, Steps, Store, slot, status::Members},
+    real_server::{SLOTS, SlotOwner, Steps, Store, slot, status::Members},
 };
 use labrpc::{End, tcp::Party};
 use raft::Term;
 use shardctrler::{Config, N_SHARDS};
 
 pub use chunks::{
-    Parts, Piece, ShardPieceEnd, ShardPieceService, ShardPieceServiceClient, next_piece,
+    Chunk, ChunkedTransport, ShardPieceEnd, ShardPieceService, ShardPieceServiceClient, next_piece,
 };
 pub use registration::Registration;
 pub use transfers::{Transfer, TransferEnd, TransferService, TransferServiceClient, Transfers};
 
 use crate::{Clerk, MakeEnd, ShardKvServer, key2shard};
+
+// The earlier names of renamed items.
+#[doc(hidden)]
+pub use self::{Chunk as Piece, ChunkedTransport as Parts, stored_key as kept_key};
 
 /// The number of Redis slots in each shard. The last shard has a few less.
 const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
@@ -39,7 +43,7 @@ const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
 ///
 /// The lab assigns a key to a shard by its first byte. Clients' keys should be spread by their slot
 /// instead, so the stored key starts with a digit that selects the slot's shard.
-pub fn kept_key(key: &str, slot: u16) -> String {
+pub fn stored_key(key: &str, slot: u16) -> String {
     format!("{}{key}", digit(shard(slot)))
 }
 
@@ -71,13 +75,13 @@ impl AnyClerk {
     /// Executes a command exactly once. Retries forever.
     pub async fn submit(&mut self, mut command: Command) -> String {
         match self {
-            AnyClerk::Lab3(clerk) => clerk.carry_out(command).await,
+            AnyClerk::Lab3(clerk) => clerk.submit_any_size(command).await,
             AnyClerk::Lab4(clerk) => {
                 if let Command::Get { key }
                 | Command::Put { key, .. }
                 | Command::Append { key, .. } = &mut command
                 {
-                    *key = kept_key(key, slot(key));
+                    *key = stored_key(key, slot(key));
                 }
                 clerk.submit(command).await
             }
@@ -92,7 +96,7 @@ impl AnyClerk {
     pub async fn append(&mut self, key: String, value: String) -> Result<(), String> {
         let key = match self {
             AnyClerk::Lab3(_) => key,
-            AnyClerk::Lab4(_) => kept_key(&key, slot(&key)),
+            AnyClerk::Lab4(_) => stored_key(&key, slot(&key)),
         };
         let output = self.submit(Command::Steps(Steps::append(key, value))).await;
         Steps::refusal(&output).map_or(Ok(()), Err)
@@ -161,7 +165,7 @@ impl Store for ShardStore {
     }
 
     fn key(&self, key: String, slot: u16) -> String {
-        kept_key(&key, slot)
+        stored_key(&key, slot)
     }
 
     fn called(kept: &str) -> &str {
@@ -188,7 +192,7 @@ impl Store for ShardStore {
         (is_leader && is_ours()).then_some(term)
     }
 
-    async fn parts(&self) -> Vec<Part> {
+    async fn parts(&self) -> Vec<SlotOwner> {
         let config = self.config();
         let mut parts = Vec::new();
         for (gid, servers) in &config.groups {
@@ -196,7 +200,7 @@ impl Store for ShardStore {
             let shards = (0..N_SHARDS).filter(|&shard| config.shards[shard] == *gid);
             let (slots, servers) =
                 (shards.map(slots).collect(), self.members.ask(group.collect()).await);
-            parts.push(Part { slots, servers });
+            parts.push(SlotOwner { slots, servers });
         }
         parts
     }
@@ -214,7 +218,7 @@ mod tests {
 
     #[test]
     fn every_slot_belongs_to_exactly_one_shard() {
-        let shards: Vec<usize> = (0..SLOTS).map(|slot| key2shard(&kept_key("k", slot))).collect();
+        let shards: Vec<usize> = (0..SLOTS).map(|slot| key2shard(&stored_key("k", slot))).collect();
         assert!(shards.is_sorted() && shards[0] == 0 && shards.last() == Some(&9), "{shards:?}");
         assert!(
             (0..N_SHARDS).flat_map(slots).eq(0..SLOTS),

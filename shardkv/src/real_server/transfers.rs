@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use crate::{
     Command, Departure, HandOver, Refusal, ShardKv, ShardKvServer,
-    real_server::chunks::{Parts, next_piece},
+    real_server::chunks::{ChunkedTransport, next_piece},
     transport::Transport,
 };
 
@@ -145,7 +145,7 @@ impl TransferService for Transfers {
             Some(Departure::Ready(contents)) => contents,
             None => return Ok(None),
         };
-        Ok(Some(Parts::encode(id, &contents)))
+        Ok(Some(ChunkedTransport::encode(id, &contents)))
     }
 
     async fn bring(self, _: Context, id: HandOver, contents: Bytes) -> Result<(), Refusal> {

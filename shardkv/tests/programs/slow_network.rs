@@ -173,7 +173,7 @@ fn a_large_value_does_not_time_out_on_a_slow_network() {
         let (mut clerk, value) = (KvClerk::new(&ends), "v".repeat(4 * MEGABYTE));
         let put = Command::Put { key: "k".into(), value: value.clone() };
         let both = async {
-            clerk.carry_out(put).await;
+            clerk.submit_any_size(put).await;
             clerk.get("k").await
         };
         let found = tokio::time::timeout(Duration::from_secs(60), both).await;

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use clap::Parser;
 use kvraft::{
     Server,
-    real_server::{self, Place, Settings},
+    real_server::{self, ServerProcess, Settings},
 };
 use labrpc::End;
 
@@ -30,11 +30,15 @@ fn main() -> ExitCode {
 }
 
 async fn run(arguments: Arguments) -> anyhow::Result<()> {
-    let place = Place::take(arguments.settings, "controller").await?;
-    let peers = place.peers.iter().map(End::client).collect();
-    let server =
-        Server::<Registry>::start(peers, place.me, place.persister.clone(), Some(LOG_BYTES_MAX));
+    let process = ServerProcess::take(arguments.settings, "controller").await?;
+    let peers = process.peers.iter().map(End::client).collect();
+    let server = Server::<Registry>::start(
+        peers,
+        process.me,
+        process.persister.clone(),
+        Some(LOG_BYTES_MAX),
+    );
     let services =
-        place.with_status(server.services().with(registry::service(&server)), server.raft())?;
-    place.serve(services, server.raft()).await
+        process.with_status(server.services().with(registry::service(&server)), server.raft())?;
+    process.serve(services, server.raft()).await
 }

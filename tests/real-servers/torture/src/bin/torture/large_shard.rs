@@ -10,7 +10,7 @@ use kvraft::kv::Command;
 use shardctrler::Clerk;
 use shardkv::{
     key2shard,
-    real_server::{AnyClerk, kept_key},
+    real_server::{AnyClerk, stored_key},
 };
 use tokio::sync::Mutex;
 use torture::proxies::Proxies;
@@ -92,7 +92,7 @@ impl LargeShardMover {
 
     /// Moves the shard to another group, waiting until there is one.
     async fn move_away(&mut self) -> anyhow::Result<()> {
-        let shard = key2shard(&kept_key(&name(0), kvraft::real_server::slot(&name(0))));
+        let shard = key2shard(&stored_key(&name(0), kvraft::real_server::slot(&name(0))));
         while !self.is_over() {
             let config = self.controller.newest().await;
             if let Some(gid) = config.groups.keys().find(|gid| **gid != config.shards[shard]) {
