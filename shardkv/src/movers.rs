@@ -22,7 +22,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 impl Shared {
     // lab: 4B
     /// Runs all incoming transfers while this server is the leader. Each transfer has its own task,
-    /// so that a dead group delays only its own shards.
+    /// so that a dead group delays only its own shards. `ActiveTransport::pull` requests the data.
     pub(crate) async fn move_shards(self: Arc<Self>) {
         let mut running = BTreeSet::new();
         let mut tasks = JoinSet::new();

@@ -95,7 +95,8 @@ impl ShardKvService for ShardKvServer {
     }
 
     // lab: 4B
-    /// Returns the data of a departing shard to the destination group.
+    /// Returns the data of a departing shard to the destination group. `ActiveTransport::encode`
+    /// encodes it.
     async fn pull(self, _: Context, id: HandOver) -> Result<Bytes, Refusal> {
         if self.shared.rsm.inspect(|group| group.config().num) < id.num {
             // The caller has a newer configuration than we do, so poll the controller now.
