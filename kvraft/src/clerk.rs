@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use labrpc::{End, while_heard_by};
+use labrpc::{End, idle_timeout_with};
 use tarpc::{client::RpcError, context};
 use tokio::time::{Sleep, sleep};
 
@@ -147,7 +147,7 @@ impl AttemptTimer {
     /// Returns the result of an attempt, or `None` if the server is silent for [`ANSWER_TIMEOUT`].
     async fn wait_for<T>(&mut self, attempt: Pin<&mut impl Future<Output = T>>) -> Option<T> {
         let timer = self.0.get_or_insert_with(|| Box::pin(sleep(ANSWER_TIMEOUT)));
-        while_heard_by(timer.as_mut(), ANSWER_TIMEOUT, attempt).await
+        idle_timeout_with(timer.as_mut(), ANSWER_TIMEOUT, attempt).await
     }
 }
 

@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use labrpc::while_heard;
+use labrpc::idle_timeout;
 use redis_front_end::limits::LARGE_BYTES;
 use tarpc::client::RpcError;
 use tokio::{
@@ -81,7 +81,7 @@ impl<E: Clone> Group<E> {
         // Without the box, every future of a clerk would reserve space for several copies of this
         // one.
         let answer = Box::pin(ask(self.servers[self.leader].clone()));
-        while_heard(longest, poll_blocking(answer)).await?.ok()?
+        idle_timeout(longest, poll_blocking(answer)).await?.ok()?
     }
 }
 

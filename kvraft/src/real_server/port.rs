@@ -8,7 +8,7 @@ use std::{
 };
 
 use anyhow::Context;
-use labrpc::tcp::{GREETING_MAX, Party, Wire, next_visitor};
+use labrpc::tcp::{GREETING_MAX, Party, Wire, next_connection};
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tokio::{
     net::{TcpListener, TcpStream, lookup_host},
@@ -109,7 +109,7 @@ impl Port {
         let (limit, allows_plaintext) = (self.clients_max, self.allows_plaintext);
         let permits = Arc::new(Semaphore::new(limit));
         loop {
-            let (stream, from) = next_visitor(&self.socket).await;
+            let (stream, from) = next_connection(&self.socket).await;
             let Ok(permit) = permits.clone().try_acquire_owned() else {
                 tracing::warn!(
                     "{protocol}: dropped {from}, because {limit} clients are already connected"
@@ -127,7 +127,7 @@ impl Port {
                     let wire = if allows_plaintext && !speaks_tls(&stream).await? {
                         Box::new(stream)
                     } else {
-                        party.welcome(stream).await?
+                        party.accept(stream).await?
                     };
                     handle(wire).await
                 };

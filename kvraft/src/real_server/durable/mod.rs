@@ -84,7 +84,7 @@ impl Durable {
                     self.pending_calls().forget_up_to(applied);
                 } else {
                     let server = server.clone();
-                    persister.aside(move || server.install(message)).await;
+                    persister.run_blocking(move || server.install(message)).await;
                 }
             }
         }
@@ -177,7 +177,7 @@ impl<S: StateMachine> Shared<S> {
             copy.snapshot(&mut snapshot);
             Bytes::from(snapshot)
         };
-        let snapshot = persister.aside(encode).await;
+        let snapshot = persister.run_blocking(encode).await;
         self.raft.save_snapshot(index, snapshot).await;
     }
 

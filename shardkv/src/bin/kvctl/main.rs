@@ -16,9 +16,8 @@ use std::{path::PathBuf, process::ExitCode, time::Duration};
 use clap::{ArgMatches, Args, FromArgMatches, Parser, Subcommand, parser::ValueSource};
 use kvraft::real_server::{self, CLUSTER, Usage};
 use labrpc::{
-    End,
+    End, idle_timeout,
     tcp::{Party, Tls},
-    while_heard,
 };
 use serde::Serialize;
 
@@ -175,7 +174,7 @@ impl ConnectionArgs {
         let party = self.party()?;
         let addresses = self.entry_addresses();
         let done = tokio::select! {
-            done = while_heard(self.time_limit(), work) => done,
+            done = idle_timeout(self.time_limit(), work) => done,
             problem = probe::permanent_failure(&party, addresses) => anyhow::bail!("none of the addresses can be used:{problem}"),
         };
         if let Some(done) = done {
