@@ -67,8 +67,8 @@ impl Request {
 
 fn instantiate(line: &str, hash_tag: &str, [key, other]: [&str; 2], number: u64) -> String {
     let words = line.split(' ').map(|word| match word {
-        "K" => format!("{{{place}}}{key}"),
-        "L" => format!("{{{place}}}{other}"),
+        "K" => format!("{{{hash_tag}}}{key}"),
+        "L" => format!("{{{hash_tag}}}{other}"),
         "N" => number.to_string(),
         word => word.into(),
     });
