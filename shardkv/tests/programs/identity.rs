@@ -27,7 +27,7 @@ fn server_0(peers: &str, directory: &Path) -> Command {
 }
 
 #[track_caller]
-fn assert_refused(peers: &str, directory: &Path, message: &str) {
+fn assert_refused(peers: &str, directory: &Path, expected: &str) {
     let before = files(directory);
     // With this port in use, a server that misses the mismatch fails instead of running forever.
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
@@ -37,7 +37,7 @@ fn assert_refused(peers: &str, directory: &Path, message: &str) {
         .output();
     let output = output.expect("the program starts");
     let message = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(1) && message.contains(message), "{message}");
+    assert!(output.status.code() == Some(1) && message.contains(expected), "{message}");
     assert!(files(directory) == before, "a file has changed");
 }
 

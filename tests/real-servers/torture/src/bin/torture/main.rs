@@ -32,7 +32,7 @@ use clap::Parser;
 use shardctrler::Clerk;
 use tokio::{
     signal::unix::{SignalKind, signal},
-    task::JoinSet,
+    task::{JoinHandle, JoinSet},
 };
 
 use crate::{
@@ -137,26 +137,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
             .run(),
         )
     });
-    let mut running = Vec::new();
-    let redis_addresses: Vec<_> =
-        groups.iter().flat_map(|group| group.servers.redis.iter().copied()).collect();
-    for number in 0..*clients {
-        let client = Client {
-            number,
-            connections: Connections::new(&groups),
-            recorder: recorder.clone(),
-            since,
-        };
-        running.push(tokio::spawn(client.run(*seed, *clients)));
-        let program = RedisClient {
-            number,
-            servers: redis_addresses.clone(),
-            recorder: recorder.clone(),
-            since,
-            stream: None,
-        };
-        running.push(tokio::spawn(program.run(*seed, *clients)));
-    }
+    let running = spawn_clients(&groups, *clients, *seed, &recorder, since);
     let time = Duration::from_secs_f64(60.0 * minutes);
     let mut injectors: JoinSet<_> = groups.into_iter().map(|group| group.run(time)).collect();
     let mut groups = Vec::new();
@@ -180,6 +161,37 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     let moves = while_answered(&recorder, settled).await??;
     groups.iter_mut().try_for_each(Nemesis::ensure_running)?;
     verdict::check_histories(&groups, moves, (*lab, *seed), out)
+}
+
+/// Starts `clients` clerks and as many Redis clients.
+fn spawn_clients(
+    groups: &[Nemesis],
+    clients: usize,
+    seed: u64,
+    recorder: &Arc<Recorder>,
+    since: Instant,
+) -> Vec<JoinHandle<()>> {
+    let mut running = Vec::new();
+    let redis_addresses: Vec<_> =
+        groups.iter().flat_map(|group| group.servers.redis.iter().copied()).collect();
+    for number in 0..clients {
+        let client = Client {
+            number,
+            connections: Connections::new(groups),
+            recorder: recorder.clone(),
+            since,
+        };
+        running.push(tokio::spawn(client.run(seed, clients)));
+        let program = RedisClient {
+            number,
+            servers: redis_addresses.clone(),
+            recorder: recorder.clone(),
+            since,
+            stream: None,
+        };
+        running.push(tokio::spawn(program.run(seed, clients)));
+    }
+    running
 }
 
 /// Awaits `work`, but fails if the clients stop getting answers.
