@@ -81,7 +81,7 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
     }
     wiped.into_iter().for_each(|server| group.restart(server));
     wiped.into_iter().for_each(|server| {
-        group.servers[server].wait_for_log("restart all servers of the group with --accept-loss")
+        group.servers[server].wait_for_log("restart all servers of the group with --accept-loss");
     });
     let status = kvctl(&["--servers", &addresses, "status"]);
     let message = String::from_utf8_lossy(&status.stderr);
