@@ -185,10 +185,7 @@ mod tests {
         clerk.group.leader = 1;
         let value = "v".repeat(LARGE_BYTES);
         let put = clerk.submit_any_size(Command::Put { key: "k".into(), value: value.clone() });
-        assert_eq!(
-            timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"),
-            "server 1 answers"
-        );
+        assert_eq!(timeout(ANSWER_TIMEOUT, put).await.expect("server 1 is asked"), "done");
         assert_eq!(*received.lock().expect("not poisoned"), [(1, false), (1, true)]);
         received.lock().expect("not poisoned").clear();
         clerk.group.leader = 0;

@@ -340,7 +340,7 @@ mod tests {
             Some(false),
             "30 of 40 bytes are taken"
         );
-        assert_eq!(dispatcher.is_full("30 of 40 bytes are used", 11, soon()).await, Some(true));
+        assert_eq!(dispatcher.is_full("a", 11, soon()).await, Some(true));
         assert_eq!(
             dispatcher.is_full("b", 11, soon()).await,
             Some(false),

@@ -12,7 +12,8 @@ use tokio::runtime::Runtime;
 
 fn main() {
     let mut numbers = std::env::args().skip(1).map(|word| word.parse().expect("a number"));
-    let mut number = || numbers.next().expect("two arguments: the number of clients, and the puts per client");
+    let mut number =
+        || numbers.next().expect("two arguments: the number of clients, and the puts per client");
     let (clients, count) = (number(), number());
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build();

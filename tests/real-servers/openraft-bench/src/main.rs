@@ -32,9 +32,7 @@ const CLIENTS: [usize; 4] = [1, 64, 256, 1024];
 fn main() {
     let chosen: Vec<usize> =
         std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
-    println!(
-        "puts per second of CPU time: ours, openraft's, and openraft's without encoding;"
-    );
+    println!("puts per second of CPU time: ours, openraft's, and openraft's without encoding;");
     println!("ours divided by each of the others: median (lowest to highest)");
     println!(
         "{:>8} {:>9} {:>9} {:>22} {:>9} {:>22}",
@@ -79,8 +77,10 @@ fn median(sorted: &[f64]) -> f64 {
 
 /// Returns the CPU time that the puts take. Everything runs on this thread.
 fn time(runtime: &Runtime, store: &mut dyn Store, count: usize) -> Duration {
-    let now =
-        || Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).expect("the clock is not negative");
+    let now = || {
+        Duration::try_from(clock_gettime(ClockId::ThreadCPUTime))
+            .expect("the clock is not negative")
+    };
     let start = now();
     runtime.block_on(store.put(count));
     now() - start

@@ -116,9 +116,9 @@ impl Group {
                     let put =
                         Put { client, serial, key: key.clone(), value: "sixteen bytes ok".into() };
                     match work {
-                        Work::Minimal => {
-                            drop(leader.client_write(put).await.expect("the leader does not change"))
-                        }
+                        Work::Minimal => drop(
+                            leader.client_write(put).await.expect("the leader does not change"),
+                        ),
                         Work::Full => drop(channel.call::<Done>(&Call::Write(put)).await),
                     }
                 }

@@ -44,9 +44,9 @@ async fn answer(server: &Server, call: &[u8]) -> Vec<u8> {
         Call::Append(request) => {
             labgob::encode(&server.append_entries(request).await.expect("the server is running"))
         }
-        Call::Write(put) => {
-            labgob::encode(&server.client_write(put).await.expect("the leader does not change").data)
-        }
+        Call::Write(put) => labgob::encode(
+            &server.client_write(put).await.expect("the leader does not change").data,
+        ),
     };
     encoded.expect("an answer can be encoded")
 }
