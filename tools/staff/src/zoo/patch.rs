@@ -80,7 +80,7 @@ pub(super) enum Group {
 }
 
 /// Each folder with its group and its title, in the order of the page.
-pub(super) const FOLDERS: [(&str, Group, &str); 13] = [
+pub(super) const FOLDERS: [(&str, Group, &str); 14] = [
     ("raft", Group::Lab, "Raft: elections and the log"),
     ("snapshots", Group::Lab, "Raft: snapshots and persistence"),
     ("replies", Group::Lab, "Raft: late, duplicated and stale messages"),
@@ -90,6 +90,7 @@ pub(super) const FOLDERS: [(&str, Group, &str); 13] = [
     ("sessions", Group::Lab, "Services: duplicate detection and reads"),
     ("lab-4", Group::Lab, "Lab 4"),
     ("moves", Group::Lab, "Lab 4B: shard transfers"),
+    ("spring-2026", Group::Lab, "Spring 2026: Labs 2, 4 and 5"),
     ("real-servers", Group::Provided, "Real servers: storage, reads, transport, clients"),
     ("framework", Group::Provided, "Test framework: simulator, invariants, checker"),
     ("second", Group::Alternative, "Alternative solutions (official tests only)"),

@@ -18,8 +18,8 @@ use super::{
     results::WORK_DIR,
 };
 
-/// The crates that students write.
-const LABS: [&str; 5] = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv"];
+/// The folders of the crates that students write.
+const LABS: [&str; 6] = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv", "spring-2026"];
 
 /// The crates that have an alternative implementation, each with its folder.
 const ALTERNATIVES: [(&str, &str); 4] = [

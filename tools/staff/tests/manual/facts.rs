@@ -119,7 +119,7 @@ fn undetected_mutants_are_named() {
 /// If only an extra test detects a mutant, a chapter about that lab mentions the test.
 #[test]
 fn chapters_mention_the_extra_tests_that_fill_gaps() {
-    let chapters = chapters("lab-");
+    let chapters = chapters("");
     let (mut missed, name) = (0, regex("^Test"));
     for result in results() {
         let detection = &result["all"]["caught"];
@@ -131,7 +131,10 @@ fn chapters_mention_the_extra_tests_that_fill_gaps() {
             continue;
         }
         missed += 1;
-        let lab = format!("docs/src/lab-{}", &part[..1]);
+        let lab = match protocol::course::lab_of(part).pages {
+            [page] if page.contains("2026") => (*page).to_owned(),
+            _ => format!("docs/src/lab-{}", &part[..1]),
+        };
         let is_mentioned = chapters.iter().any(|Page { path, text }| {
             path.starts_with(&lab) && text.contains(&format!("`{test}`"))
         });
