@@ -18,6 +18,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Extra slow "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
     "shardkv1" Extra slow "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
     "shardkv1" Extra slow "TestClerksAndControllers5C" clerks_and_controllers_5c "Test (5C): clerks on all shards, competing controllers";
+    "shardkv1" Extra slow "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose number is taken";
 };
 
 /// A request that a controller has sent.
@@ -163,5 +164,27 @@ async fn clerks_and_controllers_5c(sim: Sim) {
     compete(&harness, 10 * SECOND).await;
     puts.await;
     harness.tester.check_linearizable();
+    harness.tester.end();
+}
+
+/// A proposal must have no effect if another change with its number has been completed since its
+/// controller queried the configuration.
+async fn outdated_proposal_5c(sim: Sim) {
+    let (harness, mut winner) = Harness::start(&sim, RELIABLE).await;
+    let mut data = harness.fill().await;
+    let mut loser = harness.controller();
+    harness.create_group(3).await;
+    let outdated = loser.query().await.join(3, harness.group(3).names());
+    let outdated = outdated.unwrap_or_else(|| sim.fail("join: group 3 is already present"));
+
+    sim.check(winner.join_groups([2]).await, "joinGroups failed");
+    let expected = winner.query().await.to_json();
+    loser.inner.change_config_to(outdated).await;
+    let found = winner.query().await.to_json();
+    sim.check(
+        found == expected,
+        format_args!("an outdated proposal has changed the configuration {expected} to {found}"),
+    );
+    data.check().await;
     harness.tester.end();
 }
