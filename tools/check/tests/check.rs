@@ -293,7 +293,7 @@ fn an_undecided_history_says_why() {
     );
     let (code, printed, _, _) = check(lines.join("\n"), &["--model", "cas", "--memory", "1"]);
     assert_eq!(code, Some(5), "{printed}");
-    contains(&printed, &["undecided: 31 operations on 1 keys: the limit of memory is reached"]);
+    contains(&printed, &["undecided: 31 operations on 1 keys: the memory limit is reached"]);
 }
 
 /// Goal: the help shows what a line looks like. Method: its example must be a valid line.

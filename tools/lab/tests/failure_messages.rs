@@ -31,7 +31,7 @@ fn a_command_that_does_not_get_through_is_reported_with_its_whereabouts() {
     contains(
         &report("TestFixtureAgreement2B"),
         &[
-            "one(7) failed to reach agreement\n        accepted once, at last by server ",
+            "one(7) failed to reach agreement\n        accepted once, most recently by server ",
             "as the leader of term 1, for index 1\n        3 servers must deliver 7 there; no server has delivered index 1",
         ],
     );

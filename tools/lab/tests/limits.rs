@@ -110,7 +110,7 @@ fn the_test_of_speed_counts_work_on_the_virtual_clock() {
 #[test]
 fn a_history_that_is_hard_to_check_is_no_hang() {
     let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
-    let sentence = "whether this history of 25 operations is linearizable is not known: after 200001 states, the limit of";
+    let sentence = "could not decide whether this history of 25 operations is linearizable: after 200001 states, the limit on";
     contains(&printed, &[sentence, "kind: fault of the test framework"]);
 }
 

@@ -57,7 +57,7 @@ mod tests {
     /// A clerk that returns immediately, without contacting a server, must not keep its run going
     /// forever.
     #[tokio::test(start_paused = true)]
-    async fn a_clerk_that_asks_nobody_ends_its_run() {
+    async fn a_clerk_that_contacts_no_server_fails_the_run() {
         let run = tokio::spawn(async {
             let (sim, mut client) = (Sim::unwatched(1), Caller::default());
             for _ in 0..10_000 {

@@ -1,24 +1,24 @@
 //! Finds the first difference between two long strings.
 
 /// Strings up to this length are easy to compare by eye, so they get no explanation.
-const GLANCE: usize = 40;
+const SHORT_LENGTH: usize = 40;
 
 /// How many characters are shown, starting at the first difference.
-const SHOWN: usize = 20;
+const SHOWN_CHARACTERS: usize = 20;
 
 /// Returns a line that says where `got` first differs from `wanted`, or an empty string if both are
 /// short.
 pub fn difference(wanted: &str, got: &str) -> String {
     let (wanted, got): (Vec<char>, Vec<char>) = (wanted.chars().collect(), got.chars().collect());
-    if wanted.len().max(got.len()) <= GLANCE {
+    if wanted.len().max(got.len()) <= SHORT_LENGTH {
         return String::new();
     }
     let same = wanted.iter().zip(&got).take_while(|(one, other)| one == other).count();
     let from_there = |text: &[char]| match text.get(same..) {
         Some([]) | None => "nothing".to_owned(),
         Some(rest) => {
-            let dots = if rest.len() > SHOWN { "…" } else { "" };
-            format!("\"{}{dots}\"", rest.iter().take(SHOWN).collect::<String>())
+            let dots = if rest.len() > SHOWN_CHARACTERS { "…" } else { "" };
+            format!("\"{}{dots}\"", rest.iter().take(SHOWN_CHARACTERS).collect::<String>())
         }
     };
     let (wanted, got) = (from_there(&wanted), from_there(&got));
@@ -30,7 +30,7 @@ mod tests {
     use super::difference;
 
     #[test]
-    fn the_place_is_reported_and_what_is_there() {
+    fn the_first_difference_is_reported() {
         let long = "abcdefghij".repeat(5);
         assert_eq!(difference("short", "other"), "");
         let message =

@@ -11,7 +11,7 @@ use protocol::FailureKind;
 use simulator::{Lock, Sim};
 use trace::view_page;
 
-use super::moments::Moments;
+use super::moments::Timestamps;
 
 /// How many characters of an operation a failure message shows.
 const SHOWN_MAX: usize = 160;
@@ -23,7 +23,7 @@ type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
 /// log.
 pub struct Log<M: Model = KvModel> {
     model: Arc<M>,
-    moments: Moments,
+    moments: Timestamps,
     operations: Arc<Lock<Operations<M>>>,
     annotations: Arc<Lock<Vec<Annotation>>>,
 }
@@ -49,7 +49,7 @@ impl Default for Log {
     fn default() -> Self {
         Log {
             model: Arc::default(),
-            moments: Moments::default(),
+            moments: Timestamps::default(),
             operations: Arc::default(),
             annotations: Arc::default(),
         }
@@ -173,7 +173,7 @@ impl<M: Model> Log<M> {
         };
         let (client, since, until) = (bad.client, at(bad.call), at(bad.ret));
         let described = |one: &Operation<M::Input, M::Output>| {
-            last_of(&self.model.describe_operation(&one.input, &one.output))
+            shorten_to_end(&self.model.describe_operation(&one.input, &one.output))
         };
         let op = described(bad);
         tracing::trace!(target: "tests", topic = "TEST", client = client as u64, op, since, until, "not linearizable");
@@ -225,7 +225,7 @@ impl<M: Model> Log<M> {
 }
 
 /// Shortens a long text to its end, because values that grow by appending differ at the end.
-fn last_of(text: &str) -> String {
+fn shorten_to_end(text: &str) -> String {
     match text.chars().count().checked_sub(SHOWN_MAX) {
         Some(left_out @ 1..) => ["… ".to_owned(), text.chars().skip(left_out).collect()].concat(),
         _ => text.to_owned(),
@@ -237,7 +237,7 @@ fn unknown(operations: usize, report: &Report) -> String {
     let why = report.stopped_by.map(|limit| limit.to_string()).unwrap_or_default();
     let states = report.states_explored;
     format!(
-        "whether this history of {operations} operations is linearizable is not known: after {states} states, {why}"
+        "could not decide whether this history of {operations} operations is linearizable: after {states} states, {why}"
     )
 }
 
@@ -248,7 +248,7 @@ mod tests {
 
     /// An abandoned operation may take effect much later. Here only the second read sees the Put.
     #[tokio::test(start_paused = true)]
-    async fn what_was_given_up_may_happen_later() {
+    async fn an_abandoned_call_may_take_effect_later() {
         let log = Log::default();
         let input = |op, value: &str| Input { op, key: "k".to_owned(), value: value.to_owned() };
         log.give_up(0, log.stamp(), input(Op::Put, "new"), String::new());

@@ -26,7 +26,7 @@ impl Pace {
         }
         self.calls += 1;
         let message =
-            "calls of a clerk have returned at once: it has to ask a server, which takes time";
+            "calls of a clerk returned while no time passed, so it cannot have contacted a server";
         sim.check(self.calls < CALLS_AT_ONCE_MAX, format_args!("{CALLS_AT_ONCE_MAX} {message}"));
     }
 }

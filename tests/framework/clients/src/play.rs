@@ -30,14 +30,14 @@ impl Call {
             (Some("get"), true) => Op::Get,
             (Some("put"), false) => Op::Put,
             (Some("append"), false) => Op::Append,
-            _ => return Err(wrong(text)),
+            _ => return Err(syntax_error(text)),
         };
-        Ok(Call { op, key: key.ok_or_else(|| wrong(text))?.to_owned(), value })
+        Ok(Call { op, key: key.ok_or_else(|| syntax_error(text))?.to_owned(), value })
     }
 }
 
-fn wrong(text: &str) -> String {
-    format!("a client calls `put x 1`, `append x 1` or `get x`, and not `{text}`")
+fn syntax_error(text: &str) -> String {
+    format!("expected a call such as `put x 1`, `append x 1` or `get x`, but found `{text}`")
 }
 
 /// Calls that have not returned yet. Their writes may already have taken effect, and another client
@@ -84,7 +84,7 @@ mod tests {
     /// A write may be read before it returns. The test has a write that never returns, a write that
     /// does, and a Get that is still pending.
     #[tokio::test(start_paused = true)]
-    async fn what_is_open_may_have_been_written() {
+    async fn a_pending_write_may_be_read() {
         let log = Log::default();
         let open = Unanswered::new(&log);
         let call = |text: &str| Call::read(text).expect("a call");
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn calls_are_read() {
+    fn calls_are_parsed() {
         let call = |op, key: &str, value: &str| {
             Ok(Call { op, key: key.to_owned(), value: value.to_owned() })
         };

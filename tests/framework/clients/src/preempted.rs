@@ -91,8 +91,10 @@ impl PreemptedLeader {
         let limit = pause + 2 * slowest + GRACE;
         *self.next.lock() = Some(Plan { nth, pause, began, ended });
         if timeout(limit, has_begun).await.is_err() {
-            self.sim
-                .skip(format!("the clerk does not ask server {}, which was the leader", self.name));
+            self.sim.skip(format!(
+                "the clerk did not contact the previous leader, server {}",
+                self.name
+            ));
         }
         match timeout(limit, has_ended).await {
             Ok(was_preempted) => was_preempted.unwrap_or(false),

@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_section_counts_from_its_begin() {
+    async fn a_section_counts_from_its_start() {
         let sim = Sim::unwatched(1);
         let net = sim.network();
         let end = net.make_end("end");

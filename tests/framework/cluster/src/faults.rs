@@ -7,7 +7,7 @@ use simulator::{Act, Fault};
 use super::Cluster;
 
 /// In a fault-free run, a message takes one millisecond and its reply takes another.
-const SOON: Duration = Duration::from_millis(2);
+const ROUND_TRIP: Duration = Duration::from_millis(2);
 
 /// Restarts the server with this number from its storage, and connects it.
 pub(super) type Reviver = Arc<dyn Fn(usize) + Send + Sync>;
@@ -16,7 +16,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Sets the function that restarts a server that a schedule has crashed. Without it, the server
     /// stays down until the test starts it.
     pub fn revive_by(&self, restart: impl Fn(usize) + Send + Sync + 'static) {
-        self.places.lock().reviver = Some(Arc::new(restart));
+        self.slots.lock().reviver = Some(Arc::new(restart));
     }
 
     /// Marks a point at which a schedule may inject a fault into any live, connected server.
@@ -30,25 +30,25 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns a weak handle to this group, for tasks that must not keep it alive.
     pub(super) fn weak(&self) -> impl Fn() -> Option<Cluster<R>> + Send + use<R> {
-        let (places, net) = (Arc::downgrade(&self.places), self.net.clone());
+        let (slots, net) = (Arc::downgrade(&self.slots), self.net.clone());
         let (prefix, sim, referee) = (self.prefix.clone(), self.sim.clone(), self.referee.clone());
         let payloads = self.payloads.clone();
         move || {
             let (net, prefix, sim, referee) =
                 (net.clone(), prefix.clone(), sim.clone(), referee.clone());
-            let (places, payloads) = (places.upgrade()?, payloads.clone());
-            Some(Cluster { net, prefix, places, sim, referee, payloads })
+            let (slots, payloads) = (slots.upgrade()?, payloads.clone());
+            Some(Cluster { net, prefix, slots, sim, referee, payloads })
         }
     }
 
     /// Allows a fault two milliseconds after a save, when the other servers have heard of it but no
     /// reply has come back.
     pub(super) fn fault_soon(&self, i: usize, moment: String) {
-        let (group, incarnation) = (self.weak(), self.places.lock().list[i].incarnation);
+        let (group, incarnation) = (self.weak(), self.slots.lock().list[i].incarnation);
         tokio::spawn(async move {
-            tokio::time::sleep(SOON).await;
+            tokio::time::sleep(ROUND_TRIP).await;
             let Some(cluster) = group() else { return };
-            if cluster.places.lock().list[i].incarnation == incarnation && cluster.is_alive(i) {
+            if cluster.slots.lock().list[i].incarnation == incarnation && cluster.is_alive(i) {
                 let fault = cluster.sim.fault_at(&format!("{} soon {moment}", cluster.name(i)));
                 cluster.inject(i, fault);
             }
@@ -72,12 +72,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns how often server `i` has been connected or disconnected.
     fn changes(&self, i: usize) -> u64 {
-        self.places.lock().list[i].changes
+        self.slots.lock().list[i].changes
     }
 
     /// Restarts server `i`, if the test has provided a function for that.
     pub(super) fn revive(&self, i: usize) {
-        let reviver = self.places.lock().reviver.clone();
+        let reviver = self.slots.lock().reviver.clone();
         if let Some(revive) = reviver {
             revive(i);
         }
@@ -86,15 +86,18 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Applies the schedule's timed faults to this group's servers and links.
     pub(super) fn follow_timetable(&self) {
         for due in self.sim.timetable() {
-            let (Act::Fault(fault), Some(place)) = (&due.act, self.place(&due.subject)) else {
+            let (Act::Fault(fault), Some(target)) = (&due.act, self.fault_target(&due.subject))
+            else {
                 continue;
             };
             let (group, sim, fault) = (self.weak(), self.sim.clone(), *fault);
             tokio::spawn(async move {
                 sim.comes(&due).await;
-                match (group(), place) {
-                    (Some(cluster), Place::Server(i)) => cluster.inject(i, Some(fault)),
-                    (Some(cluster), Place::Link(i, j)) => cluster.inject_into_link((i, j), fault),
+                match (group(), target) {
+                    (Some(cluster), FaultTarget::Server(i)) => cluster.inject(i, Some(fault)),
+                    (Some(cluster), FaultTarget::Link(i, j)) => {
+                        cluster.inject_into_link((i, j), fault);
+                    }
                     (None, _) => {}
                 }
             });
@@ -111,11 +114,11 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Resolves a schedule's subject, such as `0` or `0 to 2`.
-    fn place(&self, subject: &str) -> Option<Place> {
+    fn fault_target(&self, subject: &str) -> Option<FaultTarget> {
         let server = |name: &str| (0..self.len()).find(|&i| self.name(i) == name);
         match subject.split_once(" to ") {
-            Some((from, to)) => Some(Place::Link(server(from)?, server(to)?)),
-            None => server(subject).map(Place::Server),
+            Some((from, to)) => Some(FaultTarget::Link(server(from)?, server(to)?)),
+            None => server(subject).map(FaultTarget::Server),
         }
     }
 
@@ -141,7 +144,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
 /// The subject of a schedule's line.
 #[derive(Clone, Copy)]
-enum Place {
+enum FaultTarget {
     Server(usize),
     Link(usize, usize),
 }

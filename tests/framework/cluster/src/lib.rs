@@ -39,7 +39,7 @@ pub use controls::Controls;
 pub const NEEDS_STATUS: &str = "this test needs the optional method Raft::status()";
 
 /// How many times a newly started server is asked for its status.
-const TRIES: usize = 100;
+const STATUS_ATTEMPTS: usize = 100;
 
 /// A group of servers numbered from 0. Clones refer to the same group.
 #[derive(Clone)]
@@ -48,7 +48,7 @@ pub struct Cluster<R> {
     pub net: Network,
     /// The prefix of the servers' names, which lets several groups share a network.
     prefix: String,
-    places: Arc<Lock<Places<R>>>,
+    slots: Arc<Lock<Slots<R>>>,
     sim: Sim,
     /// Detects which of the paper's rules a server violates.
     referee: watched::Referee,
@@ -56,15 +56,15 @@ pub struct Cluster<R> {
     payloads: Option<payloads::Payloads>,
 }
 
-struct Places<R> {
-    list: Vec<Place<R>>,
+struct Slots<R> {
+    list: Vec<Slot<R>>,
     rng: SmallRng,
     /// Restarts a server that a schedule has crashed.
     reviver: Option<faults::Reviver>,
 }
 
-struct Place<R> {
-    living: Option<Living<R>>,
+struct Slot<R> {
+    living: Option<RunningServer<R>>,
     persister: Option<Persister>,
     /// The names of the client ends to every server. The ends of earlier incarnations are
     /// abandoned.
@@ -77,7 +77,7 @@ struct Place<R> {
 }
 
 /// A server that is alive.
-struct Living<R> {
+struct RunningServer<R> {
     replica: R,
     controls: Arc<Controls>,
     /// Whether the server reports its status. This is determined at its start, when nothing can
@@ -100,7 +100,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Each server's name is `prefix` followed by its number.
     pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
         sim.have_disks(cfg!(feature = "disk"));
-        let place = |_| Place {
+        let slot = |_| Slot {
             living: None,
             persister: None,
             ends: Vec::new(),
@@ -108,14 +108,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             changes: 0,
             incarnation: 0,
         };
-        let list = (0..servers).map(place).collect();
+        let list = (0..servers).map(slot).collect();
         let rng = sim.rng(&format!("ends{prefix}"));
-        let places = Arc::new(Lock::new(Places { list, rng, reviver: None }));
+        let slots = Arc::new(Lock::new(Slots { list, rng, reviver: None }));
         let names = (0..servers).map(|i| format!("{prefix}{i}"));
         let referee = watched::Referee::new(sim, names);
         let payloads = payloads::Payloads::new(sim, &referee, prefix);
         let cluster =
-            Cluster { net, prefix: prefix.into(), places, sim: sim.clone(), referee, payloads };
+            Cluster { net, prefix: prefix.into(), slots, sim: sim.clone(), referee, payloads };
         cluster.follow_timetable();
         cluster
     }
@@ -129,7 +129,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
         let new = Self::named(&self.sim, self.net.clone(), &self.prefix, self.len());
         // Continue the random stream, because the names of the old ends are still taken.
-        new.places.lock().rng = self.places.lock().rng.clone();
+        new.slots.lock().rng = self.slots.lock().rng.clone();
         new
     }
 
@@ -140,7 +140,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns the number of servers, including those that are down.
     pub fn len(&self) -> usize {
-        self.places.lock().list.len()
+        self.slots.lock().list.len()
     }
 
     /// Returns whether the group has no slots.
@@ -150,33 +150,33 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns server `i`, if it is alive.
     pub fn replica(&self, i: usize) -> Option<R> {
-        self.places.lock().list[i].living.as_ref().map(|living| living.replica.clone())
+        self.slots.lock().list[i].living.as_ref().map(|living| living.replica.clone())
     }
 
     /// Returns whether the harness has connected server `i`.
     pub fn is_connected(&self, i: usize) -> bool {
-        self.places.lock().list[i].connected
+        self.slots.lock().list[i].connected
     }
 
     /// Returns the live servers, ordered by number.
     pub fn replicas(&self) -> Vec<R> {
-        let places = self.places.lock();
-        places
+        let slots = self.slots.lock();
+        slots
             .list
             .iter()
-            .filter_map(|place| place.living.as_ref())
+            .filter_map(|slot| slot.living.as_ref())
             .map(|living| living.replica.clone())
             .collect()
     }
 
     /// Returns the current persisters, including those of dead servers.
     pub fn persisters(&self) -> Vec<Persister> {
-        self.places.lock().list.iter().filter_map(|place| place.persister.clone()).collect()
+        self.slots.lock().list.iter().filter_map(|slot| slot.persister.clone()).collect()
     }
 
     /// Returns the current persister of server `i`, if that server has ever been started.
     pub fn persister(&self, i: usize) -> Option<Persister> {
-        self.places.lock().list[i].persister.clone()
+        self.slots.lock().list[i].persister.clone()
     }
 
     /// Crashes server `i`, whether or not it is alive. The order of the steps matters. First the
@@ -192,11 +192,11 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Performs the part of a crash that other servers can observe. Returns the server, which the
     /// caller must kill.
-    fn power_off(&self, i: usize) -> Option<Living<R>> {
+    fn power_off(&self, i: usize) -> Option<RunningServer<R>> {
         let living = {
-            let place = &mut self.places.lock().list[i];
-            place.incarnation += 1;
-            place.living.take()
+            let slot = &mut self.slots.lock().list[i];
+            slot.incarnation += 1;
+            slot.living.take()
         };
         // The checks ignore a crashed server. On threads it keeps running, so cut it off before
         // reporting the crash.
@@ -221,15 +221,15 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns whether server `i` is alive.
     pub fn is_alive(&self, i: usize) -> bool {
-        self.places.lock().list[i].living.is_some()
+        self.slots.lock().list[i].living.is_some()
     }
 
     /// Replaces the persister of server `i`, if it has one, with a copy that the old instance
     /// cannot reach.
     fn renew_persister(&self, i: usize) {
-        let place = &mut self.places.lock().list[i];
-        place.persister = place.persister.as_ref().map(Persister::copy);
-        if let Some(persister) = place.persister.clone() {
+        let slot = &mut self.slots.lock().list[i];
+        slot.persister = slot.persister.as_ref().map(Persister::copy);
+        if let Some(persister) = slot.persister.clone() {
             if let Some(payloads) = &self.payloads {
                 payloads.set_storage(i, persister.clone());
             }
@@ -240,31 +240,31 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Returns the persister for the next incarnation of server `i`. It is a copy of the previous
     /// one, or empty.
     pub fn next_persister(&self, i: usize) -> Persister {
-        self.places.lock().list[i].persister.get_or_insert_with(storage::empty);
+        self.slots.lock().list[i].persister.get_or_insert_with(storage::empty);
         self.renew_persister(i);
         if self.sim.is_steered() {
             self.crash_no_more(i);
         }
-        self.places.lock().list[i].persister.clone().expect("it was put there")
+        self.slots.lock().list[i].persister.clone().expect("it was inserted above")
     }
 
     /// Creates new, disabled ends from server `i` to every server, in server order. An old instance
     /// keeps its old ends, which are never enabled again.
     pub fn fresh_ends(&self, i: usize) -> Vec<End> {
-        let mut places = self.places.lock();
-        let count = places.list.len();
-        let names: Vec<String> = (0..count).map(|_| random_name(&mut places.rng)).collect();
+        let mut slots = self.slots.lock();
+        let count = slots.list.len();
+        let names: Vec<String> = (0..count).map(|_| random_name(&mut slots.rng)).collect();
         let ends = names.iter().map(|name| self.net.make_end(name)).collect();
         for (j, name) in names.iter().enumerate() {
             self.net.connect(name, self.name(j));
             self.net.set_owner(name, self.name(i));
-            let mut listener = self.referee.ear(i, j);
+            let mut listener = self.referee.link_listener(i, j);
             if let Some(payloads) = &self.payloads {
                 listener = payloads.wrap(listener, i, j);
             }
             self.net.listen(name, listener);
         }
-        places.list[i].ends = names;
+        slots.list[i].ends = names;
         ends
     }
 
@@ -284,19 +284,19 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let controls = Arc::new(controls);
         self.watch(i, changes.unwrap_or_else(|| self.sample(&controls)), &controls);
         // In real time, the server's tasks may already be running and briefly hold its lock.
-        let has_status = (0..TRIES).any(|_| {
+        let has_status = (0..STATUS_ATTEMPTS).any(|_| {
             let has_answered = (controls.status)().is_some();
             if !has_answered {
                 std::thread::yield_now();
             }
             has_answered
         });
-        self.places.lock().list[i].living = Some(Living { replica, controls, has_status });
+        self.slots.lock().list[i].living = Some(RunningServer { replica, controls, has_status });
         self.net.add_server(self.name(i), services);
     }
 
     fn controls(&self, i: usize) -> Option<Arc<Controls>> {
-        self.places.lock().list[i].living.as_ref().map(|living| living.controls.clone())
+        self.slots.lock().list[i].living.as_ref().map(|living| living.controls.clone())
     }
 
     /// Returns the lowest-numbered live server that believes it is the leader.
@@ -326,12 +326,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Passes the term and role that server `i` reports to the checks, until the server crashes.
     fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>, controls: &Arc<Controls>) {
-        let (places, checks, name) =
-            (Arc::downgrade(&self.places), self.sim.checks().clone(), self.name(i));
+        let (slots, checks, name) =
+            (Arc::downgrade(&self.slots), self.sim.checks().clone(), self.name(i));
         let (referee, controls) = (self.referee.clone(), Arc::downgrade(controls));
-        let incarnation = self.places.lock().list[i].incarnation;
+        let incarnation = self.slots.lock().list[i].incarnation;
         tokio::spawn(async move {
-            while let Some(places) = places.upgrade() {
+            while let Some(slots) = slots.upgrade() {
                 let (term, is_leader) = *state.borrow_and_update();
                 // `watch_state` is optional, so only `get_state` can prove that a server leads.
                 let is_confirmed = is_leader
@@ -340,8 +340,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                         .is_some_and(|controls| (controls.state)() == (term, true));
                 {
                     // The server cannot crash while this lock is held.
-                    let places = places.lock();
-                    if places.list[i].incarnation != incarnation {
+                    let slots = slots.lock();
+                    if slots.list[i].incarnation != incarnation {
                         return;
                     }
                     if is_confirmed {
@@ -353,7 +353,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                         referee.leads(i, term);
                     }
                 }
-                drop(places);
+                drop(slots);
                 if state.changed().await.is_err() {
                     return;
                 }
@@ -379,7 +379,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Returns whether server `i`, which must be alive, reports its status. If it does not, tests
     /// that need the status cannot run.
     pub fn has_status(&self, i: usize) -> bool {
-        self.places.lock().list[i].living.as_ref().is_some_and(|living| living.has_status)
+        self.slots.lock().list[i].living.as_ref().is_some_and(|living| living.has_status)
     }
 
     /// Skips the test unless every live server reports its status, which is optional for a
@@ -392,12 +392,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns one line per server for a failure report. Does not block.
     pub fn status(&self) -> Vec<String> {
-        let Some(places) = self.places.try_lock() else {
-            return vec!["the harness is busy: no server can be asked".into()];
+        let Some(slots) = self.slots.try_lock() else {
+            return vec![
+                "the servers' states are unavailable because the harness is locked".into(),
+            ];
         };
-        let line = |(i, place): (usize, &Place<R>)| {
-            let net = if place.connected { "" } else { " [disconnected]" };
-            match &place.living {
+        let line = |(i, slot): (usize, &Slot<R>)| {
+            let net = if slot.connected { "" } else { " [disconnected]" };
+            match &slot.living {
                 Some(living) => match (living.controls.status)() {
                     Some(status) => format!("{status}{net}"),
                     None if !living.has_status => {
@@ -416,7 +418,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 None => format!("server {}: dead", self.name(i)),
             }
         };
-        places.list.iter().enumerate().map(line).collect()
+        slots.list.iter().enumerate().map(line).collect()
     }
 }
 

@@ -31,8 +31,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub(crate) fn set_connected(&self, i: usize, connected: bool) {
         let what = if connected { "connect" } else { "disconnect" };
         tracing::trace!(target: "tests", topic = "NET", server = self.name(i), "{what}");
-        let place = &mut self.places.lock().list[i];
-        (place.connected, place.changes) = (connected, place.changes + 1);
+        let slot = &mut self.slots.lock().list[i];
+        (slot.connected, slot.changes) = (connected, slot.changes + 1);
     }
 
     /// Enables or disables the end from `i` to `j`, if server `i` has ever been started.
@@ -44,7 +44,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
 
     /// Returns the name of the end from `i` to `j`, if server `i` has ever been started.
     pub fn end(&self, i: usize, j: usize) -> Option<String> {
-        self.places.lock().list[i].ends.get(j).cloned()
+        self.slots.lock().list[i].ends.get(j).cloned()
     }
 
     /// Connects all servers to each other.

@@ -18,7 +18,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn crash_no_more(&self, i: usize) {
         if self.sim.is_steered() {
             self.watch_saves(i, 0);
-        } else if let Some(persister) = &self.places.lock().list[i].persister {
+        } else if let Some(persister) = &self.slots.lock().list[i].persister {
             persister.watch(|_| {});
         }
     }
@@ -26,9 +26,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Checks each save of the current incarnation for a planned crash and for a schedule's faults.
     /// If `planned` is 0, no crash is planned.
     fn watch_saves(&self, i: usize, planned: u64) {
-        let Some(persister) = self.places.lock().list[i].persister.clone() else { return };
+        let Some(persister) = self.slots.lock().list[i].persister.clone() else { return };
         let (group, sim) = (self.weak(), self.sim.clone());
-        let (incarnation, left) = (self.places.lock().list[i].incarnation, AtomicU64::new(planned));
+        let (incarnation, left) = (self.slots.lock().list[i].incarnation, AtomicU64::new(planned));
         persister.watch(move |storage| {
             // Past zero the counter wraps around, so it does not fire again.
             let is_due = left.fetch_sub(1, Ordering::Relaxed) == 1;
@@ -37,8 +37,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             }
             let Some(cluster) = group() else { return };
             let is_alive = {
-                let place = &cluster.places.lock().list[i];
-                place.incarnation == incarnation && (is_due || place.living.is_some())
+                let slot = &cluster.slots.lock().list[i];
+                slot.incarnation == incarnation && (is_due || slot.living.is_some())
             };
             if is_alive && is_due {
                 cluster.fail_power(i);
@@ -65,7 +65,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     fn replace_disk(&self, i: usize) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "new disk");
         self.referee.crashed(i, false);
-        self.places.lock().list[i].persister = Some(storage::empty());
+        self.slots.lock().list[i].persister = Some(storage::empty());
         self.renew_persister(i);
     }
 

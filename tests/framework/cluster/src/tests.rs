@@ -63,7 +63,7 @@ async fn reached(ends: &[End]) -> Vec<u8> {
 /// A crash cuts the network, then detaches the storage, and only then kills the server (§5.1). Its
 /// later saves are lost, and a client can no longer reach it.
 #[tokio::test(start_paused = true)]
-async fn what_a_server_does_after_its_crash_is_lost() {
+async fn a_crashed_server_has_no_effect() {
     let sim = Sim::unwatched(1);
     let group = Group::new(&sim, 1);
     let ends = start(&group, 0);
@@ -90,12 +90,12 @@ async fn what_a_server_does_after_its_crash_is_lost() {
 }
 
 /// Checks from another thread which servers answer, whenever a crash is reported.
-struct Bystander {
+struct CrashObserver {
     ends: Vec<End>,
     answers: Arc<Mutex<Vec<Vec<u8>>>>,
 }
 
-impl<S: Subscriber> Layer<S> for Bystander {
+impl<S: Subscriber> Layer<S> for CrashObserver {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         if event.fields().any(|field| field.name() == "on_threads") {
             let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
@@ -110,7 +110,7 @@ impl<S: Subscriber> Layer<S> for Bystander {
 /// The checks ignore a server after its crash, so no other server may hear from it then, although
 /// it still runs. The test makes calls to and from it at that instant.
 #[tokio::test(start_paused = true)]
-async fn a_crash_is_reported_when_nobody_hears_the_server_any_more() {
+async fn a_crash_is_reported_after_the_server_is_cut_off() {
     let group = Group::new(&Sim::unwatched(1), 2);
     let ends = [start(&group, 0).remove(1), start(&group, 1).remove(0)].to_vec();
     group.connect(0);
@@ -118,7 +118,7 @@ async fn a_crash_is_reported_when_nobody_hears_the_server_any_more() {
     assert_eq!(reached(&ends).await, [1, 0]);
     let answers = Arc::default();
     let bystander =
-        tracing_subscriber::registry().with(Bystander { ends, answers: Arc::clone(&answers) });
+        tracing_subscriber::registry().with(CrashObserver { ends, answers: Arc::clone(&answers) });
     tracing::subscriber::with_default(bystander, || group.crash(0));
     assert_eq!(*answers.lock().expect("nobody has panicked"), [[0; 0]]);
 }
@@ -220,7 +220,7 @@ async fn a_schedule_names_servers_of_one_group() {
 /// neither the next incarnation nor a server that is already cut off. All servers save once, one of
 /// them just before it crashes, and then one saves again.
 #[tokio::test(start_paused = true)]
-async fn a_schedule_strikes_at_saves() {
+async fn a_schedule_injects_faults_at_saves() {
     let strikes = [
         "0 after save 2: crash",
         "1 soon after save 1: cut",
@@ -249,7 +249,7 @@ async fn a_schedule_strikes_at_saves() {
 /// servers are cut off for a while and a third crashes. Then the test restarts some, and the
 /// schedule cuts one off permanently.
 #[tokio::test(start_paused = true)]
-async fn what_a_schedule_breaks_recovers() {
+async fn temporary_faults_end() {
     for is_restarted in [false, true] {
         let for_a_while = "0 at 10 ms: cut for 100 ms\n1 at 10 ms: crash for 100 ms\n2 at 10 ms: cut for 100 ms\n";
         let sim = Sim::playing(&format!(
@@ -281,7 +281,7 @@ async fn what_a_schedule_breaks_recovers() {
 
 /// A server that is cut off can neither send nor receive. Every server calls every server.
 #[tokio::test(start_paused = true)]
-async fn links_are_there_or_cut_both_ways() {
+async fn links_are_cut_in_both_directions() {
     let sim = Sim::unwatched(1);
     let group = Group::new(&sim, 3);
     let ends: Vec<Vec<End>> = (0..3).map(|i| start(&group, i)).collect();
@@ -310,7 +310,7 @@ async fn links_are_there_or_cut_both_ways() {
 /// Two leaders of one term are detected for any solution, but a crashed server's claims are
 /// ignored. Two servers claim to lead, and one of them has either crashed or not.
 #[tokio::test(start_paused = true)]
-async fn what_living_servers_say_is_checked() {
+async fn only_running_servers_count_as_leaders() {
     for has_crashed in [false, true] {
         let sim = Sim::unwatched(1);
         let group = Group::new(&sim, 2);
@@ -337,7 +337,7 @@ async fn what_living_servers_say_is_checked() {
 /// deadlock can be detected. The test changes the term and then the role on a quiet network. It
 /// then counts the polls in eleven quiet seconds and in two seconds with traffic.
 #[tokio::test(start_paused = true)]
-async fn a_silent_server_is_asked() {
+async fn a_server_without_watch_state_is_polled() {
     let group = Group::new(&Sim::unwatched(1), 1);
     let state = Arc::new(Mutex::new((0, false)));
     let (asked, questions) = (state.clone(), Arc::new(AtomicU32::new(0)));

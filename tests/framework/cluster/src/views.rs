@@ -5,7 +5,10 @@
 //! This compiles either way, because an inherent method takes precedence over a trait's method.
 //! `raft.status()` below calls the solution's method if there is one, and otherwise the trait's.
 
-#![allow(clippy::useless_conversion, reason = "what the solution returns need not be an option")]
+#![allow(
+    clippy::useless_conversion,
+    reason = "the solution's method may or may not return an Option"
+)]
 
 use raft::{Index, Raft, Status, Term};
 use tokio::sync::watch;

@@ -19,12 +19,12 @@ pub(crate) struct Referee {
     states: Arc<Lock<Vec<State>>>,
 }
 
-type Look = Box<dyn Fn() -> Option<Status> + Send + Sync>;
+type StatusReader = Box<dyn Fn() -> Option<Status> + Send + Sync>;
 
 /// The function that reads a server's status, and its last result.
 struct State {
     name: String,
-    look: Look,
+    look: StatusReader,
     last: Option<Status>,
     /// The role and term that were last inferred from the messages of a server without `status()`.
     inferred: Option<(&'static str, u64)>,
@@ -55,16 +55,16 @@ impl Referee {
 
     /// Returns a listener for the requests that the current incarnation of server `from` sends to
     /// server `to`, and for their replies.
-    pub(crate) fn ear(&self, from: usize, to: usize) -> Arc<dyn Listener> {
+    pub(crate) fn link_listener(&self, from: usize, to: usize) -> Arc<dyn Listener> {
         let incarnation = self.pure.lock().incarnation(from);
-        Arc::new(Ear { referee: self.clone(), from, to, incarnation })
+        Arc::new(LinkListener { referee: self.clone(), from, to, incarnation })
     }
 
     pub(crate) fn crashed(&self, server: usize, is_stored: bool) {
         self.see(Seen::Crashes { server, is_stored });
     }
 
-    pub(crate) fn started(&self, server: usize, look: Look) {
+    pub(crate) fn started(&self, server: usize, look: StatusReader) {
         {
             let state = &mut self.states.lock()[server];
             (state.look, state.last, state.inferred) = (look, None, None);
@@ -146,16 +146,16 @@ fn sentences(referee: &referee::Referee) -> Vec<Sentence> {
 }
 
 /// Listens to one direction between two servers.
-struct Ear {
+struct LinkListener {
     referee: Referee,
     from: usize,
     to: usize,
     incarnation: u64,
 }
 
-impl Listener for Ear {
+impl Listener for LinkListener {
     fn asks(&self, call: u64, request: &dyn Contents) {
-        let Ear { from, to, incarnation, .. } = *self;
+        let LinkListener { from, to, incarnation, .. } = *self;
         self.referee.look(from);
         self.referee.see(Seen::Asks { call, from, to, incarnation, request });
         self.referee.infer_role(from);

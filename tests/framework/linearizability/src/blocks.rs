@@ -251,7 +251,7 @@ impl<'a, M: Model> Blocks<'a, M> {
         for (.., content) in by_moment {
             match content {
                 Content::Seen(epoch) => {
-                    order.extend(self.seen_before(epoch, now).map(|seen| seen.number))
+                    order.extend(self.seen_before(epoch, now).map(|seen| seen.number));
                 }
                 Content::Unseen(number) => order.push(number),
             }
@@ -271,7 +271,8 @@ impl<'a, M: Model> Blocks<'a, M> {
             }
         }
         let is_it = |&&number: &&u32| self.part.ret[number as usize] == fits;
-        let bad = *self.part.by_return.iter().find(is_it).expect("only a return takes orders away");
+        let bad =
+            *self.part.by_return.iter().find(is_it).expect("only a return can rule out an order");
         Finding::Illegal { bad, order: self.order(fits) }
     }
 }

@@ -43,7 +43,7 @@ struct Config<S> {
 pub struct Cache<S> {
     configs: Vec<Config<S>>,
     words: Vec<u64>,
-    newest: HashMap<u64, ConfigId, BuildHasherDefault<AsIs>>,
+    newest: HashMap<u64, ConfigId, BuildHasherDefault<IdentityHasher>>,
     /// The heap memory of the states, in bytes, beyond their slots in `configs`.
     in_states: usize,
 }
@@ -198,9 +198,9 @@ impl Hasher for Mixer {
 
 /// The identity hasher. The map's keys are already hashes, so hashing them again would waste time.
 #[derive(Default)]
-struct AsIs(u64);
+struct IdentityHasher(u64);
 
-impl Hasher for AsIs {
+impl Hasher for IdentityHasher {
     fn write(&mut self, _: &[u8]) {
         unreachable!("only u64 keys are looked up");
     }
@@ -220,9 +220,9 @@ mod tests {
 
     /// A state whose hashes always collide, so that only equality distinguishes states.
     #[derive(Clone, Debug, PartialEq, Eq)]
-    struct Clash(u32);
+    struct CollidingState(u32);
 
-    impl Hash for Clash {
+    impl Hash for CollidingState {
         fn hash<H: Hasher>(&self, hasher: &mut H) {
             hasher.write_u64(0);
         }
@@ -233,19 +233,26 @@ mod tests {
     #[test]
     fn configurations_differ_by_set_and_state() {
         let (mut placed, mut pending) = (Bitset::new(100), Bitset::new(100));
-        let mut cache = Cache::new([&placed, &pending], Clash(0), 0);
+        let mut cache = Cache::new([&placed, &pending], CollidingState(0), 0);
         placed.set(70);
-        let first = cache.insert([&placed, &pending], Clash(1), ROOT, 70, 0).expect("new");
-        let second =
-            cache.insert([&placed, &pending], Clash(2), ROOT, 70, 0).expect("the state differs");
-        assert_eq!(cache.insert([&placed, &pending], Clash(1), ROOT, 70, 0), None, "known");
+        let first = cache.insert([&placed, &pending], CollidingState(1), ROOT, 70, 0).expect("new");
+        let second = cache
+            .insert([&placed, &pending], CollidingState(2), ROOT, 70, 0)
+            .expect("the state differs");
+        assert_eq!(
+            cache.insert([&placed, &pending], CollidingState(1), ROOT, 70, 0),
+            None,
+            "known"
+        );
         placed.set(3);
-        let third =
-            cache.insert([&placed, &pending], Clash(1), second, 3, 0).expect("the set differs");
+        let third = cache
+            .insert([&placed, &pending], CollidingState(1), second, 3, 0)
+            .expect("the set differs");
         placed.clear(3);
         pending.set(3);
-        let fourth =
-            cache.insert([&placed, &pending], Clash(1), second, 3, 0).expect("it is pending");
+        let fourth = cache
+            .insert([&placed, &pending], CollidingState(1), second, 3, 0)
+            .expect("it is pending");
         assert_eq!((cache.explored(), cache.state(first).0, cache.state(second).0), (4, 1, 2));
         assert_eq!(
             [first, third, fourth].map(|id| cache.path(id)),

@@ -35,7 +35,7 @@ pub fn check<M: Model>(
 ) -> Report {
     let begin = Instant::now();
     let (mut is_illegal, mut limit) = (false, None);
-    let mut looks: Vec<_> = partition(model, history)
+    let mut part_checks: Vec<_> = partition(model, history)
         .into_iter()
         .map(|(key, mut indices)| {
             if begin.elapsed() >= budget.wall {
@@ -43,20 +43,22 @@ pub fn check<M: Model>(
             }
             if is_illegal || limit.is_some() {
                 indices.sort_unstable_by_key(|&index| (history[index as usize].call, index));
-                return Look::Decided(PartReport::unknown(key, &indices));
+                return PartCheck::Decided(PartReport::unknown(key, &indices));
             }
-            let look = look(model, Part::new(history, key, indices));
-            is_illegal = look.verdict() == Some(Verdict::Illegal);
-            look
+            let part_check = start_check(model, Part::new(history, key, indices));
+            is_illegal = part_check.verdict() == Some(Verdict::Illegal);
+            part_check
         })
         .collect();
     let mut states_explored = 0;
     if !is_illegal && limit.is_none() {
-        (states_explored, limit) = take_turns(&mut looks, budget, begin);
+        (states_explored, limit) = take_turns(&mut part_checks, budget, begin);
     }
-    let parts: Vec<_> = looks
+    let parts: Vec<_> = part_checks
         .into_iter()
-        .map(|look| look.into_report(model, budget.states - states_explored.min(budget.states)))
+        .map(|part_check| {
+            part_check.into_report(model, budget.states - states_explored.min(budget.states))
+        })
         .collect();
     let worst = |verdict| parts.iter().any(|part| part.verdict == verdict).then_some(verdict);
     let verdict =
@@ -85,12 +87,12 @@ fn partition<'a, M: Model>(
 }
 
 /// A part that is either decided or being searched.
-enum Look<'a, M: Model> {
+enum PartCheck<'a, M: Model> {
     Decided(PartReport),
     Searched(Box<Search<'a, M>>),
 }
 
-impl<M: Model> Look<'_, M> {
+impl<M: Model> PartCheck<'_, M> {
     fn verdict(&self) -> Option<Verdict> {
         match self {
             Self::Decided(report) => Some(report.verdict),
@@ -132,15 +134,15 @@ impl<M: Model> Look<'_, M> {
 }
 
 /// Decides a part by inference from its answers, or prepares a search.
-fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
+fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M> {
     let finding =
         model.infer(&part).map_or(Finding::Unclear, |inferred| decide(model, &part, &inferred));
     match finding {
-        Finding::Unclear => Look::Searched(Box::new(Search::new(model, part, model.init()))),
+        Finding::Unclear => PartCheck::Searched(Box::new(Search::new(model, part, model.init()))),
         Finding::Ok(order) => {
             let best = part.in_history(&order);
             let linearizations = vec![best.clone()];
-            Look::Decided(PartReport {
+            PartCheck::Decided(PartReport {
                 verdict: Verdict::Ok,
                 best,
                 linearizations,
@@ -152,7 +154,7 @@ fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
             let linearizations = vec![best.clone()];
             let first_bad = Some(part.indices[bad as usize] as usize);
             let verdict = Verdict::Illegal;
-            Look::Decided(PartReport {
+            PartCheck::Decided(PartReport {
                 verdict,
                 best,
                 linearizations,
@@ -166,15 +168,15 @@ fn look<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> Look<'a, M> {
 /// Advances all searches in turn until all are decided, one is illegal, or the budget is spent.
 /// Returns the number of explored states and the limit that was reached, if any.
 fn take_turns<M: Model>(
-    looks: &mut [Look<'_, M>],
+    part_checks: &mut [PartCheck<'_, M>],
     budget: &Budget,
     begin: Instant,
 ) -> (u64, Option<Limit>) {
     let mut explored = 0;
-    let mut memory: usize = looks.iter().map(Look::memory).sum();
-    while looks.iter().any(|look| look.verdict().is_none()) {
-        for look in looks.iter_mut() {
-            let Look::Searched(search) = look else { continue };
+    let mut memory: usize = part_checks.iter().map(PartCheck::memory).sum();
+    while part_checks.iter().any(|part_check| part_check.verdict().is_none()) {
+        for part_check in part_checks.iter_mut() {
+            let PartCheck::Searched(search) = part_check else { continue };
             if search.verdict().is_some() {
                 continue;
             }

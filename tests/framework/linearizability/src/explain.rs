@@ -9,7 +9,7 @@ use super::search::Search;
 
 /// The number of operations before the one that fits nowhere that are reordered to find
 /// alternatives.
-const NEAR: usize = 200;
+const REORDERED_MAX: usize = 200;
 
 /// The number of states that this may explore, which takes a few milliseconds.
 const STATES: u64 = 5_000;
@@ -43,7 +43,7 @@ fn add_orders<M: Model>(
     report: &mut PartReport,
     bad: usize,
 ) {
-    let (far, near) = report.best.split_at(report.best.len().saturating_sub(NEAR));
+    let (far, near) = report.best.split_at(report.best.len().saturating_sub(REORDERED_MAX));
     let state = far.iter().fold(model.init(), |state, &index| {
         let Operation { input, output, .. } = &history[index];
         model.step(&state, input, output).expect("a reported order is legal")

@@ -33,7 +33,7 @@ impl Default for Shape {
 const LATE_MAX: u64 = 1_000;
 
 /// An operation in progress.
-struct Open {
+struct RunningOperation {
     input: Input,
     call: u64,
     /// Set once it has taken effect.
@@ -47,7 +47,7 @@ struct Open {
 pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
     let mut random = SmallRng::seed_from_u64(shape.seed);
     let mut store = vec![String::new(); shape.keys];
-    let mut open: Vec<Option<Open>> = (0..shape.clients).map(|_| None).collect();
+    let mut open: Vec<Option<RunningOperation>> = (0..shape.clients).map(|_| None).collect();
     let mut late: BTreeMap<u64, Vec<Input>> = BTreeMap::new();
     let mut history = Vec::with_capacity(shape.operations);
     let mut called = 0;
@@ -65,7 +65,7 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
                 let input = request(&mut random, shape.keys, client, called);
                 let is_lost = shape.lost > 0 && random.random_range(0..100) < shape.lost;
                 if !is_lost {
-                    open[client] = Some(Open { input, call: now, output: None });
+                    open[client] = Some(RunningOperation { input, call: now, output: None });
                     called += 1;
                 } else if input.op != Op::Get {
                     history.push(Operation::pending(client, input.clone(), String::new(), now));
@@ -77,11 +77,12 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
                     }
                 }
             }
-            Some(Open { input, output: output @ None, .. }) => {
-                *output = Some(execute(&mut store, input))
+            Some(RunningOperation { input, output: output @ None, .. }) => {
+                *output = Some(execute(&mut store, input));
             }
             slot => {
-                let Some(Open { input, call, output: Some(output) }) = slot.take() else {
+                let Some(RunningOperation { input, call, output: Some(output) }) = slot.take()
+                else {
                     continue;
                 };
                 history.push(Operation { client, input, output, call, ret: now });

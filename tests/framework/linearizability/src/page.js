@@ -8,7 +8,7 @@ const data = JSON.parse(document.getElementById("data").textContent);
 const element = (id) => document.getElementById(id);
 const [chart, lanes, overview, tip] = ["chart", "lanes", "overview", "tip"].map(element);
 
-// Sizes in CSS pixels. The gutter holds the names of the lanes, the axis stands above them.
+// Sizes in CSS pixels. The gutter holds the names of the lanes, and the axis is above them.
 const GUTTER = 92, AXIS = 26, LANE = 43, BOX = 24, OVERVIEW = 44, SCALE_MAX = 240, MARGIN = 1.5;
 const clients = [...new Set(data.operations.map((op) => op.client))].sort((a, b) => a - b);
 const laneOf = new Map(clients.map((client, lane) => [client, lane]));
@@ -19,16 +19,18 @@ const height = LANES_TOP + clients.length * LANE + 6;
 const end = data.stamps.length;
 const ALL = data.parts.length;
 const isTimed = data.micros.length > 0;
-// A position on the axis in words: seconds of the run's own clock, those of its trace; or the bare stamp.
+// Formats an axis position as seconds on the run's clock if that is known, else as a timestamp.
 const moment = (position) => (isTimed ? `${(data.micros[position] / 1e6).toFixed(3)} s` : data.stamps[position]);
 
-// `left` is the axis position at the gutter's edge, `scale` the pixels per unit. `part` may be ALL. `chosen` is an operation, `cursor` a position.
+// `left` is the axis position at the gutter's edge, and `scale` is in pixels per unit. `part` may
+// be ALL. `chosen` is the selected operation, and `cursor` is an axis position.
 const view = { left: 0, scale: 1, width: 0, part: 0, order: 0, chosen: null, cursor: null };
 let colours = {};
 // For every operation: where it takes effect in the order drawn, or undefined.
 let placed = new Map();
 
-// Annotations that overlap get rows of their own; one that is a moment needs space for its text.
+// Overlapping annotations get separate rows. An annotation without a duration is as wide as its
+// text.
 function layTracks(annotations) {
   const ends = [];
   return annotations.map((mark) => {
@@ -96,7 +98,7 @@ function drawStripes(pen) {
   for (let lane = 0; lane < clients.length; lane += 2) pen.fillRect(GUTTER, LANES_TOP + lane * LANE, view.width, LANE);
 }
 
-// Where a link has led to, and what the reader has chosen.
+// Highlights the position that a link points to, and the selected operation.
 function drawCursor(pen) {
   pen.strokeStyle = pen.fillStyle = colours.ink;
   if (view.cursor !== null) pen.fillRect(Math.round(x(view.cursor)), AXIS - 5, 1, height);
@@ -107,7 +109,7 @@ function drawCursor(pen) {
   pen.lineWidth = 1;
 }
 
-// Ticks at round positions, at least 90 pixels apart, labelled with the moment that stands there.
+// Draws ticks at round positions, at least 90 pixels apart, each labelled with its time.
 function drawAxis(pen) {
   const least = 90 / view.scale;
   const power = 10 ** Math.floor(Math.log10(Math.max(least, 1)));
@@ -143,7 +145,7 @@ function drawAnnotations(pen) {
   });
 }
 
-// Inside its bar where there is space, else after it, up to the next annotation of the row.
+// Draws the text inside its bar if it fits, else after it, up to the row's next annotation.
 function drawAnnotationText(pen, mark, index) {
   const { from, to, top } = annotationBox(mark, index), start = Math.max(from, GUTTER) + 6;
   const inside = mark.to !== null && to - start > pen.measureText(mark.text).width + 6;
@@ -169,7 +171,7 @@ function kindOf(op, index) {
   if (placed.has(index)) return "placed";
   const bad = data.parts[op.part].first_bad;
   if (bad === index) return "bad";
-  // What was called after the bad answer, or in a part that was not decided, is no suspect.
+  // Operations called after the bad answer, or in an undecided part, are not suspects.
   return bad === null || op.from > data.operations[bad].to ? "later" : "unplaced";
 }
 
@@ -220,7 +222,7 @@ function drawOrder(pen, order) {
   pen.lineWidth = 1.25;
   pen.beginPath();
   order.points.forEach((point, at) => {
-    // Only what is near the window: one point on either side carries the line out of it.
+    // Draw only the visible points, plus one on each side so that the line reaches the edges.
     const near = x(order.points[at + 1] ?? point) >= GUTTER - 9 && x(order.points[at - 1] ?? point) <= view.width + 9;
     if (near) pen[at && x(point) >= GUTTER - 9 ? "lineTo" : "moveTo"](x(point), middle(at));
   });
@@ -265,7 +267,7 @@ function drawOverview() {
   pen.strokeRect(overviewX(view.left) + 0.5, 0.5, overviewX(shown) - 1, OVERVIEW - 1);
 }
 
-// The mark is an element, not paint: it can be found by name, and read aloud.
+// The marker is a DOM element, so that tests and screen readers can find it.
 function makeMarker() {
   if (data.first_bad === null) return;
   const op = data.operations[data.first_bad], marker = document.createElement("div"), label = document.createElement("span");
@@ -297,7 +299,7 @@ function clampView() {
   redraw();
 }
 
-// The position under the pointer stays under it.
+// Zooms while keeping the position under the pointer fixed.
 function zoom(factor, at = GUTTER + (view.width - GUTTER) / 2) {
   const position = view.left + (at - GUTTER) / view.scale;
   view.scale = limited(view.scale * factor);
@@ -321,7 +323,7 @@ function showBad() {
   showOperation(data.first_bad);
 }
 
-// An operation in the middle, in its part, with what stands around it.
+// Switches to an operation's part, and centres the chart on the operation.
 function showOperation(index) {
   const op = data.operations[index], space = view.width - GUTTER;
   if (!isDrawn(op)) choosePart(op.part);

@@ -1,4 +1,4 @@
-// Pointing, moving, choosing.
+// Mouse and keyboard controls: hovering, panning and selecting.
 function operationAt(left, top) {
   const lane = Math.floor((top - LANES_TOP) / LANE);
   if (left < GUTTER || lane < 0 || lane >= clients.length) return -1;
@@ -23,7 +23,7 @@ function describeOperation(index) {
     lines.push(`number ${at + 1} of ${drawn.operations.length} in the order drawn`, `before: ${drawn.states[at]}`, `after: ${drawn.states[at + 1]}`);
   } else if (isDrawn(op)) {
     lines.push({ bad: "cannot be placed: no order explains this answer", unplaced: "not placed in the order drawn",
-      later: "not looked at: the search ended before it" }[kindOf(op, index)]);
+      later: "not examined, because the search ended earlier" }[kindOf(op, index)]);
   }
   return lines;
 }
@@ -50,7 +50,7 @@ function hover(event) {
   tip.style.top = `${below ? event.clientY + 18 : event.clientY - tip.offsetHeight - 12}px`;
 }
 
-// Where the view of the run shows this operation, from its call to its return, with something on either side.
+// Returns a link to this operation in the run's view, with a margin before and after it.
 function linkToView(op) {
   if (!data.view || !isTimed) return null;
   const from = data.micros[op.from], to = data.micros[Math.min(op.to, end - 1)], span = Math.max(20000, 2 * (to - from));
@@ -64,7 +64,7 @@ function offer(link, op) {
   if (address !== null) link.href = address;
 }
 
-// What is chosen stays in sight, with a link: a tip is gone as soon as the pointer moves.
+// Shows the selected operation and its link permanently, because a tooltip disappears.
 function choose(index) {
   view.chosen = index;
   element("chosen").hidden = index === null;
@@ -80,7 +80,7 @@ function click(event) {
   choose(found < 0 ? null : found);
 }
 
-// The next operation, by its call, for which `isGoal` holds; after the last comes the first.
+// Goes to the next operation in call order for which `isGoal` holds, wrapping around at the end.
 const byCall = data.operations.map((_, index) => index).sort((a, b) => data.operations[a].from - data.operations[b].from);
 function step(direction, isGoal) {
   const goals = byCall.filter(isGoal), at = (index) => data.operations[index].from;
@@ -115,7 +115,7 @@ function followLink() {
 function listen() {
   chart.addEventListener("wheel", (event) => {
     const left = event.clientX - chart.getBoundingClientRect().left;
-    // Over the names the wheel scrolls the page, so that a chart taller than the window can be passed.
+    // Over the lane names, the wheel scrolls the page, so that a tall chart does not trap it.
     if (left < GUTTER) return;
     event.preventDefault();
     const sideways = event.shiftKey ? event.deltaY : event.deltaX;
@@ -151,7 +151,7 @@ function listen() {
   listenToPrinter();
 }
 
-// Paper is white whatever the system's scheme is. The canvas keeps its drawing, and the style sheet fits it to the paper.
+// Print in light colours whatever the system's theme is. The style sheet scales the canvas.
 function listenToPrinter() {
   const onPaper = (isPaper) => () => { document.documentElement.classList.toggle("paper", isPaper); readColours(); draw(); };
   window.addEventListener("beforeprint", onPaper(true));
@@ -159,7 +159,7 @@ function listenToPrinter() {
 }
 
 function copy() {
-  // Not everywhere may a page from disk write to the clipboard: then the command is at least marked.
+  // Some browsers deny local pages the clipboard. In that case, select the command instead.
   getSelection().selectAllChildren(element("replay").querySelector("code"));
   navigator.clipboard?.writeText(data.replay).catch(() => {});
 }
@@ -180,7 +180,7 @@ function resize() {
   clampView();
 }
 
-// Two texts with what they share at either end; long shared runs are folded.
+// Shows how two texts differ, and abbreviates a long common prefix or suffix.
 function difference(text, other) {
   let front = 0, back = 0;
   const most = Math.min(text.length, other.length);

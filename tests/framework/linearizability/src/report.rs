@@ -63,9 +63,9 @@ pub enum Limit {
 impl fmt::Display for Limit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Self::States => "the limit of explored states is reached",
-            Self::Memory => "the limit of memory is reached",
-            Self::Wall => "the time is over",
+            Self::States => "the limit on explored states is reached",
+            Self::Memory => "the memory limit is reached",
+            Self::Wall => "the time limit is reached",
         })
     }
 }

@@ -76,7 +76,7 @@ struct Frame {
     /// above.
     recorded: usize,
     /// For a pending change, the return before which it was placed.
-    stopper: u32,
+    first_return: u32,
 }
 
 /// A recorded partial order, as its length and the configuration that it leads to.
@@ -104,9 +104,9 @@ pub struct Search<'a, M: Model> {
     /// The next candidate: a moment, or the number of a pending change.
     cursor: u32,
     /// The first remaining return, once the cursor has reached it.
-    stopper: u32,
+    first_return: u32,
     /// The number of operations that returned and are not placed yet.
-    owed: usize,
+    unplaced: usize,
     /// For every operation the longest order that contains it.
     longest: Vec<Option<Prefix>>,
     /// The latest return that stopped the search, and the longest order it stopped.
@@ -124,25 +124,25 @@ impl<'a, M: Model> Search<'a, M> {
         // Operations are numbered in call order, so apart from pending ones, the placed operations
         // are nearly a prefix (see `bitset`).
         let (placed, placed_pending) = (Bitset::new(operations), Bitset::new(operations));
-        let owed = part.by_return.len();
+        let unplaced = part.by_return.len();
         let size = model.heap_size(&init);
         Self {
             alike: Alike::new(model, &part, &list),
             cache: Cache::new([&placed, &placed_pending], init, size),
             phase: Phase::Reads,
             cursor: list.moments.first(),
-            stopper: 0,
+            first_return: 0,
             longest: vec![None; operations],
             furthest: (0, (0, ROOT)),
             given_up: Cell::new(0),
-            verdict: (owed == 0).then_some(Verdict::Ok),
+            verdict: (unplaced == 0).then_some(Verdict::Ok),
             stack: Vec::new(),
             model,
             part,
             list,
             placed,
             placed_pending,
-            owed,
+            unplaced,
         }
     }
 
@@ -201,7 +201,7 @@ impl<'a, M: Model> Search<'a, M> {
         match (self.list.event(self.cursor), self.phase) {
             (Event::Return(_), Phase::Reads) => self.begin(Phase::Changes),
             (Event::Return(_), _) => {
-                self.stopper = self.cursor;
+                self.first_return = self.cursor;
                 self.begin(Phase::Pending);
             }
             (Event::Call(operation), phase) => {
@@ -227,7 +227,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// Makes one move among the pending changes, or backtracks if no candidate is left.
     fn look_at_pending(&mut self) {
         if self.cursor == self.list.pending.end()
-            || self.part.call[self.cursor as usize] > self.stopper
+            || self.part.call[self.cursor as usize] > self.first_return
         {
             self.record();
             self.backtrack();
@@ -301,15 +301,15 @@ impl<'a, M: Model> Search<'a, M> {
     /// Returns false if the next read can no longer become legal once `operation` has led to
     /// `state`.
     fn has_future(&self, state: &M::State, operation: u32) -> bool {
-        let but_it = |ring: &Ring| {
+        let first_other = |ring: &Ring| {
             let first = ring.first();
             if first == operation { ring.after(first) } else { first }
         };
-        let read = but_it(&self.list.reads);
+        let read = first_other(&self.list.reads);
         if read == self.list.reads.end() {
             return true;
         }
-        let forgets = but_it(&self.list.forgets);
+        let forgets = first_other(&self.list.forgets);
         let is_free = forgets != self.list.forgets.end()
             && self.part.call[forgets as usize] < self.part.ret[read as usize];
         let Operation { input, output, .. } = self.part.operations[read as usize];
@@ -334,27 +334,33 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn place(&mut self, operation: u32, config: ConfigId) {
         let is_read = self.phase == Phase::Reads;
-        self.stack.push(Frame { operation, config, is_read, recorded: 0, stopper: self.stopper });
+        self.stack.push(Frame {
+            operation,
+            config,
+            is_read,
+            recorded: 0,
+            first_return: self.first_return,
+        });
         self.list.lift(operation);
         self.begin(Phase::Reads);
-        self.owed -= usize::from(!self.list.traits(operation).is_pending);
-        if self.owed == 0 {
+        self.unplaced -= usize::from(!self.list.traits(operation).is_pending);
+        if self.unplaced == 0 {
             self.verdict = Some(Verdict::Ok);
         }
     }
 
     /// Takes back the last change and the reads after it, and continues with the next candidate.
     fn backtrack(&mut self) {
-        while let Some(Frame { operation, stopper, is_read, .. }) = self.stack.pop() {
+        while let Some(Frame { operation, first_return, is_read, .. }) = self.stack.pop() {
             let traits = self.list.traits(operation);
             self.set(operation, false);
             self.list.unlift(operation);
-            self.owed += usize::from(!traits.is_pending);
+            self.unplaced += usize::from(!traits.is_pending);
             if is_read {
                 continue;
             }
             (self.phase, self.cursor) = if traits.is_pending {
-                self.stopper = stopper;
+                self.first_return = first_return;
                 (Phase::Pending, operation)
             } else {
                 (Phase::Changes, self.part.call[operation as usize])
@@ -368,8 +374,8 @@ impl<'a, M: Model> Search<'a, M> {
     /// that got furthest.
     fn record(&mut self) {
         let prefix = (self.stack.len(), self.config());
-        if (self.stopper, prefix.0) > (self.furthest.0, self.furthest.1.0) {
-            self.furthest = (self.stopper, prefix);
+        if (self.first_return, prefix.0) > (self.furthest.0, self.furthest.1.0) {
+            self.furthest = (self.first_return, prefix);
         }
         for frame in self.stack.iter_mut().rev() {
             // The frames below were part of that longer order too. Without this check, every step

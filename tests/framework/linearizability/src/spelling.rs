@@ -56,7 +56,7 @@ pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
 
 /// The values written by operations of one kind.
 #[derive(Default)]
-struct Words<'a> {
+struct WrittenValues<'a> {
     writers: HashMap<&'a [u8], Writer, BuildHasherDefault<Mixer>>,
     /// The distinct lengths of the values, in ascending order.
     lengths: Vec<usize>,
@@ -69,7 +69,7 @@ enum Writer {
     Several,
 }
 
-impl<'a> Words<'a> {
+impl<'a> WrittenValues<'a> {
     fn new(words: impl Iterator<Item = (&'a str, u32)>) -> Self {
         let mut all = Self::default();
         for (word, number) in words {
@@ -107,8 +107,8 @@ struct Cut {
 
 /// Decomposes the values of successive reads.
 struct Reader<'a> {
-    puts: Words<'a>,
-    appends: Words<'a>,
+    puts: WrittenValues<'a>,
+    appends: WrittenValues<'a>,
     /// The most recently read value. `cuts` holds its cuts in ascending order.
     text: &'a [u8],
     cuts: Vec<Cut>,
@@ -119,7 +119,7 @@ impl<'a> Reader<'a> {
         let words = |op: Op| {
             let operations =
                 (0..).zip(&part.operations).filter(move |(_, operation)| operation.input.op == op);
-            Words::new(
+            WrittenValues::new(
                 operations.map(|(number, operation)| (operation.input.value.as_str(), number)),
             )
         };

@@ -71,8 +71,8 @@ impl Value {
     /// Estimates the memory of the last piece. The earlier pieces are shared, so they do not count.
     pub fn own_size(&self) -> usize {
         // The overhead of the allocator and the reference counts.
-        const BESIDES: usize = 48;
-        self.0.as_ref().map_or(0, |link| size_of::<Link>() + BESIDES + link.piece.len())
+        const OVERHEAD_BYTES: usize = 48;
+        self.0.as_ref().map_or(0, |link| size_of::<Link>() + OVERHEAD_BYTES + link.piece.len())
     }
 
     fn hash_so_far(&self) -> u64 {

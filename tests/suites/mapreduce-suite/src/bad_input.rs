@@ -40,7 +40,7 @@ pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str
     }
     let panicked = output.contains("panicked at") || output.contains("RUST_BACKTRACE");
     rig.check(!panicked, &format!("--- a panic: {output}"));
-    rig.check(rig.merged().is_empty(), "--- there is a result");
+    rig.check(rig.merged().is_empty(), "--- a result file exists although none is expected");
 }
 
 /// Goal: invalid arguments are explained. Method: the test runs each program with various invalid

@@ -78,7 +78,7 @@ async fn late_map_report(sim: Sim) {
         let summary = match control {
             Ok(()) => format!(
                 "after a map task was reported late, in the reduce phase, {problem}; without that report the \
-                 job succeeds. Does it count for a reduce task?"
+                 job succeeds. Is the late report counted as a finished reduce task?"
             ),
             Err(problem) => format!("after a worker was killed in a reduce task, {problem}"),
         };

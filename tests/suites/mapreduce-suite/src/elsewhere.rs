@@ -20,14 +20,14 @@ const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 /// to the other. Error: a file is written in the temporary directory and then renamed.
 async fn other_file_system(sim: Sim) {
     let Some(rig) = Rig::on_other_file_system(&sim, "other file system") else {
-        sim.skip("there is no second file system here to which everybody may write")
+        sim.skip("this machine has no second writable file system")
     };
     let coordinator = rig.coordinator_of(&[rig.write_input("input", "to be or not to be")], &[]);
     rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
     let mut worker = rig.worker("wc");
     let ended = worker.exit_within(JOB_TIME_MAX).await;
-    let why = "the working directory is on another file system than the temporary folder, so no file can be renamed from there: write it where it \
-               will be";
+    let why = "the working directory and the temporary directory are on different file systems, so \
+               files cannot be renamed between them; create temporary files in the working directory";
     let counts = rig.merged();
     rig.check(
         counts == ["be 2", "not 1", "or 1", "to 2"],

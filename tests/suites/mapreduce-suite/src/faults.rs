@@ -101,7 +101,7 @@ async fn checkpoint_spares_work(sim: Sim) {
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
     let calls = || rig.names().iter().filter(|name| name.starts_with("mr-worker-jobcount")).count();
     // A worker starts its next call only after its previous report has been answered.
-    rig.until("three maps are done, and written down", || calls() >= 5).await;
+    rig.until("three map tasks are done and checkpointed", || calls() >= 5).await;
     coordinator.kill().await;
     let coordinator = rig.coordinator(&["--checkpoint=save", "--workers=2"]);
     rig.end_well([coordinator].into_iter().chain(workers)).await;
@@ -150,7 +150,7 @@ fn look_at_results(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
         let before = seen.entry(name.clone()).or_insert_with(|| now.clone());
         let (had, has) = (before.len(), now.len());
         let message = format!(
-            "--- {name} was there with {had} bytes, and has other {has} bytes now: it was not whole"
+            "--- {name} appeared before it was complete: it had {had} bytes, and now has {has}"
         );
         rig.check(*before == now, &message);
     }
@@ -172,7 +172,7 @@ async fn straggler(sim: Sim) {
 }
 
 /// The outcome of a job in which a worker was stopped.
-struct Stopped {
+struct StoppedWorkerOutcome {
     /// The time from stopping the worker until a result appeared.
     waited: Duration,
     files: usize,
@@ -184,7 +184,7 @@ const WOKEN_AFTER: Duration = Duration::from_secs(20);
 /// presumed to have failed earlier.
 const TASK_TIME_MAX: Duration = Duration::from_secs(5);
 
-impl Stopped {
+impl StoppedWorkerOutcome {
     /// Checks that another worker produced the result, later than a task may take and before the
     /// first worker resumed.
     fn was_taken_over(&self, rig: &Rig) {
@@ -200,7 +200,7 @@ impl Stopped {
 
 /// Runs a job over `files` files, in which a worker is stopped for twenty seconds during a map
 /// task.
-async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> Stopped {
+async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> StoppedWorkerOutcome {
     let mut coordinator = rig.coordinator_of(&rig.files[..files], options);
     let sleeper = rig.early_worker("jobcount", &["--threads=1"]);
     let own = format!("mr-worker-jobcount-{}-0", sleeper.pid());
@@ -220,7 +220,7 @@ async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> Stopped {
     let status = coordinator.exit().await;
     rig.check(status.success(), &format!("--- the coordinator: {status}"));
     rig.end_well([other, sleeper]).await;
-    Stopped { waited, files }
+    StoppedWorkerOutcome { waited, files }
 }
 
 /// Checks the single output line of `jobcount`, which says how many map calls started.
@@ -254,11 +254,11 @@ async fn crash_before_rename(sim: Sim) {
             rig.end_well([coordinator]).await;
             rig.check_merged("wc", &correct);
             rig.sim
-                .skip("this worker does not count its renames by `Fuse::burn`, and so cannot be ended there");
+                .skip("this worker does not call `Fuse::burn` before a rename, so the test cannot crash it there");
         }
         rig.check(
             rig.merged().is_empty() || renames > 21,
-            "--- there is a result before its rename",
+            "--- a result file exists although the worker crashed before renaming it",
         );
         let worker = rig.early_worker("wc", &["--threads=1"]);
         rig.end_well([coordinator, worker]).await;
@@ -287,7 +287,7 @@ async fn reported_twice(sim: Sim) {
     let client = connect(&rig).await;
     // Reports for another job must not affect this one.
     for map in 0..rig.files.len() {
-        let task = Task::Map(u32::try_from(map).expect("there are not so many books"));
+        let task = Task::Map(u32::try_from(map).expect("the number of books is small"));
         let report = Report { job: order.job ^ 1, task, result: Ok(1) };
         client.report(context::current(), report).await.expect("the coordinator answers");
     }
@@ -297,7 +297,7 @@ async fn reported_twice(sim: Sim) {
         let mut jobs = names.iter().filter(|name| name.starts_with("mr-job-"));
         jobs.any(|job| rig.exists(&format!("{job}/intermediate/mr-{taken}-0")))
     };
-    rig.until("the task is done by another", is_there).await;
+    rig.until("another worker has finished the task", is_there).await;
     // The last of these tasks does not exist.
     for task in [order.task, order.task, order.task, Task::Map(1000)] {
         let report = Report { job: order.job, task, result: Ok(1) };

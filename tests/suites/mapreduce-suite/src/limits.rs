@@ -43,7 +43,7 @@ async fn few_descriptors(sim: Sim) {
         if worker.output().contains("Too many open files") {
             rig.check(rig.merged().is_empty(), "--- a job that has failed left results");
             rig.sim.skip(
-                "these tasks open all their files at once, and have said so; that is allowed",
+                "this solution opens all files of a task at once and reported the error, which is allowed",
             );
         }
         rig.check(
@@ -94,7 +94,7 @@ async fn names_of_bytes(sim: Sim) {
     for file in &files {
         if let Err(error) = fs::write(rig.folder().join(file), "some words") {
             // This file system rejects such names, so the case cannot occur on it.
-            eprintln!("not tested, a file cannot be called so here: {error}");
+            eprintln!("not tested, because this file system rejects the name: {error}");
             return rig.passed();
         }
     }
@@ -243,7 +243,7 @@ async fn workers_counted(sim: Sim) {
         let mut coordinator = rig.coordinator(&[&format!("--workers={count}")]);
         let workers: Vec<_> =
             (0..count).map(|_| rig.early_worker("early_exit", &[threads])).collect();
-        rig.check(coordinator.exit().await.success(), "--- the coordinator did not end well");
+        rig.check(coordinator.exit().await.success(), "--- the coordinator exited with an error");
         let output = coordinator.output();
         let reduce = output.lines().find(|line| line.starts_with("reduce: "));
         rig.check(

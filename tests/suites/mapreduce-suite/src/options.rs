@@ -69,7 +69,7 @@ async fn summary(sim: Sim) {
     let status = coordinator.exit_within(Duration::from_secs(60)).await;
     rig.check(
         status.is_some_and(|status| status.success()),
-        "--- the coordinator did not end well",
+        "--- the coordinator exited with an error",
     );
     let output = coordinator.output();
     // Progress is written to another pipe, so the order of the two outputs is unpredictable.
@@ -144,14 +144,14 @@ async fn ends_when_all_know(sim: Sim) {
     }
     if stays.iter().all(|stay| *stay >= GRACE_MAX) {
         rig.sim.skip(format!(
-            "these workers learn late that the job is over, by asking now and then: {stays:.3?} seconds"
+            "these workers poll, so they learn late that the job is over: {stays:.3?} seconds"
         ));
     }
     let _step = rig.round("a worker that does not come");
     let stay = stay(&rig, "--workers=3").await;
     rig.check(
         stay >= GRACE_MAX,
-        &format!("--- it stayed for {stay:.3} seconds only, and one had not come"),
+        &format!("--- the coordinator exited after only {stay:.3} seconds, although a worker had not connected"),
     );
     rig.passed();
 }

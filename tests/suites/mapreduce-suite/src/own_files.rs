@@ -58,7 +58,7 @@ fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
     let mut now = files(rig);
     for (name, contents) in own {
         let is_same = now.remove(name).is_some_and(|found| found == *contents);
-        rig.check(is_same, &format!("--- {name} was there before the job, and is not as it was"));
+        rig.check(is_same, &format!("--- {name} existed before the job, and has been changed"));
     }
     let left: Vec<String> = rig
         .names()
@@ -184,7 +184,7 @@ async fn kept_results(sim: Sim) {
             let _step = rig.round(format!("{way}; {program}"));
             rig.end_well([rig.start("mrsequential", &["wc", &one])]).await;
             let shell = Command::new("sh").args(["-c", way]).current_dir(rig.folder()).status();
-            rig.check(shell.is_ok_and(|status| status.success()), "--- the shell cannot do that");
+            rig.check(shell.is_ok_and(|status| status.success()), "--- the shell command failed");
             let job = if program == "mrsequential" {
                 vec![rig.start_in(&kept, program, &["wc", &two])]
             } else {

@@ -23,14 +23,14 @@ use tokio::{
 
 use super::{
     panics::Listener,
-    started::{Place, Started},
+    started::{ProcessHandle, ProcessList},
 };
 
 /// A process that is killed when this is dropped. Its output goes to a file. If it panics, the test
 /// fails immediately.
 pub struct Process {
     child: Child,
-    place: Place,
+    place: ProcessHandle,
     /// The task that reads standard error. It ends when the stream closes.
     listener: Option<JoinHandle<()>>,
     pid: i32,
@@ -45,7 +45,7 @@ impl Process {
         folder: &Path,
         (log, journal): (PathBuf, Option<PathBuf>),
         numbered: Option<(&str, usize)>,
-        started: &Started,
+        started: &ProcessList,
     ) -> Self {
         let output = File::create(&log).expect("the log can be written");
         let mut command = Command::new(program);
@@ -128,7 +128,7 @@ fn set(command: &mut Command, name: &str, value: Option<&OsStr>) {
 
 /// Copies a process's standard error to its log. A panic fails the test at once, because it may
 /// leave other processes waiting forever.
-async fn listen(stderr: ChildStderr, mut log: File, sim: Sim, place: Place) {
+async fn listen(stderr: ChildStderr, mut log: File, sim: Sim, place: ProcessHandle) {
     let mut lines = BufReader::new(stderr);
     let (mut line, mut listener) = (Vec::new(), Listener::default());
     while lines.read_until(b'\n', &mut line).await.is_ok_and(|length| length > 0) {

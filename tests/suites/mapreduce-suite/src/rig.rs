@@ -19,13 +19,13 @@ use tempfile::TempDir;
 use super::{
     interface::{COORDINATOR, SEQUENTIAL, WORKER},
     process::Process,
-    started::Started,
+    started::ProcessList,
 };
 
 /// In the course's script, workers start this long after the coordinator.
 const HEAD_START: Duration = Duration::from_secs(1);
 /// The polling interval when waiting for another process to do something.
-const LOOK_INTERVAL: Duration = Duration::from_millis(2);
+const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The path of the course's books, relative to the workspace.
 const BOOKS: &str = "../shared/corpus";
 const SEED: u64 = 6824;
@@ -42,7 +42,7 @@ pub struct Rig {
     pub files: Vec<String>,
     /// Whether they are the course's books, whose answers are known.
     pub real_books: bool,
-    started: Started,
+    started: ProcessList,
 }
 
 impl Rig {
@@ -64,7 +64,7 @@ impl Rig {
         if prints_script_lines(sim) {
             sim.begin(&format!("*** Starting {name} test."));
         }
-        let started = Started::default();
+        let started = ProcessList::default();
         let (reported, clock) = (started.clone(), sim.clone());
         sim.report_servers_by(move || reported.report(&clock));
         let counted = started.clone();
@@ -284,7 +284,7 @@ impl Rig {
         let step = self.sim.step(format!("waiting until {what}"));
         async move {
             while !condition() {
-                tokio::time::sleep(LOOK_INTERVAL).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
             drop(step);
         }
@@ -385,9 +385,9 @@ pub(super) fn first_difference(merged: &[String], correct: &[String]) -> String 
             format!("the output has `{found}`, and should have `{wanted}`")
         }
         (Some(found), Some(wanted)) if found < wanted => {
-            format!("`{found}` is in the output, and should not be")
+            format!("the output has the unexpected line `{found}`")
         }
-        (Some(found), None) => format!("`{found}` is in the output, and should not be"),
+        (Some(found), None) => format!("the output has the unexpected line `{found}`"),
         (_, Some(wanted)) => format!("`{wanted}` is missing in the output"),
         (None, None) => "none".into(),
     };
@@ -405,7 +405,7 @@ fn other_file_system() -> Option<TempDir> {
 
 /// Returns the directory of the lab's programs, which are next to the current executable.
 fn programs() -> PathBuf {
-    let own = env::current_exe().expect("a program knows where it is");
+    let own = env::current_exe().expect("the path of the executable is available");
     own.parent().expect("a program is in a folder").to_owned()
 }
 

@@ -31,11 +31,11 @@ async fn known_answers(sim: Sim) {
         let first = ["A 509", "ABOUT 2", "ACT 8", "ACTRESS 1", "ACTUAL 8", "ADLER 1"];
         rig.check(
             counts.len() == 22_107 && counts.starts_with(&first.map(str::to_owned)),
-            "--- the words are others",
+            "--- the set of words is wrong",
         );
         rig.check(
             counts.last().is_some_and(|line| line == "zithers 1"),
-            "--- the last word is another",
+            "--- the last word is wrong",
         );
         for line in ["the 29748", "and 23612", "to 16079"] {
             rig.check(
@@ -44,7 +44,7 @@ async fn known_answers(sim: Sim) {
             );
         }
         let numbers = counts.iter().filter_map(|line| line.split(' ').nth(1)?.parse::<u64>().ok());
-        rig.check(numbers.sum::<u64>() == 623_948, "--- the sum of all counts is another");
+        rig.check(numbers.sum::<u64>() == 623_948, "--- the sum of all counts is wrong");
         let sizes = run(&rig, "wc", 1).await;
         rig.check(
             sizes == [2190, 2177, 2173, 2215, 2233, 2209, 2248, 2194, 2251, 2217],

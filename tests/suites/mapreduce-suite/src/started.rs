@@ -14,11 +14,11 @@ use simulator::{Lock, Sim};
 use super::{
     interface::{COORDINATOR, WORKER},
     panics,
-    work::Work,
+    work::JobProgress,
 };
 
 /// The maximum number of characters shown of a process's last message.
-const LAST_WORDS_MAX: usize = 200;
+const OUTPUT_TAIL_MAX: usize = 200;
 /// The maximum number of lines of one kind that are printed. The rest are only counted.
 const LINES_MAX: usize = 12;
 /// The prefix of the programs' error messages.
@@ -26,9 +26,9 @@ const COMPLAINT: &str = "error: ";
 
 /// The list of processes. Clones share the same list.
 #[derive(Clone, Default)]
-pub(super) struct Started(Arc<Lock<Vec<One>>>);
+pub(super) struct ProcessList(Arc<Lock<Vec<ProcessRecord>>>);
 
-struct One {
+struct ProcessRecord {
     program: String,
     pid: i32,
     log: PathBuf,
@@ -50,12 +50,12 @@ enum End {
 
 /// A handle to one process in the list.
 #[derive(Clone)]
-pub(super) struct Place {
-    list: Started,
+pub(super) struct ProcessHandle {
+    list: ProcessList,
     index: usize,
 }
 
-impl Place {
+impl ProcessHandle {
     /// Records that the process exited by itself.
     pub(super) fn ended(&self, status: ExitStatus) {
         self.set(if status.success() { End::Settled } else { End::Bad(status) });
@@ -76,7 +76,7 @@ impl Place {
     }
 }
 
-impl Started {
+impl ProcessList {
     /// Returns how many processes have been started.
     pub(super) fn count(&self) -> usize {
         self.0.lock().len()
@@ -89,9 +89,9 @@ impl Started {
         pid: i32,
         log: PathBuf,
         journal: Option<PathBuf>,
-    ) -> Place {
+    ) -> ProcessHandle {
         let mut list = self.0.lock();
-        list.push(One {
+        list.push(ProcessRecord {
             program: program.to_owned(),
             pid,
             log,
@@ -99,7 +99,7 @@ impl Started {
             end: End::Unknown,
             is_silent: false,
         });
-        Place { list: self.clone(), index: list.len() - 1 }
+        ProcessHandle { list: self.clone(), index: list.len() - 1 }
     }
 
     /// Forgets the processes that have exited, because earlier rounds are irrelevant when a later
@@ -114,7 +114,7 @@ impl Started {
     /// Returns the rule that this round's coordinator has broken, if any.
     pub(super) fn broken_rule(&self) -> Option<String> {
         let journals = self.journals();
-        journals.iter().find_map(|entries| Work::new(entries)?.broken_rule())
+        journals.iter().find_map(|entries| JobProgress::new(entries)?.broken_rule())
     }
 
     /// Returns the error messages of failed programs, without duplicates.
@@ -142,11 +142,11 @@ impl Started {
         let began = since_1970 - now;
         let mut lines = Vec::new();
         for entries in self.journals() {
-            let Some(work) = Work::new(&entries) else { continue };
+            let Some(work) = JobProgress::new(&entries) else { continue };
             lines.extend(work.broken_rule());
             lines.extend(shortened(work.state(|at| at - began, now)));
         }
-        let said = self.0.lock().iter().filter_map(One::last_words).collect();
+        let said = self.0.lock().iter().filter_map(ProcessRecord::output_tail).collect();
         lines.extend(shortened(said));
         lines
     }
@@ -155,15 +155,16 @@ impl Started {
     /// ending.
     pub(super) fn progress(&self) -> String {
         let journals = self.journals();
-        let works: Vec<Work<'_>> =
-            journals.iter().filter_map(|entries| Work::new(entries)).collect();
+        let works: Vec<JobProgress<'_>> =
+            journals.iter().filter_map(|entries| JobProgress::new(entries)).collect();
         if let Some(work) = works.iter().find(|work| !work.is_done()) {
             return work.counts();
         }
         let list = self.0.lock();
         let left = |program: &str| {
-            let is_left =
-                |one: &&One| one.program == program && one.end == End::Unknown && !one.is_silent;
+            let is_left = |one: &&ProcessRecord| {
+                one.program == program && one.end == End::Unknown && !one.is_silent
+            };
             list.iter().filter(is_left).count()
         };
         // A coordinator of another design writes no journal, but it exits when all tasks are done.
@@ -182,8 +183,8 @@ impl Started {
     }
 }
 
-impl One {
-    fn last_words(&self) -> Option<String> {
+impl ProcessRecord {
+    fn output_tail(&self) -> Option<String> {
         let how = match self.end {
             End::Settled => return None,
             End::Unknown => String::new(),
@@ -192,16 +193,16 @@ impl One {
         let text = fs::read_to_string(&self.log).ok()?;
         let last = match panics::in_log(&text) {
             Some(panic) => format!("panicked at {}:{}", panic.file, panic.line),
-            None => last_words(&text).unwrap_or("(has said nothing)").to_owned(),
+            None => output_tail(&text).unwrap_or("(has said nothing)").to_owned(),
         };
-        let last = last.chars().take(LAST_WORDS_MAX).collect::<String>();
+        let last = last.chars().take(OUTPUT_TAIL_MAX).collect::<String>();
         Some(format!("{} {}{how}: {last}", self.program, self.pid))
     }
 }
 
 /// Returns a program's last error message, or else its last line. The lines after an error message
 /// are only advice.
-fn last_words(text: &str) -> Option<&str> {
+fn output_tail(text: &str) -> Option<&str> {
     text.lines().rfind(|line| line.starts_with(COMPLAINT)).or(text.lines().last())
 }
 

@@ -9,14 +9,14 @@ use mapreduce::{
 };
 
 /// A job, read from its coordinator's journal.
-pub(super) struct Work<'a> {
+pub(super) struct JobProgress<'a> {
     entries: &'a [Entry],
     maps: u32,
     reduces: u32,
     done_before: &'a [Task],
 }
 
-impl<'a> Work<'a> {
+impl<'a> JobProgress<'a> {
     /// Returns `None` if the coordinator has not started.
     pub(super) fn new(entries: &'a [Entry]) -> Option<Self> {
         let (start, maps, reduces, done_before) =
@@ -140,8 +140,9 @@ mod tests {
     fn a_reduce_before_its_maps_is_named() {
         let (map, reduce) = (Task::Map(0), Task::Reduce(0));
         let early = entries(&[(101.0, 7, Event::Reported(map)), (102.0, 7, Event::Given(reduce))]);
-        let rule =
-            Work::new(&early).and_then(|work| work.broken_rule()).expect("a rule was broken");
+        let rule = JobProgress::new(&early)
+            .and_then(|work| work.broken_rule())
+            .expect("a rule was broken");
         assert!(
             rule.starts_with("reduce task 0 was given out before map task 1 was done"),
             "{rule}"
@@ -149,16 +150,16 @@ mod tests {
         let last = (101.5, 7, Event::Reported(Task::Map(1)));
         let right =
             entries(&[(101.0, 7, Event::Reported(map)), last, (102.0, 7, Event::Given(reduce))]);
-        assert_eq!(Work::new(&right).and_then(|work| work.broken_rule()), None);
+        assert_eq!(JobProgress::new(&right).and_then(|work| work.broken_rule()), None);
     }
 
     #[test]
-    fn a_task_that_nobody_has_is_named() {
+    fn an_unassigned_task_is_named() {
         let map = Task::Map(1);
         let described = |end: Option<(f64, u32, Event)>| {
             let given = (103.25, 7, Event::Given(map));
             let entries = entries(&[vec![given], end.into_iter().collect()].concat());
-            Work::new(&entries).expect("it began").state(|at| at - 99.0, 120.0)
+            JobProgress::new(&entries).expect("it began").state(|at| at - 99.0, 120.0)
         };
         let dead = described(Some((103.5, 7, Event::Left)));
         let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; nobody was given it again, for 115.5 s now";

@@ -94,7 +94,9 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     let (index, term, accepted) = cfg.start_on(leader, 20).expect("the leader is alive");
     sim.check(
         accepted,
-        format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"),
+        format!(
+            "leader rejected Start()\nserver {leader} was the leader, but is not in term {term}"
+        ),
     );
     let details = format!(
         "server {leader}, leader of term {term}, with one committed entry, gave index {index}"
@@ -111,10 +113,12 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     let (index2, term2, accepted) = cfg.start_on(leader2, 30).expect("the leader is alive");
     sim.check(
         accepted,
-        format!("leader2 rejected Start()\nserver {leader2} led, and does not in term {term2}"),
+        format!(
+            "leader2 rejected Start()\nserver {leader2} was the leader, but is not in term {term2}"
+        ),
     );
     let details =
-        format!("server {leader2}, leader of term {term2}, gave it; expected index 2 or 3");
+        format!("server {leader2}, leader of term {term2}, returned this index; expected 2 or 3");
     sim.check((2..=3).contains(&index2), format!("unexpected index {index2}\n{details}"));
     cfg.one(1000, servers, true).await;
     cfg.end("");
@@ -156,7 +160,7 @@ async fn concurrent_attempt(cfg: &Config) -> Option<()> {
     });
     let outcomes = futures::future::join_all(tasks).await;
     let indices: Vec<Index> =
-        outcomes.into_iter().filter_map(|o| o.expect("the task ends well")).collect();
+        outcomes.into_iter().filter_map(|o| o.expect("the task does not panic")).collect();
     if (0..3).any(|i| cfg.alive(i).get_state().0 != term) {
         return None;
     }
@@ -294,8 +298,9 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
             Waited::Committed(got) => {
                 let expected = Value::Int(command);
                 let index = start_index + i;
-                let details =
-                    format!("server {leader}, leader of term {term}, gave {expected} this index");
+                let details = format!(
+                    "server {leader}, leader of term {term}, returned this index for {expected}"
+                );
                 cfg.sim().check(
                     got == expected,
                     format!("wrong value {got} for index {index}, expected {expected}\n{details}"),

@@ -86,7 +86,7 @@ pub(super) async fn apply_and_snapshot(
         match outcome {
             Ok(None) => {}
             Ok(Some((index, snapshot))) if pace.before_snapshot == 0 => {
-                raft.snapshot(index, snapshot)
+                raft.snapshot(index, snapshot);
             }
             Ok(Some((index, snapshot))) => {
                 let late = snapshot_late(config.clone(), raft.clone(), index, snapshot, pace);
@@ -152,7 +152,7 @@ fn record_in_order(
     let expected = logs.last_applied[server] + 1;
     if index != expected {
         let empty =
-            ": its service has no snapshot, neither from Raft nor, at its start, from storage";
+            ": its service has received no snapshot, either from Raft or from storage at its start";
         let empty = if expected == 1 && index >= interval { empty } else { "" };
         return Err(format!(
             "server {server} apply out of order, expected index {expected}, got {index}{empty}"

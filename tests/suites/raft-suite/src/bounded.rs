@@ -19,10 +19,10 @@ use super::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2A" World "TestWorldElection2A" election_2a "Test (2A): a bounded scenario, from the first election on";
-    "2A" World "TestWorldPair2A" pair_2a "Test (2A): a bounded scenario, where two of three must do";
+    "2A" World "TestWorldPair2A" pair_2a "Test (2A): a bounded scenario, where only two of three servers are up";
     "2B" World "TestWorldAppend2B" append_2b "Test (2B): a bounded scenario, with some commands";
-    "2B" World "TestWorldDivergent2B" divergent_2b "Test (2B): a bounded scenario, where two logs have parted";
-    "2B" World "TestWorldPair2B" pair_2b "Test (2B): a bounded scenario, where two of three must do";
+    "2B" World "TestWorldDivergent2B" divergent_2b "Test (2B): a bounded scenario, where two logs have diverged";
+    "2B" World "TestWorldPair2B" pair_2b "Test (2B): a bounded scenario, where only two of three servers are up";
     "2C" World "TestWorldVotes2C" votes_2c "Test (2C): a bounded scenario, where voters crash";
     "2C" World "TestWorldCrashes2C" crashes_2c "Test (2C): a bounded scenario, where all servers crash";
     "2D" World "TestWorldSnapshots2D" snapshots_2d "Test (2D): a bounded scenario, with a snapshot for a server that was away";
@@ -90,13 +90,13 @@ async fn append_2b(sim: Sim) {
 /// reconnects.
 async fn divergent_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
-    part_two_logs(&cfg).await;
+    make_logs_diverge(&cfg).await;
     sim.allow_faults(AllowedFaults::Network);
     commands_and_more(&cfg, || ()).await;
     cfg.must_agree().await;
 }
 
-async fn part_two_logs(cfg: &Config) {
+async fn make_logs_diverge(cfg: &Config) {
     cfg.one(cfg.big(), SERVERS, true).await;
     let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(old);
@@ -214,7 +214,7 @@ impl Config {
                 return;
             }
             if self.sim().now() > until {
-                let message = "there are no more faults, but not one leader and one term: each server's term, and whether it leads";
+                let message = "the faults have ended, but the servers do not agree on one leader and term; (term, is leader) of each server";
                 self.sim().fail(format!("{message}: {states:?}"));
             }
             self.sleep_ms(20).await;

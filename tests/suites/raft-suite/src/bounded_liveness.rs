@@ -18,9 +18,9 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" World "TestWorldDeposed2A" deposed_2a "Test (2A): a bounded scenario, where a new leader hears of an old one";
-    "2B" World "TestWorldBusy2B" busy_2b "Test (2B): a bounded scenario, where nothing is wrong";
-    "2D" World "TestWorldLag2D" lag_2d "Test (2D): a bounded scenario, where answers speak of an old snapshot";
+    "2A" World "TestWorldDeposed2A" deposed_2a "Test (2A): a bounded scenario, where a new leader gets late messages";
+    "2B" World "TestWorldBusy2B" busy_2b "Test (2B): a bounded scenario, where a busy leader must stay in office";
+    "2D" World "TestWorldLag2D" lag_2d "Test (2D): a bounded scenario, where replies refer to an old snapshot";
 };
 
 /// Longer than the heartbeat interval of a leader that sends the maximum of ten per second.
@@ -51,8 +51,7 @@ async fn deposed_2a(sim: Sim) {
 fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
     let (now, leads) = cfg.alive(leader).get_state();
     let message = format!(
-        "server {leader} no longer leads term {term}, and there is no newer one (§5.1): nothing has happened but that late messages of an earlier \
-         term have arrived"
+        "server {leader} no longer leads term {term}, and there is no newer one (§5.1): the only event was the arrival of late messages from an earlier term"
     );
     cfg.sim().check(now != term || leads, message);
     now != term
@@ -80,8 +79,8 @@ async fn busy_2b(sim: Sim) {
     let late = (leader + 1) % SERVERS;
     if stays(&cfg, leader, late, 2 * LATE, false).await {
         let message = format!(
-            "server {leader} led term {term}, and does not any more: while it gets commands, server {late}, whose answers are late, does not hear \
-             from it (§5.2), though it does while there are none"
+            "server {leader} is no longer the leader of term {term}: server {late}, whose replies are delayed, \
+             gets heartbeats from an idle leader, but not while commands arrive (§5.2)"
         );
         sim.check(stays(&cfg, leader, late, LATE, true).await, message);
     }

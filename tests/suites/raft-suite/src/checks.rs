@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::{config::Config, logs::Value};
 
-type Place = &'static Location<'static>;
+type SourceLocation = &'static Location<'static>;
 
 /// What [`Config::wait`] found.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -26,12 +26,13 @@ pub enum Waited {
 }
 
 /// The failure message for an empty solution, or for one that sleeps on the real clock.
-const NOBODY_SPEAKS: &str = "expected one leader, got none\n\
-     no server has sent anything: a task of each must wait for its election timer, and then ask for votes. Only tokio::time knows the test's clock, not \
-     std::time or std::thread::sleep";
+const NO_MESSAGES_SENT: &str = "expected one leader, got none\n\
+     no server has sent anything: each needs a task that waits for its election timer and then \
+     requests votes. Use tokio::time, because std::time and std::thread::sleep ignore the test's \
+     clock";
 
 impl Config {
-    fn fail_at(&self, at: Place, message: impl std::fmt::Display) -> ! {
+    fn fail_at(&self, at: SourceLocation, message: impl std::fmt::Display) -> ! {
         self.sim().fail_at(FailureKind::Check, message, at)
     }
 
@@ -49,11 +50,14 @@ impl Config {
                 }
             }
             let silent = config.net().total_count() == 0;
-            config.fail_at(at, if silent { NOBODY_SPEAKS } else { "expected one leader, got none" })
+            config.fail_at(
+                at,
+                if silent { NO_MESSAGES_SENT } else { "expected one leader, got none" },
+            )
         }
     }
 
-    fn leader_now(&self, at: Place) -> Option<usize> {
+    fn leader_now(&self, at: SourceLocation) -> Option<usize> {
         let mut leaders: BTreeMap<Term, Vec<usize>> = BTreeMap::new();
         for (i, (term, is_leader)) in self.connected_states() {
             if is_leader {
@@ -111,7 +115,7 @@ impl Config {
         self.n_committed_at(index, Location::caller())
     }
 
-    fn n_committed_at(&self, index: Index, at: Place) -> (usize, Option<Value>) {
+    fn n_committed_at(&self, index: Index, at: SourceLocation) -> (usize, Option<Value>) {
         let committed = self.logs().committed(index);
         committed.unwrap_or_else(|error| self.fail_at(at, error))
     }
@@ -151,7 +155,7 @@ impl Config {
                     format!("only {count} decided for index {index}; wanted {servers}\n{details}"),
                 );
             }
-            Waited::Committed(value.expect("a counted command is there"))
+            Waited::Committed(value.expect("a command that was counted exists"))
         }
     }
 
@@ -213,12 +217,18 @@ fn attempts(config: &Config, command: &Value, expected: usize, accepted: &[Accep
         if accepted.len() == 1 { "once".to_owned() } else { format!("{} times", accepted.len()) };
     let whereabouts = config.logs().whereabouts(*index);
     format!(
-        "accepted {times}, at last by server {by} as the leader of term {term}, for index {index}\n\
+        "accepted {times}, most recently by server {by} as the leader of term {term}, for index {index}\n\
          {expected} servers must deliver {command} there; {whereabouts}"
     )
 }
 
-async fn one(config: Config, command: Value, expected: usize, retry: bool, at: Place) -> Index {
+async fn one(
+    config: Config,
+    command: Value,
+    expected: usize,
+    retry: bool,
+    at: SourceLocation,
+) -> Index {
     let _step = config.sim().step_at(format!("one({command}, {expected} servers)"), at);
     let start = Instant::now();
     let mut server = 0;

@@ -35,7 +35,7 @@ impl Submitters {
         self.stop.store(true, Ordering::Release);
         let mut seen = Vec::new();
         for client in self.clients {
-            seen.extend(client.await.expect("the client ends well"));
+            seen.extend(client.await.expect("the client does not panic"));
         }
         seen
     }
@@ -77,7 +77,7 @@ async fn watch(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
 impl Config {
     /// An alias of [`Config::random_faults`], which students' own tests may use.
     #[doc(hidden)]
-    pub async fn accidents(&self, rounds: usize) {
+    pub async fn inject_random_faults(&self, rounds: usize) {
         self.random_faults(rounds).await;
     }
 

@@ -187,7 +187,7 @@ impl Config {
     /// Returns the network's name for the end from `i` to `j`. Server `i` must have been started.
     #[track_caller]
     pub fn end_of(&self, i: usize, j: usize) -> String {
-        let never = || self.sim().fail(format!("server {i} has never lived"));
+        let never = || self.sim().fail(format!("server {i} has never been started"));
         self.shared.cluster.end(i % self.servers(), j % self.servers()).unwrap_or_else(never)
     }
 
@@ -197,7 +197,7 @@ impl Config {
     pub fn needs_storage(&self) {
         if self.shared.cluster.persisters().iter().all(|persister| persister.raft_state_size() == 0)
         {
-            self.sim().skip("its servers crash, and save nothing yet: that is Lab 2C");
+            self.sim().skip("this test crashes servers, so it needs the persistence of Lab 2C");
         }
     }
 

@@ -1,4 +1,5 @@
-//! Tests that fail on purpose, because a server does. Each is run by its exact name only, by the tests of `lab`.
+//! Tests that fail on purpose because of a faulty server. The tests of `lab` run them by their
+//! exact names.
 
 use std::{future, time::Duration};
 
@@ -36,7 +37,8 @@ fn alone(net: &Network, name: &str, me: usize, count: usize) -> (Raft, ApplyRece
     (tasks::on_behalf_of(name, || Raft::make(peers, me, Persister::new(), sender)), receiver)
 }
 
-/// A request for a service that its receiver does not offer: it panics in the network, where no line of a lab is in sight.
+/// Requests a service that the receiver does not offer. The panic happens inside the network, so
+/// its backtrace contains no line of a lab.
 async fn no_service_2a(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();

@@ -1,5 +1,5 @@
-//! Tests that fail on purpose, though no server does: their failure messages must be understood. Each is run by its exact name only,
-//! by the tests of `lab`.
+//! Tests that fail on purpose although the servers are correct, to show the failure messages. The
+//! tests of `lab` run them by their exact names.
 
 use simulator::{Case, Sim, cases};
 

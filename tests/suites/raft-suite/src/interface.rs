@@ -1,9 +1,10 @@
-//! All that the tests of Lab 2 need of a solution: the course's interface, in Rust's names. The crate `raft` offers it as methods of its `Raft`, with
-//! the types `Index` and `Term` (`u64`), `ServerId` (`usize`), and `RaftEnd`, a `labrpc::ClientEnd<Request, Response>` of its own
-//! `#[tarpc::service]` trait. How it is built inside is nobody's business.
+//! The interface that the tests of Lab 2 require: the course's, with Rust's names. The design is up
+//! to the solution.
 //!
-//! Three files are given: `persister.rs`, `apply.rs` and `status.rs`. What else a solution may show of itself is in the crate `cluster`,
-//! `views.rs`.
+//! The crate `raft` provides these methods on its type `Raft`. It also defines `Index` and `Term`
+//! (`u64`), `ServerId` (`usize`), and `RaftEnd`, which is a `labrpc::ClientEnd<Request, Response>`
+//! for its own `#[tarpc::service]` trait. The persister, the apply channel and `Status` are given.
+//! `cluster::views` lists the optional methods.
 
 #![deny(unconditional_recursion)]
 

@@ -154,14 +154,14 @@ impl Logs {
         if known != bytes {
             let (one, other) = (known.len(), bytes.len());
             return Err(format!(
-                "server {server}: another snapshot up to index {index} ({other} bytes) than there was before ({one} bytes)"
+                "server {server}: its snapshot up to index {index} ({other} bytes) differs from an earlier one ({one} bytes)"
             ));
         }
         if let (Some(one), Some(other)) = (*known_term, term)
             && one != other
         {
             return Err(format!(
-                "server {server}: the snapshot up to index {index} came with term {other}, and before with term {one}"
+                "server {server}: the snapshot up to index {index} has term {other}, but an earlier one had term {one}"
             ));
         }
         *known_term = known_term.or(term);

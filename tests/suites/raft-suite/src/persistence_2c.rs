@@ -161,7 +161,7 @@ pub(crate) async fn unreliable_agree_2c(sim: Sim) {
     }
     cfg.net().reliable(true);
     for task in tasks {
-        task.await.expect("the task ends well");
+        task.await.expect("the task does not panic");
     }
     cfg.one(100, servers, true).await;
     cfg.end("");
@@ -232,8 +232,8 @@ async fn churn(sim: Sim, reliable: bool) {
     if let Some(value) = seen.into_iter().find(|value| !really.contains(value)) {
         let there = cfg.logs().places_of(&value);
         sim.fail(format!(
-            "didn't find a value: {value}\na client saw it committed, and it is not among entries 1 to {last}, which all servers have \
-             delivered since; it was delivered {there}"
+            "didn't find a value: {value}\na client saw it committed, but it is not among entries 1 to {last}, \
+             which all servers have delivered since; it was delivered {there}"
         ));
     }
     cfg.end("");

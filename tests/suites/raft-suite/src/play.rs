@@ -57,7 +57,7 @@ async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
 fn start(cfg: &Config, call: &str) {
     let Some(command) = call.strip_prefix("start ") else {
         cfg.sim().fail(format!(
-            "a client of Lab 2 calls `start a`, or `start a on 0`, and not `{call}`"
+            "expected a call such as `start a` or `start a on 0`, but found `{call}`"
         ));
     };
     let (command, only) = match command.rsplit_once(" on ") {

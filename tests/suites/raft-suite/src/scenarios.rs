@@ -12,7 +12,7 @@ use simulator::{Case, Sim, cases};
 use super::{config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Scenario "ScenarioCommitPrefix" commit_prefix "Scenario: a commit is that of all entries before it";
+    "2B" Scenario "ScenarioCommitPrefix" commit_prefix "Scenario: committing an entry commits all earlier ones";
     "2C" Scenario "ScenarioCrashAfterCommit" crash_after_commit "Scenario: a leader commits and crashes";
 };
 
@@ -58,7 +58,7 @@ async fn crash_after_commit(sim: Sim) {
     let knowing: Vec<usize> = [a, b].into_iter().filter(|&i| commits(i)).collect();
     cfg.crash(leader);
     sim.scene(format!(
-        "it commits index {index}, which {a} and {b} have stored, and crashes; others that know of the commit: {knowing:?}"
+        "it commits index {index}, which {a} and {b} have stored, and crashes; other servers that know of the commit: {knowing:?}"
     ));
 
     cfg.disconnect(b);
@@ -70,7 +70,7 @@ async fn crash_after_commit(sim: Sim) {
         format!("server {next} leads term {next_term} and lacks the committed index {index}"),
     );
     sim.scene(format!(
-        "{a} is elected in term {next_term}: {c} and {d} cannot win, nor {a} without their votes"
+        "{a} is elected in term {next_term}: {c} and {d} cannot win, and {a} needs their votes"
     ));
     let latest = cfg.one(300, 3, true).await;
     must_be_committed(&cfg, index..=index, &[200], 3);
@@ -132,7 +132,7 @@ async fn commit_prefix(sim: Sim) {
     ));
 
     let (own, _) = accepted(&cfg, leader, 500);
-    sim.check(own == last + 1, format!("the new command stands at index {own}, not {}", last + 1));
+    sim.check(own == last + 1, format!("the new command is at index {own}, not {}", last + 1));
     sim.scene(format!("{leader} gets one command: index {own} of its own term {term}"));
     cfg.wait(own, 3, None).await;
     must_be_committed(&cfg, first..=own, &[201, 202, 203, 500], 3);
@@ -144,7 +144,7 @@ async fn commit_prefix(sim: Sim) {
     cfg.one(600, 5, true).await;
     must_be_committed(&cfg, first..=own, &[201, 202, 203, 500], 5);
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Submits three commands that reach only the leader and one follower, too few to commit them.
@@ -157,7 +157,7 @@ async fn three_uncommitted(cfg: &Config, leader: usize, follower: usize) -> Rang
         let (count, _) = cfg.n_committed(index);
         cfg.sim().check(
             count == 0,
-            format!("index {index} is committed, and two servers of five have it"),
+            format!("index {index} is committed although only two of five servers have it"),
         );
     }
     indices[0]..=indices[2]

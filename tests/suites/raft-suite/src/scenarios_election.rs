@@ -57,18 +57,20 @@ async fn two_leaders(sim: Sim) {
         format!("server {old}, all alone, has committed index {commit_index}"),
     );
     sim.scene(format!(
-        "both take a command for index {index}; the four commit theirs, {old} commits nothing"
+        "both accept a command for index {index}; the four commit theirs, {old} commits nothing"
     ));
 
     cfg.connect(old);
     let steps_down = || cfg.alive(old).get_state().ne(&(old_term, true)).then_some(());
     cfg.eventually("the old leader steps down", steps_down).await;
-    sim.scene(format!("the network is whole again: {old} hears of term {new_term} and steps down"));
+    sim.scene(format!("the partition heals: {old} learns of term {new_term} and steps down"));
     cfg.one(400, 5, true).await;
     must_be_committed(&cfg, index..=index, &[300], 5);
-    sim.scene(format!("at index {index}, {old} has the others' command now, and its own is gone"));
+    sim.scene(format!(
+        "at index {index}, {old} has replaced its own command with that of the new leader"
+    ));
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
 #[track_caller]
@@ -88,15 +90,20 @@ async fn cut_off_candidate(sim: Sim) {
     let net = sim.network_always_with(Latency::Slow);
     let cfg = Config::on(&sim, net, 3, true, false).begun();
     let watch = cfg.watch_election_safety();
-    repeat_until_seen(&cfg, "a vote is not needed", async |cfg| not_needed(cfg).await).await;
+    repeat_until_seen(&cfg, "a vote is not needed", async |cfg| lost_vote_is_not_needed(cfg).await)
+        .await;
     repeat_until_seen(&cfg, "the candidate loses a vote it needs", async |cfg| needed(cfg).await)
         .await;
-    repeat_until_seen(&cfg, "the vote is on its way already", async |cfg| on_its_way(cfg).await)
-        .await;
-    repeat_until_seen(&cfg, "the vote comes in a later term", async |cfg| too_late(cfg).await)
-        .await;
+    repeat_until_seen(&cfg, "the vote is on its way already", async |cfg| {
+        vote_is_in_flight(cfg).await
+    })
+    .await;
+    repeat_until_seen(&cfg, "the vote comes in a later term", async |cfg| {
+        vote_arrives_too_late(cfg).await
+    })
+    .await;
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Repeats `play` until an election produces the wanted case.
@@ -117,7 +124,7 @@ async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config)
 /// Restarts all servers. The candidate loses its connection to one voter, and wins with the other's
 /// vote. Returns whether this happened, because the votes may be split or may all be cast before
 /// the test looks.
-async fn not_needed(cfg: &Config) -> bool {
+async fn lost_vote_is_not_needed(cfg: &Config) -> bool {
     for i in 0..3 {
         cfg.start_server(i);
         cfg.connect(i);
@@ -165,18 +172,18 @@ async fn needed(cfg: &Config) -> bool {
     ));
     must_not_lead_after(cfg, candidate, 0, Duration::from_millis(1500)).await;
     if !cfg.campaigns_beyond(candidate, term).await {
-        cfg.sim().skip(
-            "this solution begins no term without hope (pre-vote), so the rest cannot be played",
-        );
+        cfg.sim().skip("this solution uses pre-vote, so the rest of the scenario does not apply");
     }
     let later = cfg.alive(candidate).get_state().0;
-    cfg.sim().scene(format!("needed: it does not win, and has come to term {later} asking nobody"));
+    cfg.sim().scene(format!(
+        "needed: it does not win, and has reached term {later} without contacting any server"
+    ));
     true
 }
 
 /// Cuts off the leader, and then the candidate while the one vote that it needs is in flight. The
 /// candidate becomes leader, but no other server learns of it.
-async fn on_its_way(cfg: &Config) -> bool {
+async fn vote_is_in_flight(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
     let over = || {
         status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term))
@@ -210,14 +217,14 @@ async fn on_its_way(cfg: &Config) -> bool {
     must_be_committed(cfg, index..=index, &[300], 2);
     must_not_lead_after(cfg, candidate, term, Duration::from_millis(500)).await;
     cfg.sim().scene(format!(
-        "{other} is elected in term {later} and commits index {index}: {candidate} could harm nobody"
+        "{other} is elected in term {later} and commits index {index}: the isolated {candidate} did no harm"
     ));
     true
 }
 
-/// Like `on_its_way`, but the vote arrives after the candidate has started another term, in which
+/// Like `vote_is_in_flight`, but the vote arrives after the candidate has started another term, in which
 /// it does not count. Returns whether this happened.
-async fn too_late(cfg: &Config) -> bool {
+async fn vote_arrives_too_late(cfg: &Config) -> bool {
     cfg.net().long_reordering(true);
     let election = election_of_two(cfg).await;
     let Some((candidate, voter, term)) = election else { return false };
@@ -245,7 +252,7 @@ async fn too_late(cfg: &Config) -> bool {
     ));
     must_not_lead_after(cfg, candidate, term, LONGEST_REPLY).await;
     cfg.sim().scene(format!(
-        "too late: the vote of term {term} counts in no other, and {candidate} does not lead"
+        "too late: the vote counts only in term {term}, and {candidate} does not lead"
     ));
     true
 }

@@ -20,35 +20,35 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How a server is removed while the others continue.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Away {
+enum Removal {
     Never,
     Disconnected,
     Crashed,
 }
 
 pub(crate) async fn snapshot_basic_2d(sim: Sim) {
-    snapshots(sim, Away::Never, true).await;
+    snapshots(sim, Removal::Never, true).await;
 }
 
 pub(crate) async fn snapshot_install_2d(sim: Sim) {
-    snapshots(sim, Away::Disconnected, true).await;
+    snapshots(sim, Removal::Disconnected, true).await;
 }
 
 pub(crate) async fn snapshot_install_unreliable_2d(sim: Sim) {
-    snapshots(sim, Away::Disconnected, false).await;
+    snapshots(sim, Removal::Disconnected, false).await;
 }
 
 pub(crate) async fn snapshot_install_crash_2d(sim: Sim) {
-    snapshots(sim, Away::Crashed, true).await;
+    snapshots(sim, Removal::Crashed, true).await;
 }
 
 pub(crate) async fn snapshot_install_un_crash_2d(sim: Sim) {
-    snapshots(sim, Away::Crashed, false).await;
+    snapshots(sim, Removal::Crashed, false).await;
 }
 
 /// Goal: logs are trimmed, lagging servers get snapshots, nothing is lost or repeated.
 /// Method: thirty rounds of entries while one server, in every third round the leader, is away.
-async fn snapshots(sim: Sim, away: Away, reliable: bool) {
+async fn snapshots(sim: Sim, removal: Removal, reliable: bool) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, reliable, true).begun();
     cfg.one(cfg.big(), servers, true).await;
@@ -58,40 +58,40 @@ async fn snapshots(sim: Sim, away: Away, reliable: bool) {
         if i % 3 == 1 {
             std::mem::swap(&mut victim, &mut sender);
         }
-        take_away(&cfg, victim, away).await;
+        remove_server(&cfg, victim, removal).await;
         // This may be enough for a snapshot. If the sender is not the leader, nothing happens.
         for _ in 0..5 + cfg.random(9) {
             cfg.start_on(sender, cfg.big());
         }
         // Let the appliers catch up: all of them in the basic test, so that no follower needs a
         // snapshot.
-        let expected = if away == Away::Never { servers } else { servers - 1 };
+        let expected = if removal == Removal::Never { servers } else { servers - 1 };
         cfg.one(cfg.big(), expected, true).await;
         let size = cfg.log_size();
         let subject = if cfg.is_spring_2026() { "Raft" } else { "log" };
         sim.check(size < MAX_LOG_SIZE, format!("{subject} size too large: {size} bytes"));
-        if bring_back(&cfg, victim, away).await {
+        if restore_server(&cfg, victim, removal).await {
             leader1 = cfg.check_one_leader().await;
         }
     }
     cfg.end("");
 }
 
-async fn take_away(cfg: &Config, victim: usize, away: Away) {
-    match away {
-        Away::Never => return,
-        Away::Disconnected => cfg.disconnect(victim),
-        Away::Crashed => cfg.crash(victim),
+async fn remove_server(cfg: &Config, victim: usize, removal: Removal) {
+    match removal {
+        Removal::Never => return,
+        Removal::Disconnected => cfg.disconnect(victim),
+        Removal::Crashed => cfg.crash(victim),
     }
     cfg.one(cfg.big(), cfg.servers() - 1, true).await;
 }
 
 /// Restores `victim`, and returns whether it had been removed.
-async fn bring_back(cfg: &Config, victim: usize, away: Away) -> bool {
-    match away {
-        Away::Never => return false,
-        Away::Disconnected => {}
-        Away::Crashed => cfg.start_server(victim),
+async fn restore_server(cfg: &Config, victim: usize, removal: Removal) -> bool {
+    match removal {
+        Removal::Never => return false,
+        Removal::Disconnected => {}
+        Removal::Crashed => cfg.start_server(victim),
     }
     // The returned server may need a snapshot.
     cfg.connect(victim);

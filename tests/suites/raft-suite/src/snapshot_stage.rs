@@ -87,9 +87,8 @@ impl Config {
     /// nothing must not count as a pass.
     pub(super) fn must_have_played(&self, scenes: usize) {
         if scenes == 0 {
-            self.sim().skip(
-                "this run has not come to the situation that the test is about; another seed may",
-            );
+            self.sim()
+                .skip("this run did not reach the situation that the test needs; try another seed");
         }
     }
 
@@ -100,7 +99,7 @@ impl Config {
         for (index, value) in committed {
             let (count, found) = self.n_committed(*index);
             let message = format!(
-                "{committer} had committed {value} at index {index}; {count} servers have delivered {found:?} there, and {servers} must"
+                "{committer} had committed {value} at index {index}; {count} servers have delivered {found:?} there, but {servers} must deliver the command"
             );
             self.sim().check(count >= servers && found.as_ref() == Some(value), message);
         }

@@ -5,7 +5,7 @@
 //! find one there. These tests look for such races for about a second, as part of `make test-2B`
 //! and of the default grading policy. They check only safety, never how long a run takes.
 
-#![allow(clippy::disallowed_methods, reason = "threads on the real clock are what this is about")]
+#![allow(clippy::disallowed_methods, reason = "this test needs real threads on the real clock")]
 
 use std::{
     collections::BTreeMap,
@@ -24,7 +24,7 @@ use super::{checks::Waited, config::Config, logs::Value};
 
 pub(super) const CASES: &[Case] = cases! {
     "2B" Threaded on_real_clock "TestThreadedStarts2B" threaded_starts_2b "Test (2B): concurrent Start()s, on threads";
-    "2C" Threaded on_real_clock "TestThreadedCrashes2C" threaded_crashes_2c "Test (2C): Start()s and questions while servers crash, on threads";
+    "2C" Threaded on_real_clock "TestThreadedCrashes2C" threaded_crashes_2c "Test (2C): Start()s and queries while servers crash, on threads";
     "2D" Threaded on_real_clock "TestThreadedSnapshots2D" threaded_snapshots_2d "Test (2D): Start()s and snapshots at the same time, on threads";
 };
 
@@ -38,12 +38,12 @@ type Answer = (Index, Term, Value);
 
 /// A spinning barrier. Waking a sleeping thread takes longer than a call does, so with a blocking
 /// barrier the calls would not overlap.
-struct Gathering {
+struct SpinBarrier {
     threads: usize,
     arrived: AtomicUsize,
 }
 
-impl Gathering {
+impl SpinBarrier {
     /// Waits until every thread has reached the barrier `times` times.
     fn wait(&self, times: usize) {
         self.arrived.fetch_add(1, Ordering::AcqRel);
@@ -59,7 +59,7 @@ impl Gathering {
 /// Makes several threads submit `each` commands each to one server, in lockstep. Returns the
 /// accepted commands.
 async fn start_at_once(cfg: &Config, server: usize, each: usize) -> Vec<Answer> {
-    let gathering = Arc::new(Gathering { threads: threads(), arrived: AtomicUsize::new(0) });
+    let gathering = Arc::new(SpinBarrier { threads: threads(), arrived: AtomicUsize::new(0) });
     let threads: Vec<JoinHandle<Vec<Answer>>> = (0..threads())
         .map(|_| {
             let (cfg, gathering) = (cfg.clone(), gathering.clone());
@@ -78,13 +78,13 @@ async fn start_at_once(cfg: &Config, server: usize, each: usize) -> Vec<Answer> 
         .collect();
     let mut answers = Vec::new();
     for thread in threads {
-        answers.extend(thread.await.expect("a thread ends well"));
+        answers.extend(thread.await.expect("the thread does not panic"));
     }
     answers
 }
 
 /// Checks that no two commands got the same index in the same term.
-fn all_different(cfg: &Config, answers: &[Answer]) {
+fn check_indices_are_unique(cfg: &Config, answers: &[Answer]) {
     let mut places = BTreeMap::new();
     for (index, term, command) in answers {
         if let Some(other) = places.insert((index, term), command) {
@@ -97,7 +97,7 @@ fn all_different(cfg: &Config, answers: &[Answer]) {
 }
 
 /// Checks that each command is at the index that Start returned, unless the term has changed.
-async fn all_in_place(cfg: &Config, server: usize, answers: &[Answer]) {
+async fn check_commands_are_at_their_indices(cfg: &Config, server: usize, answers: &[Answer]) {
     let Some((last, term, _)) = answers.iter().max_by_key(|(index, _, _)| *index) else { return };
     if cfg.wait(*last, cfg.servers(), Some(*term)).await == Waited::MovedOn {
         return;
@@ -105,7 +105,7 @@ async fn all_in_place(cfg: &Config, server: usize, answers: &[Answer]) {
     for (index, at, command) in answers.iter().filter(|(_, at, _)| at == term) {
         let (_, found) = cfg.n_committed(*index);
         let message = format!(
-            "server {server} has returned index {index} in term {at} for {command}; there is {found:?}"
+            "server {server} has returned index {index} in term {at} for {command}, but that entry is {found:?}"
         );
         cfg.sim().check(found.as_ref() == Some(command), message);
     }
@@ -123,9 +123,9 @@ async fn threaded_starts_2b(sim: Sim) {
         cfg.net().reliable(round % 3 > 0);
         let answers = start_at_once(&cfg, leader, 96).await;
         questions.end().await;
-        all_different(&cfg, &answers);
+        check_indices_are_unique(&cfg, &answers);
         cfg.net().reliable(true);
-        all_in_place(&cfg, leader, &answers).await;
+        check_commands_are_at_their_indices(&cfg, leader, &answers).await;
     }
     cfg.end("");
 }
@@ -147,13 +147,13 @@ async fn threaded_crashes_2c(sim: Sim) {
         });
         cfg.crash(round + usize::from(round % 2 == 0));
         cfg.restart(round + 1);
-        all_different(&cfg, &starts.await.expect("the calls return"));
+        check_indices_are_unique(&cfg, &starts.await.expect("the calls return"));
         questions.end().await;
     }
     cfg.heal();
     cfg.one(cfg.big(), 3, true).await;
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Goal: concurrent commands, snapshots and deliveries leave everything in order.
@@ -167,20 +167,20 @@ async fn threaded_snapshots_2d(sim: Sim) {
     for _ in 0..4 {
         let questions = ask_on(&cfg);
         let answers = start_at_once(&cfg, leader, 24).await;
-        all_different(&cfg, &answers);
-        all_in_place(&cfg, leader, &answers).await;
+        check_indices_are_unique(&cfg, &answers);
+        check_commands_are_at_their_indices(&cfg, leader, &answers).await;
         questions.end().await;
     }
     cfg.end("");
 }
 
 /// A thread that calls every query method of every server until it is stopped.
-struct Questions {
+struct QueryThread {
     stop: Arc<AtomicBool>,
     thread: JoinHandle<()>,
 }
 
-fn ask_on(cfg: &Config) -> Questions {
+fn ask_on(cfg: &Config) -> QueryThread {
     let (cfg, stop) = (cfg.clone(), Arc::new(AtomicBool::new(false)));
     let stopped = stop.clone();
     let thread = spawn_blocking(move || {
@@ -194,10 +194,10 @@ fn ask_on(cfg: &Config) -> Questions {
             std::thread::sleep(std::time::Duration::from_micros(200));
         }
     });
-    Questions { stop, thread }
+    QueryThread { stop, thread }
 }
 
-impl Questions {
+impl QueryThread {
     async fn end(self) {
         self.stop.store(true, Ordering::Release);
         self.thread.await.expect("every question is answered");

@@ -63,7 +63,7 @@ impl Config {
                 self.sleep_ms(1).await;
             }
             let message = format!(
-                "no leader within {ELECTED_WITHIN:?} among servers {numbers:?}: none leads the latest term that one of them knows"
+                "no leader within {ELECTED_WITHIN:?} among servers {numbers:?}: their latest term has no leader"
             );
             self.sim().fail_at(FailureKind::Check, message, at)
         }

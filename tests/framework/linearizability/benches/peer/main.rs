@@ -27,7 +27,7 @@ const SHORT: Duration = Duration::from_millis(60);
 
 /// What makes a history wrong.
 #[derive(Clone, Copy)]
-enum Wrong {
+enum Corruption {
     Nothing,
     /// One answer in the middle misses its last character.
     Short,
@@ -38,42 +38,42 @@ enum Wrong {
 struct Row {
     name: String,
     shape: Shape,
-    wrong: Wrong,
+    wrong: Corruption,
 }
 
 fn rows() -> Vec<Row> {
-    let row = |name: &str, shape: Shape, wrong: Wrong| Row { name: name.into(), shape, wrong };
+    let row = |name: &str, shape: Shape, wrong: Corruption| Row { name: name.into(), shape, wrong };
     let shape =
         |clients, operations, keys, lost| Shape { clients, operations, keys, lost, seed: 1 };
     let mut rows = vec![
-        row("hard: 10 clients, 1 key, 10^4", shape(10, 10_000, 1, 0), Wrong::Nothing),
-        row("hard: 50 clients, 10 keys, 10^4", shape(50, 10_000, 10, 0), Wrong::Nothing),
-        row("hard: 50 clients, 1 key, 10^3", shape(50, 1_000, 1, 0), Wrong::Nothing),
-        row("hard: 10 clients, 1 key, 10^5", shape(10, 100_000, 1, 0), Wrong::Nothing),
-        row("hard: 50 clients, 1 key, 10^5", shape(50, 100_000, 1, 0), Wrong::Nothing),
-        row("hard: 50 clients, 10 keys, 10^5", shape(50, 100_000, 10, 0), Wrong::Nothing),
+        row("hard: 10 clients, 1 key, 10^4", shape(10, 10_000, 1, 0), Corruption::Nothing),
+        row("hard: 50 clients, 10 keys, 10^4", shape(50, 10_000, 10, 0), Corruption::Nothing),
+        row("hard: 50 clients, 1 key, 10^3", shape(50, 1_000, 1, 0), Corruption::Nothing),
+        row("hard: 10 clients, 1 key, 10^5", shape(10, 100_000, 1, 0), Corruption::Nothing),
+        row("hard: 50 clients, 1 key, 10^5", shape(50, 100_000, 1, 0), Corruption::Nothing),
+        row("hard: 50 clients, 10 keys, 10^5", shape(50, 100_000, 10, 0), Corruption::Nothing),
         row(
             "hard: 10 clients, 10 keys, 3,000, half lost",
             shape(10, 3_000, 10, 50),
-            Wrong::Nothing,
+            Corruption::Nothing,
         ),
         row(
             "hard: 10 clients, 10 keys, 10^4, short answer",
             shape(10, 10_000, 10, 0),
-            Wrong::Short,
+            Corruption::Short,
         ),
     ];
     for keys in [1, 10, 1_000] {
         for lost in [0, 20, 50] {
             for (kind, wrong) in [
-                ("legal", Wrong::Nothing),
-                ("stale at 10 %", Wrong::Stale(10)),
-                ("stale at 90 %", Wrong::Stale(90)),
+                ("legal", Corruption::Nothing),
+                ("stale at 10 %", Corruption::Stale(10)),
+                ("stale at 90 %", Corruption::Stale(90)),
             ] {
                 for (power, operations) in [(4, 10_000), (5, 100_000), (6, 1_000_000)] {
                     // A key with a dozen operations may not have the three reads that an old answer
                     // takes.
-                    if operations / keys < 100 && !matches!(wrong, Wrong::Nothing) {
+                    if operations / keys < 100 && !matches!(wrong, Corruption::Nothing) {
                         continue;
                     }
                     let name = format!("growth: {keys} keys, {lost} % lost, {kind}, 10^{power}");
@@ -115,9 +115,9 @@ fn main() {
 /// and the history's.
 fn measure(row: &Row) {
     let history = match row.wrong {
-        Wrong::Nothing => linearizable(&row.shape),
-        Wrong::Short => illegal(&row.shape),
-        Wrong::Stale(percent) => stale(&row.shape, f64::from(percent) / 100.0),
+        Corruption::Nothing => linearizable(&row.shape),
+        Corruption::Short => illegal(&row.shape),
+        Corruption::Stale(percent) => stale(&row.shape, f64::from(percent) / 100.0),
     };
     let before = peak_memory();
     let (verdict, ours) = mean(|| check(&KvModel, &history, &Budget::default()).verdict);

@@ -18,7 +18,7 @@ const CHARACTERS_MAX: usize = 2_000_000;
 const SHORT_MIN: usize = 40;
 
 /// Texts within this many moments of the operation that fits nowhere get the full space.
-const NEAR: usize = 200;
+const NEARBY_MOMENTS: usize = 200;
 
 /// The space for texts.
 pub(super) struct Space {
@@ -30,7 +30,8 @@ impl Space {
     /// Divides the space on a page with this many operations. `bad` holds the axis positions of the
     /// call and return of the operation that fits nowhere.
     pub(super) fn new(operations: usize, report: &Report, bad: Option<(usize, usize)>) -> Self {
-        let near = bad.map_or(0..0, |(from, to)| from.saturating_sub(NEAR)..to + NEAR);
+        let near =
+            bad.map_or(0..0, |(from, to)| from.saturating_sub(NEARBY_MOMENTS)..to + NEARBY_MOMENTS);
         let ordered = |part: &PartReport| orders(part).into_iter().map(Vec::len).sum::<usize>();
         let texts = operations + report.parts.iter().map(ordered).sum::<usize>();
         Self { characters: (CHARACTERS_MAX / texts.max(1)).clamp(SHORT_MIN, SHORT_MAX), near }

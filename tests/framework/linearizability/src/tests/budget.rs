@@ -50,7 +50,7 @@ fn a_spent_budget_is_unknown() {
 /// legal and an illegal history that need a hundred states each. (The state that is one too many
 /// may still decide.)
 #[test]
-fn the_limit_in_states_is_kept() {
+fn the_state_limit_is_respected() {
     let sequence: Vec<_> = (0..100).map(|at| append("k", "x", 2 * at, 2 * at + 1)).collect();
     let illegal = [sequence.clone(), vec![get("k", "y", 500, 501)]].concat();
     for (history, verdict) in [(sequence, Verdict::Ok), (illegal, Verdict::Illegal)] {

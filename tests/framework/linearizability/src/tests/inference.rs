@@ -135,7 +135,7 @@ fn agree(history: &[Kv], seed: u64) -> bool {
     let expected = oracle::is_linearizable(&KvModel, history);
     assert_eq!(report.verdict, super::verdict(expected), "seed {seed}: {history:#?}");
     for part in &report.parts {
-        oracle::assert_part_is_honest(&KvModel, history, part);
+        oracle::assert_part_report_is_correct(&KvModel, history, part);
     }
     if !expected {
         let bad = first_bad_by_brute_force(history);
@@ -145,7 +145,7 @@ fn agree(history: &[Kv], seed: u64) -> bool {
                 Some(bad),
                 "seed {seed}: {history:#?}"
             );
-            oracle::assert_part_is_honest(&KvModel, history, &report.parts[0]);
+            oracle::assert_part_report_is_correct(&KvModel, history, &report.parts[0]);
         }
     }
     expected
@@ -184,7 +184,7 @@ fn inferred_orders_need_no_search() {
 /// Goal: every rule about blocks is necessary. Method: for each rule, use a history that breaks
 /// only that rule.
 #[test]
-fn every_rule_has_its_history() {
+fn each_inference_rule_is_exercised() {
     let illegal = |history: &[Kv]| {
         let report = check(&KvModel, history, &Budget { states: 0, ..Budget::default() });
         assert_eq!(report.verdict, Verdict::Illegal, "{history:#?}");

@@ -59,7 +59,11 @@ pub(super) fn seen_before<I: Clone, O: Clone>(
 }
 
 /// Asserts that what a report says about a part is true of the history.
-pub(super) fn assert_part_is_honest<M: Model>(model: &M, history: &History<M>, part: &PartReport) {
+pub(super) fn assert_part_report_is_correct<M: Model>(
+    model: &M,
+    history: &History<M>,
+    part: &PartReport,
+) {
     for order in part.linearizations.iter().chain([&part.best]) {
         assert_order_is_legal(model, history, &part.operations, order);
     }

@@ -32,7 +32,7 @@ fn captioned(
 /// Goal: no string can escape from the data. Method: use strings that look like the end of the data
 /// and like the template's placeholders.
 #[test]
-fn texts_stay_data() {
+fn texts_are_escaped() {
     let hostile = "</script><b>&\"'/*SCRIPT*//*DATA*/<!--\u{2028}";
     let (html, data) = page(&[put("k", hostile, 1, 2)], &[], hostile);
     assert_eq!(data["title"], hostile);
@@ -100,7 +100,7 @@ fn times_marks_and_reasons() {
 
 /// Goal: the page shows times in seconds, but only if all of them are known.
 #[test]
-fn stamps_have_their_moments() {
+fn stamps_are_shown_as_times() {
     let history = [put("k", "old", 1, 2), get("k", "old", 3, 4)];
     let caption = |micros: &[u64]| Caption {
         micros: micros.to_vec(),
@@ -136,7 +136,7 @@ fn long_texts_are_abbreviated() {
 /// Goal: the page for 10,000 operations is small enough for a browser, and still shows the fault in
 /// full. Method: use the worst cases, with one key and with ten.
 #[test]
-fn long_histories_make_no_enormous_page() {
+fn the_page_of_a_long_history_stays_small() {
     for keys in [1, 10] {
         let shape = Shape { clients: 50, keys, ..Shape::default() };
         let (html, data) = page(&illegal(&shape), &[], "title");

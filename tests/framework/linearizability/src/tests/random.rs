@@ -76,7 +76,7 @@ fn agrees<M: Model>(
     let report = check(model, history, &Budget::default());
     assert_eq!(report.verdict, verdict(expected), "seed {seed}: {history:#?}");
     for part in &report.parts {
-        oracle::assert_part_is_honest(model, history, part);
+        oracle::assert_part_report_is_correct(model, history, part);
     }
     if let (Some(part), false) = (report.illegal_part(), ties) {
         let alone: Vec<_> = part.operations.iter().map(|&index| history[index].clone()).collect();
@@ -153,7 +153,7 @@ fn kv_histories_agree_with_brute_force() {
         report
             .parts
             .iter()
-            .for_each(|part| oracle::assert_part_is_honest(&KvModel, &history, part));
+            .for_each(|part| oracle::assert_part_report_is_correct(&KvModel, &history, part));
         expected
     });
 }

@@ -29,7 +29,9 @@ pub(crate) async fn follower_failure_2b(sim: Sim) {
     let (index, term, accepted) = cfg.start_on(leader, 104).expect("the leader is alive");
     sim.check(
         accepted,
-        format!("leader rejected Start()\nserver {leader} led, and does not in term {term}"),
+        format!(
+            "leader rejected Start()\nserver {leader} was the leader, but is not in term {term}"
+        ),
     );
     sim.check(index == 4, format!("expected index 4, got {index}"));
     nothing_is_committed(&cfg, index).await;
