@@ -246,7 +246,7 @@ fn types_that_need_a_self_describing_format() {
     let bytes = encode(&Untagged::Number(1)).unwrap();
     assert_eq!(
         message::<Untagged>(&bytes),
-        "decoding errors::types_that_ask_what_comes_next::Guess at byte 4: \
+        "decoding errors::types_that_need_a_self_describing_format::Untagged at byte 4: \
          the type asks what comes next (untagged, flatten, ...): the bytes cannot tell"
     );
 }
@@ -303,10 +303,10 @@ fn values_that_cannot_be_serialized() {
     }
     assert_eq!(
         encode(&Unsized).unwrap_err().to_string(),
-        "encoding errors::values_that_refuse::Unsized: a sequence or map without a known length (flatten?)"
+        "encoding errors::values_that_cannot_be_serialized::Unsized: a sequence or map without a known length (flatten?)"
     );
     assert_eq!(
         encode(&FailsToSerialize).unwrap_err().to_string(),
-        "encoding errors::values_that_refuse::Sulking: not today"
+        "encoding errors::values_that_cannot_be_serialized::FailsToSerialize: not today"
     );
 }
