@@ -56,6 +56,9 @@ fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
 /// failed. The others are only named.
 const SHOWN_MAX: [usize; 2] = [5, 2];
 
+/// The number of characters for the names of the other failed tests.
+const NAMES_WIDTH: usize = 300;
+
 /// How many seeds each test is tried with, if there is time.
 pub(super) const SEEDS: u64 = 20;
 /// Returns the time allowed for these tests after all requested runs have finished. The first seed
@@ -168,7 +171,7 @@ impl Beyond {
         }
         if !others.is_empty() {
             let names: Vec<&str> = others.iter().map(|found| found.case.name).collect();
-            text += &format!("  also failed: {}\n", names.join(", "));
+            text += &format!("  also failed: {}\n", trace::cut(&names.join(", "), NAMES_WIDTH));
         }
         if is_green { text + &self.skips() } else { text }
     }

@@ -59,7 +59,12 @@ const MISTAKES: [(&str, &str, &str, &[&str]); 3] = [
         "The session table does not move with the shard",
         &["The session table must move with the shard"],
     ),
-    ("skipped", "TestMissChange", "jumps to the newest configuration", &["one at a time, in order"]),
+    (
+        "skipped",
+        "TestMissChange",
+        "jumps to the newest configuration",
+        &["one at a time, in order"],
+    ),
 ];
 
 /// Plants the bugs, and follows the report of each to its cause.

@@ -344,6 +344,11 @@ impl<'e> Hang<'e> {
 
     /// Follows the groups that wait for each other, beginning with `first`.
     fn follow_groups(&mut self, first: u64) -> End {
+        if !self.sees_configurations() {
+            let heard = self.evidence.shards.newest_heard(first).unwrap_or(0);
+            self.state(format!("group {first} has received configurations up to {heard}, but none is recognized in any log"));
+            return self.follow_raft(&member(first)).unwrap_or(End(None));
+        }
         let (mut chain, mut waits) = (vec![first], Vec::<Wait>::new());
         loop {
             let gid = chain[chain.len() - 1];
@@ -399,22 +404,26 @@ impl<'e> Hang<'e> {
         running.is_empty()
     }
 
-    /// Returns the newest configuration in a group's log. If no group's log shows configurations,
-    /// returns the newest that the group has received.
+    /// Returns the newest configuration in a group's log, or 0 if it has none.
     fn configuration(&self, gid: u64) -> u64 {
+        let logged = self.evidence.logged_configurations(&member(gid));
+        logged.iter().map(|(num, _)| *num).max().unwrap_or(0)
+    }
+
+    /// Returns whether the logs show which configuration each group is in. They do not if entries
+    /// cannot be read, or if groups take configurations in a form that is not recognized.
+    fn sees_configurations(&self) -> bool {
         let evidence = self.evidence;
-        let logged =
-            |server: &str| evidence.logged_configurations(server).iter().map(|(num, _)| *num).max();
-        let is_visible = || {
-            evidence
-                .contents
-                .logs
-                .keys()
-                .any(|group| gid_of(&format!("{group}0")).is_some() && logged(group).is_some())
+        let entries = || {
+            let all = evidence.contents.logs.values().flat_map(|log| &log.entries);
+            all.filter(|entry| gid_of(entry.server).is_some())
         };
-        logged(&member(gid))
-            .or_else(|| evidence.shards.newest_heard(gid).filter(|_| !is_visible()))
-            .unwrap_or(0)
+        let has_none = || {
+            !evidence.contents.logs.is_empty()
+                && evidence.calls.iter().all(|call| call.answer.is_none())
+                && !entries().any(|entry| contains(&entry.bytes, b"server-"))
+        };
+        entries().any(|entry| entry.configuration.is_some()) || has_none()
     }
 
     /// Checks whether a group fell back to an older configuration when it restarted.
