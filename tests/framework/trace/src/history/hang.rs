@@ -335,7 +335,7 @@ impl<'e> Hang<'e> {
             return None;
         }
         self.findings.add(leader.since, format!("{name} is the leader of term {term}"));
-        self.state(format!("its log ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
+        self.state(format!("the log of {name} ends with entry {last_index} of term {last_term}, and it has committed up to {commit}"));
         Some(End((last_term < term).then(|| format!(
             "the leader of {group} has uncommitted entries from an older term, and none from its own. Raft commits \
              older entries only together with a new one (§5.4.2), so the service must append an empty entry."
@@ -806,7 +806,7 @@ impl<'e> Hang<'e> {
     fn follow_polling(&mut self, gid: u64, num: u64, needed: u64) -> End {
         let (evidence, next) = (self.evidence, num + 1);
         self.state(format!(
-            "group {gid} has never taken configuration {next}; it must reach {needed}"
+            "group {gid} has never taken configuration {next}, and the call needs {needed}"
         ));
         let has_transfers = self.describe_last_transfer(gid, num);
         let mut queries =
