@@ -1,4 +1,5 @@
-//! Writes eight made-up books to a folder: `corpus FOLDER [SEED]`. For machines that do not have the course's.
+//! `corpus FOLDER [SEED]` writes eight generated books to a folder, for machines that do not have
+//! the course's books.
 
 use std::{env, path::PathBuf, process::ExitCode};
 

@@ -1,12 +1,14 @@
-//! How fast are words counted, as a ratio to a tight loop on the same machine in the same minute?
+//! Measures the word count against a simple loop that runs on the same machine in the same round.
 //!
 //! ```text
 //! cargo build --release -p mapreduce --bins
 //! cargo run --release -p mapreduce --example speed -- FILE...
 //! ```
-//! The files are repeated to 198 MB, in eight files and in one, and to 5 MB; then a coordinator and two workers of
-//! one thread count them, from the start of the first program to the end of the last. Before each, in the same round,
-//! two threads count the same bytes with a hash table each.
+//!
+//! The input is repeated up to 198 MB, once in eight files and once in a single file, and up to
+//! 5 MB. A coordinator and two single-threaded workers count it, timed from the start of the first
+//! program to the exit of the last. For comparison, two threads count the same bytes with one hash
+//! table each.
 
 use std::{
     collections::HashMap,
@@ -26,18 +28,18 @@ const LARGE_BYTES: usize = 198_000_000;
 const SMALL_BYTES: usize = 5_000_000;
 const WORKERS: usize = 2;
 const ROUNDS: usize = 5;
-/// How often is looked how much memory workers have.
+/// The interval at which the workers' memory is sampled.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// A way to do the job.
-struct Way<'a> {
+/// One configuration of the job.
+struct Setup<'a> {
     name: &'static str,
     files: &'a [PathBuf],
     job: &'a [&'static str],
     work: &'a [&'static str],
 }
 
-/// What was seen in one round.
+/// The measurements of one round.
 struct Seen {
     seconds: f64,
     tight: f64,
@@ -53,23 +55,23 @@ fn main() -> Result<()> {
     let small = write_files(&books, folder.path(), "small", 8, SMALL_BYTES)?;
     let split = &["--split-bytes=8250000"][..];
     let plain = &["--no-combine"][..];
-    let ways = [
-        Way { name: "eight files", files: &eight, job: &[], work: &[] },
-        Way { name: "one file, --split-bytes=8250000", files: &one, job: split, work: &[] },
-        Way { name: "one file, no option", files: &one, job: &[], work: &[] },
-        Way {
+    let setups = [
+        Setup { name: "eight files", files: &eight, job: &[], work: &[] },
+        Setup { name: "one file, --split-bytes=8250000", files: &one, job: split, work: &[] },
+        Setup { name: "one file, no option", files: &one, job: &[], work: &[] },
+        Setup {
             name: "eight files, one record per occurrence",
             files: &eight,
             job: &[],
             work: plain,
         },
-        Way { name: "eight files of 5 MB together", files: &small, job: &[], work: &[] },
+        Setup { name: "eight files of 5 MB together", files: &small, job: &[], work: &[] },
     ];
-    let mut seen: Vec<Vec<Seen>> = ways.iter().map(|_| Vec::new()).collect();
+    let mut seen: Vec<Vec<Seen>> = setups.iter().map(|_| Vec::new()).collect();
     for _ in 0..ROUNDS {
-        for (way, seen) in ways.iter().zip(&mut seen) {
-            let (tight, words) = tight(way.files)?;
-            let (seconds, memory) = job(way, folder.path(), words)?;
+        for (setup, seen) in setups.iter().zip(&mut seen) {
+            let (tight, words) = tight(setup.files)?;
+            let (seconds, memory) = job(setup, folder.path(), words)?;
             seen.push(Seen { seconds, tight, memory });
         }
     }
@@ -77,22 +79,22 @@ fn main() -> Result<()> {
         "{:40} {:>9} {:>9} {:>9} {:>9} {:>10}",
         "medians", "seconds", "MB/s", "tight", "ratio", "worker MB"
     );
-    for (way, seen) in ways.iter().zip(&seen) {
-        show(way, seen)?;
+    for (setup, seen) in setups.iter().zip(&seen) {
+        show(setup, seen)?;
     }
     Ok(())
 }
 
-fn show(way: &Way<'_>, seen: &[Seen]) -> Result<()> {
+fn show(setup: &Setup<'_>, seen: &[Seen]) -> Result<()> {
     let mut bytes = 0;
-    for file in way.files {
+    for file in setup.files {
         bytes += fs::metadata(file)?.len();
     }
     let of = |what: fn(&Seen) -> f64| median(seen.iter().map(what).collect());
     let seconds = of(|seen| seen.seconds);
     println!(
         "{:40} {seconds:9.3} {:9.1} {:9.3} {:9.2} {:10.0}",
-        way.name,
+        setup.name,
         bytes as f64 / 1e6 / seconds,
         of(|seen| seen.tight),
         of(|seen| seen.tight / seen.seconds),
@@ -106,7 +108,7 @@ fn median(mut values: Vec<f64>) -> f64 {
     values[values.len() / 2]
 }
 
-/// The books over and over, in so many files of the same size.
+/// Repeats the books, and writes them to several files of equal size.
 fn write_files(
     books: &[PathBuf],
     folder: &Path,
@@ -129,8 +131,8 @@ fn write_files(
         .collect()
 }
 
-/// Two threads, each with one half of every file and a table of its own; then the tables are made one. Returns
-/// seconds, and how many words there are.
+/// Counts words with two threads, each of which has half of every file and its own table, and
+/// merges the tables. Returns the seconds taken and the number of words.
 fn tight(files: &[PathBuf]) -> Result<(f64, u64)> {
     let start = Instant::now();
     let counts = thread::scope(|scope| {
@@ -162,7 +164,7 @@ fn count(files: &[PathBuf], half: usize) -> Result<Counts> {
     Ok(counts)
 }
 
-/// The halves meet at the first space behind the middle.
+/// Splits at the first space after the middle.
 fn read_half(file: &Path, half: usize) -> Result<Vec<u8>> {
     let file = fs::File::open(file)?;
     let size = file.metadata()?.len();
@@ -181,17 +183,22 @@ fn read_half(file: &Path, half: usize) -> Result<Vec<u8>> {
     Ok(text)
 }
 
-/// Seconds from the start of the first program to the end of the last, and the memory of the larger worker in MB.
-fn job(way: &Way<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
+/// Runs the job. Returns the seconds from the start of the first program to the exit of the last,
+/// and the larger worker's peak memory in MB.
+fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
     let begin = Instant::now();
     let workers = format!("--workers={WORKERS}");
-    let mut programs =
-        vec![start(folder, "mrcoordinator", &[&[workers.as_str()], way.job].concat(), way.files)?];
+    let mut programs = vec![start(
+        folder,
+        "mrcoordinator",
+        &[&[workers.as_str()], setup.job].concat(),
+        setup.files,
+    )?];
     for _ in 0..WORKERS {
         programs.push(start(
             folder,
             "mrworker",
-            &[&["--retry=5", "--threads=1"], way.work, &["wc"]].concat(),
+            &[&["--retry=5", "--threads=1"], setup.work, &["wc"]].concat(),
             &[],
         )?);
     }
@@ -201,7 +208,7 @@ fn job(way: &Way<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
         let memory = scope.spawn(|| {
             let mut memory = 0.0_f64;
             while !over.load(Ordering::Relaxed) {
-                // The highest mark so far, so a look now and then is enough; there is none after the end.
+                // The kernel records the peak, so sampling is enough. It is gone after the exit.
                 memory = ids.iter().filter_map(|id| high_water(*id)).fold(memory, f64::max);
                 thread::sleep(LOOK_INTERVAL);
             }
@@ -213,7 +220,7 @@ fn job(way: &Way<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
         (ended.map(|_| seconds), memory.join().expect("looking does not panic"))
     });
     let counted = counted(folder)?;
-    // Words at the borders of files are cut the same way for both.
+    // Both counts split the words at file boundaries in the same way.
     ensure!(counted == words, "{counted} words counted, {words} expected");
     Ok((seconds?, memory))
 }

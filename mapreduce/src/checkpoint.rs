@@ -65,7 +65,7 @@ impl Checkpoint {
         };
         let advice = "remove it to start again";
         let Some(saved) = parse(&bytes) else {
-            bail!("{shown} is damaged, or no checkpoint of this program; {advice}")
+            bail!("{shown} is damaged, or is not a checkpoint of this program; {advice}")
         };
         if let Some(difference) = difference(&saved.plan, plan) {
             bail!("checkpoint {shown} belongs to another job: {difference}; {advice}");
@@ -76,7 +76,10 @@ impl Checkpoint {
     /// Replaces the file atomically, after flushing the new contents to disk.
     pub(crate) fn save(&self, saved: &Saved, place: &Workplace) -> Result<()> {
         let shown = self.path.display();
-        ensure!(self.path.file_name().is_some(), "{shown} is no name for a checkpoint");
+        ensure!(
+            self.path.file_name().is_some(),
+            "{shown} is not a valid file name for a checkpoint"
+        );
         ensure!(!self.path.is_dir(), "checkpoint {shown} is a directory");
         let mut pending = Pending::create(place.on_the_way_to(&self.path), self.path.clone())?;
         pending.file().write_all(&bytes_of(saved)?)?;
@@ -145,14 +148,14 @@ mod tests {
     /// Goal: a job started by an earlier release can be resumed. Method: compare the tags with
     /// those that the release wrote.
     #[test]
-    fn checkpoints_have_their_old_names() {
+    fn checkpoint_tags_are_unchanged() {
         let [magic, sum, content] = TAGS;
         let tags = [magic, sum, content, SAVED].map(|tag| u32::from_le_bytes(tag.bytes()));
         assert_eq!(tags, [0xebf4_f5ba, 0xa373_c3b8, 0xae1d_b815, 0xab45_9fc6]);
     }
 
     #[test]
-    fn it_comes_back_and_strangers_are_refused() {
+    fn a_checkpoint_loads_only_for_its_own_job() {
         let folder = tempfile::tempdir().unwrap();
         let checkpoint = Checkpoint::new(folder.path().join("save"));
         assert_eq!(checkpoint.load(&saved().plan).unwrap(), None);
@@ -165,7 +168,7 @@ mod tests {
             checkpoint.load(&plan).unwrap_err().to_string()
         };
         assert!(error(|plan| plan.reduces = 4).contains("it has 3 reducers, and this one 4"));
-        assert!(error(|plan| plan.inputs[0].file = "b".into()).contains("are others"));
+        assert!(error(|plan| plan.inputs[0].file = "b".into()).contains("different input"));
         assert!(error(|plan| plan.inputs[0].changed = 2).contains("a.txt has been changed"));
         assert!(error(|plan| plan.split_bytes = Some(1)).contains("--split-bytes"));
         checkpoint.remove().unwrap();
@@ -175,7 +178,7 @@ mod tests {
     /// Goal: an unreadable checkpoint is not replaced by that of a new job. Method: put a directory
     /// at its path, which even root cannot read as a file.
     #[test]
-    fn what_cannot_be_read_is_not_nothing() {
+    fn an_unreadable_checkpoint_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let error = Checkpoint::new(folder.path().into()).load(&saved().plan).unwrap_err();
         assert!(error.to_string().starts_with("cannot read checkpoint"), "{error}");

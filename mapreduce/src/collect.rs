@@ -14,19 +14,19 @@ pub(crate) struct Collector {
     groups: Vec<(Box<str>, Values)>,
     /// Finds the group of a key. Keys of up to 15 bytes are packed into integers, so that a lookup
     /// does not have to compare strings.
-    short: HashMap<Packed, Place, FxBuildHasher>,
-    long: HashMap<Box<str>, Place, FxBuildHasher>,
+    short: HashMap<Packed, Entry, FxBuildHasher>,
+    long: HashMap<Box<str>, Entry, FxBuildHasher>,
     combiner: Option<Combiner>,
     /// The first value emitted, if it is short and a combiner is in use. It may be the most common
     /// value, like "1" in a word count, so its repetitions are counted now and merged later.
-    usual: Option<(Packed, String)>,
+    common: Option<(Packed, String)>,
 }
 
 /// The table entry for a key, which can be updated without touching the key's group.
-struct Place {
+struct Entry {
     group: u32,
     /// The number of occurrences of the usual value that have not been merged yet.
-    usual: u64,
+    common: u64,
 }
 
 /// A key with all its values.
@@ -42,29 +42,29 @@ impl Collector {
             short: HashMap::default(),
             long: HashMap::default(),
             combiner,
-            usual: None,
+            common: None,
         }
     }
 
     #[inline]
     pub(crate) fn emit(&mut self, key: &str, value: &str) {
         let Self { groups, short, long, .. } = self;
-        let place = match packed(key.as_bytes()) {
+        let entry = match packed(key.as_bytes()) {
             Some(packed) => short.entry(packed).or_insert_with(|| new_group(groups, key)),
-            None => long_place(long, groups, key),
+            None => long_entry(long, groups, key),
         };
-        if let Some((usual, _)) = &self.usual
-            && packed(value.as_bytes()).is_some_and(|value| value == *usual)
+        if let Some((common, _)) = &self.common
+            && packed(value.as_bytes()).is_some_and(|value| value == *common)
         {
-            place.usual += 1;
+            entry.common += 1;
             return;
         }
-        let values = &mut groups[place.group as usize].1;
-        match (self.combiner, &self.usual) {
+        let values = &mut groups[entry.group as usize].1;
+        match (self.combiner, &self.common) {
             (None, _) => values.push(value),
             (Some(combine), Some(_)) => values.merge(value, 1, combine),
             (Some(combine), None) => {
-                self.usual = packed(value.as_bytes()).map(|packed| (packed, value.to_owned()));
+                self.common = packed(value.as_bytes()).map(|packed| (packed, value.to_owned()));
                 values.merge(value, 1, combine);
             }
         }
@@ -72,12 +72,12 @@ impl Collector {
 
     /// Merges the values that have only been counted. Call this after the last pair is emitted.
     fn settle(&mut self) {
-        let (Some(combine), Some((_, usual))) = (self.combiner, &self.usual) else { return };
-        for place in
-            self.short.values_mut().chain(self.long.values_mut()).filter(|place| place.usual > 0)
+        let (Some(combine), Some((_, common))) = (self.combiner, &self.common) else { return };
+        for entry in
+            self.short.values_mut().chain(self.long.values_mut()).filter(|entry| entry.common > 0)
         {
-            self.groups[place.group as usize].1.merge(usual, place.usual, combine);
-            place.usual = 0;
+            self.groups[entry.group as usize].1.merge(common, entry.common, combine);
+            entry.common = 0;
         }
     }
 
@@ -97,19 +97,19 @@ impl Collector {
 
 /// Adds a group for a new key. The group copies the key only this once.
 #[cold]
-fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Place {
+fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Entry {
     let group = u32::try_from(groups.len()).expect("a map task has less than 4 billion keys");
     groups.push((key.into(), Values::default()));
-    Place { group, usual: 0 }
+    Entry { group, common: 0 }
 }
 
 /// Returns the entry for a key that is too long to pack. This avoids `entry`, which requires a copy
 /// of the key even if it is already in the table.
-fn long_place<'p>(
-    long: &'p mut HashMap<Box<str>, Place, FxBuildHasher>,
+fn long_entry<'p>(
+    long: &'p mut HashMap<Box<str>, Entry, FxBuildHasher>,
     groups: &mut Vec<(Box<str>, Values)>,
     key: &str,
-) -> &'p mut Place {
+) -> &'p mut Entry {
     if !long.contains_key(key) {
         long.insert(key.into(), new_group(groups, key));
     }

@@ -44,7 +44,10 @@ pub fn main<A: Parser>(run: impl FnOnce(A) -> Result<()>) -> ExitCode {
 pub fn application(name: &OsStr) -> Result<Box<dyn Application>> {
     match name.to_str() {
         Some(name) => apps::application(name),
-        None => anyhow::bail!("no application is called `{}`: that is no UTF-8", name.display()),
+        None => anyhow::bail!(
+            "no application is called `{}`: the name is not valid UTF-8",
+            name.display()
+        ),
     }
 }
 
@@ -91,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn seconds_are_what_a_clock_can_wait() {
+    fn only_reasonable_durations_are_accepted() {
         assert_eq!(seconds("0.5"), Ok(Duration::from_millis(500)));
         assert_eq!(seconds("0"), Ok(Duration::ZERO));
         for text in ["-1", "NaN", "inf", "1e99", "1s", ""] {

@@ -21,7 +21,7 @@ use crate::{
 
 /// The number of bytes read at a time when searching for a border. It is a whole number of code
 /// units in every encoding.
-const LOOK_BYTES: u64 = 4 << 10;
+const SEARCH_BYTES: u64 = 4 << 10;
 /// The number of leading bytes needed to detect a file's type and encoding.
 const FIRST_BYTES: u64 = 16;
 
@@ -148,7 +148,7 @@ impl Text {
         let mut buffer = Vec::new();
         loop {
             buffer.clear();
-            self.file.by_ref().take(LOOK_BYTES).read_to_end(&mut buffer)?;
+            self.file.by_ref().take(SEARCH_BYTES).read_to_end(&mut buffer)?;
             if let Some(found) =
                 buffer.chunks(unit_bytes as usize).position(|unit| self.is_border(unit))
             {
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_reported_and_kept() {
+    fn invalid_text_is_reported_and_kept() {
         let read_one = |bytes: &[u8], step| {
             let all = read_all(bytes, step, Border::Space);
             let notes: Vec<String> =

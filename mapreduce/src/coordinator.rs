@@ -93,7 +93,7 @@ pub async fn run(options: Options) -> Result<Summary> {
             // Accept connections first, so that no worker that has already connected is missed.
             biased;
             never = &mut workers => match never {},
-            _ = tokio::time::timeout(GRACE_MAX, service.until_all_know(options.workers)) => {}
+            _ = tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(options.workers)) => {}
         }
     }
     drop(listener);
@@ -204,7 +204,7 @@ impl Service {
     /// Serves a connection if the peer identifies itself as a worker.
     async fn receive(self: Arc<Self>, mut wire: Box<dyn Wire>) {
         if let Ok(process) = greeting::exchange(&mut wire).await {
-            self.attend(process, wire).await;
+            self.serve_worker(process, wire).await;
         }
         self.state().connections -= 1;
         self.changed();
@@ -212,7 +212,7 @@ impl Service {
 
     /// Serves one worker until it disconnects. A closed connection means that the worker is gone,
     /// so there is no need to wait for the ten-second timeout.
-    async fn attend(self: &Arc<Self>, process: ProcessId, wire: Box<dyn Wire>) {
+    async fn serve_worker(self: &Arc<Self>, process: ProcessId, wire: Box<dyn Wire>) {
         let worker = {
             let mut state = self.state();
             *state.workers.entry(process).or_default() += 1;
@@ -221,9 +221,9 @@ impl Service {
             state.next_worker
         };
         self.changed();
-        let desk = Desk { service: Arc::clone(self), worker, process };
+        let handler = Handler { service: Arc::clone(self), worker, process };
         let requests =
-            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(desk.serve());
+            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(handler.serve());
         let requests = requests.map(|request| drop(tokio::spawn(request)));
         let has_asked = requests.count().await > 0;
         let mut state = self.state();
@@ -267,16 +267,16 @@ impl Service {
 
     /// Waits until `expected` workers have connected and all workers have disconnected. A worker
     /// disconnects when it learns that the job is over.
-    async fn until_all_know(&self, expected: usize) {
+    async fn until_all_workers_left(&self, expected: usize) {
         let mut changes = self.changes.subscribe();
         loop {
             // Let the accept loop admit workers that have connected in the meantime.
             tokio::task::yield_now().await;
-            let all_know = {
+            let all_left = {
                 let state = self.state();
                 state.connections == 0 && state.workers.len() >= expected
             };
-            if all_know || changes.changed().await.is_err() {
+            if all_left || changes.changed().await.is_err() {
                 return;
             }
         }
@@ -318,7 +318,7 @@ impl Service {
     async fn order(&self, worker: WorkerId) -> Order {
         let latest = Instant::now() + WAIT_MAX;
         loop {
-            // Before looking, or a change in between would be missed.
+            // Subscribe before reading the state, so that no change in between is missed.
             let mut changes = self.changes.subscribe();
             let deadline = {
                 let mut state = self.state();
@@ -376,19 +376,19 @@ impl Service {
 
 /// The RPC handler for one worker. It logs assignments and reports in the journal.
 #[derive(Clone)]
-struct Desk {
+struct Handler {
     service: Arc<Service>,
     worker: WorkerId,
     process: ProcessId,
 }
 
-impl Desk {
+impl Handler {
     fn note(&self, event: Event) {
         self.service.journal.note(Some(self.process.number()), event);
     }
 }
 
-impl Coordinator for Desk {
+impl Coordinator for Handler {
     async fn ask(self, _: tarpc::context::Context) -> Order {
         let order = self.service.order(self.worker).await;
         if let Order::Run(order) = &order {

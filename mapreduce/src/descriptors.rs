@@ -5,9 +5,9 @@ use std::num::NonZeroUsize;
 use nix::sys::resource::{Resource, getrlimit};
 
 /// Reserved for the standard streams, the runtime, and inherited descriptors.
-const OWN: usize = 16;
+const RESERVED: usize = 16;
 /// Reserved for each task: its connection, its output file, and files that the application opens.
-const OF_A_TASK: usize = 6;
+const RESERVED_PER_TASK: usize = 6;
 /// A merge reads at least two files.
 const READ_MIN: usize = 2;
 /// A merge reads at most this many files, because each needs about 200 KB of memory.
@@ -30,7 +30,7 @@ pub(crate) fn budget(tasks: NonZeroUsize) -> Budget {
 
 /// Returns how many connections a coordinator can accept while still being able to write files.
 pub(crate) fn connections_max() -> usize {
-    limit().saturating_sub(OWN).max(1)
+    limit().saturating_sub(RESERVED).max(1)
 }
 
 /// Returns how many files this process may have open, or a huge number if there is no limit.
@@ -40,10 +40,11 @@ fn limit() -> usize {
 }
 
 fn shares(limit: usize, wanted: NonZeroUsize) -> Budget {
-    let free = limit.saturating_sub(OWN);
-    let most = NonZeroUsize::new(free / (OF_A_TASK + READ_MIN)).unwrap_or(NonZeroUsize::MIN);
+    let free = limit.saturating_sub(RESERVED);
+    let most =
+        NonZeroUsize::new(free / (RESERVED_PER_TASK + READ_MIN)).unwrap_or(NonZeroUsize::MIN);
     let tasks = wanted.min(most);
-    let read_max = (free / tasks).saturating_sub(OF_A_TASK).clamp(READ_MIN, READ_MAX);
+    let read_max = (free / tasks).saturating_sub(RESERVED_PER_TASK).clamp(READ_MIN, READ_MAX);
     Budget { tasks, read_max }
 }
 
@@ -56,7 +57,10 @@ mod tests {
         for limit in [24, 64, 100, 256, 1024, 1 << 20] {
             for wanted in [1, 2, 8, 100].map(|tasks| NonZeroUsize::new(tasks).unwrap()) {
                 let Budget { tasks, read_max } = shares(limit, wanted);
-                assert!(OWN + tasks.get() * (OF_A_TASK + read_max) <= limit, "{limit} {wanted}");
+                assert!(
+                    RESERVED + tasks.get() * (RESERVED_PER_TASK + read_max) <= limit,
+                    "{limit} {wanted}"
+                );
                 assert!(tasks <= wanted && (READ_MIN..=READ_MAX).contains(&read_max));
             }
         }
@@ -64,7 +68,7 @@ mod tests {
         assert_eq!(shares(1024, two), Budget { tasks: two, read_max: READ_MAX });
         assert_eq!(shares(0, two), Budget { tasks: NonZeroUsize::MIN, read_max: READ_MIN });
         assert!(
-            connections_max() + OWN <= limit().max(OWN + 1),
+            connections_max() + RESERVED <= limit().max(RESERVED + 1),
             "a coordinator keeps some for itself"
         );
     }

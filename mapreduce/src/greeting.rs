@@ -73,11 +73,11 @@ async fn listen(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     while count < heard.len() {
         let more = wire.read(&mut heard[count..]).await?;
         count += more;
-        let said = &heard[..count];
+        let received = &heard[..count];
         // Fail at the first wrong byte, because a peer that sends a short message and then waits
         // would never fill the buffer.
-        if !GREETING[..NAME_BYTES].starts_with(&said[..count.min(NAME_BYTES)]) {
-            return Err(io::Error::new(ErrorKind::InvalidData, stranger(said)));
+        if !GREETING[..NAME_BYTES].starts_with(&received[..count.min(NAME_BYTES)]) {
+            return Err(io::Error::new(ErrorKind::InvalidData, other_program(received)));
         }
         if more == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
@@ -98,13 +98,13 @@ fn silence() -> String {
     )
 }
 
-fn stranger(said: &[u8]) -> String {
-    format!("another program listens there: it says \"{}\"", said.escape_ascii())
+fn other_program(received: &[u8]) -> String {
+    format!("another program listens there: it says \"{}\"", received.escape_ascii())
 }
 
-fn other_version(said: &[u8]) -> String {
+fn other_version(received: &[u8]) -> String {
     let number = |greeting: &[u8]| greeting[NAME_BYTES..].trim_ascii().escape_ascii().to_string();
-    let (theirs, ours) = (number(said), number(GREETING));
+    let (theirs, ours) = (number(received), number(GREETING));
     format!(
         "it speaks version {theirs} of the protocol, and this program version {ours}: build both from the same sources"
     )

@@ -189,7 +189,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_that_are_no_text_stay_apart() {
+    fn names_that_are_not_utf8_stay_distinct() {
         let names: [&[u8]; 3] = [b"a\xff.txt", b"a\xfe.txt", "naïve".as_bytes()];
         let names = names.map(|name| PathBuf::from(std::ffi::OsStr::from_bytes(name)));
         assert_eq!(names.each_ref().map(|name| shown(name)), ["a\\xFF.txt", "a\\xFE.txt", "naïve"]);

@@ -45,7 +45,7 @@ impl Job {
         let splits = plan.inputs.iter().flat_map(of_input).collect();
         let checkpoint = options.checkpoint.clone().map(Checkpoint::new);
         let saved = match &checkpoint {
-            Some(checkpoint) => checkpoint.load(&plan)?.filter(is_to_go_on),
+            Some(checkpoint) => checkpoint.load(&plan)?.filter(can_resume),
             None => None,
         };
         let number = saved.as_ref().map_or_else(rand::random, |saved| saved.job);
@@ -174,7 +174,7 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     let reduces = plan.reduces;
     ensure!(
         maps.saturating_mul(reduces.into()) <= INTERMEDIATE_MAX,
-        "{maps} map tasks and {reduces} reduce tasks would need more than {INTERMEDIATE_MAX} intermediate files; have fewer reduce tasks \
+        "{maps} map tasks and {reduces} reduce tasks would need more than {INTERMEDIATE_MAX} intermediate files; use fewer reduce tasks \
          (--reducers), larger pieces (--split-bytes) or fewer files"
     );
     Ok(())
@@ -182,7 +182,7 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
 
 /// Returns whether a saved job can be resumed because its files still exist. If another job has run
 /// here in the meantime, files with the expected names belong to that job.
-fn is_to_go_on(saved: &Saved) -> bool {
+fn can_resume(saved: &Saved) -> bool {
     let reduced = saved.done.iter().filter(|task| matches!(task, Task::Reduce(_))).count();
     // A finished job may have nothing left to clean up but its checkpoint.
     !saved.has_folder
@@ -220,24 +220,24 @@ mod tests {
     /// Goal: another job's files are never mistaken for this job's. Method: use checkpoints of a
     /// job whose directory is gone, with some or all tasks done.
     #[test]
-    fn a_job_is_gone_on_with_if_its_files_are_its_own() {
+    fn a_job_is_resumed_only_with_its_own_files() {
         let saved = |done: &[Task], has_folder| {
             let plan = Plan { inputs: Vec::new(), reduces: 2, split_bytes: None };
             Saved { job: rand::random(), plan, done: done.to_vec(), has_folder }
         };
         assert!(
-            !is_to_go_on(&saved(&ALL[..3], true)),
+            !can_resume(&saved(&ALL[..3], true)),
             "another job may have been at work meanwhile"
         );
         assert!(
-            is_to_go_on(&saved(&ALL, true)),
+            can_resume(&saved(&ALL, true)),
             "it was done, and its folder is the first that goes"
         );
-        assert!(is_to_go_on(&saved(&ALL[..3], false)), "an earlier release made no folder");
+        assert!(can_resume(&saved(&ALL[..3], false)), "an earlier release made no folder");
     }
 
     #[test]
-    fn what_is_lost_is_done_again_if_anybody_needs_it() {
+    fn tasks_whose_files_are_lost_run_again_if_needed() {
         assert_eq!(without(&[]), ALL);
         assert_eq!(without(&["mr-out-1"]), [Task::Map(0), Task::Map(1), Task::Reduce(0)]);
         assert_eq!(without(&["mr-out-1", "mr-0-0"]), [Task::Map(1), Task::Reduce(0)]);

@@ -93,7 +93,7 @@ fn set_aside(path: &Path) -> Result<()> {
     fs::rename(path, &free).with_context(|| format!("cannot rename {}", path.display()))?;
     let (path, free) = (path.display(), free.display());
     eprintln!(
-        "note: {path} is a copy, or not written by a job, and its name is needed: it is called {free} now"
+        "note: {path} was renamed to {free}, because this job needs its name and no job wrote it here"
     );
     Ok(())
 }
@@ -190,9 +190,9 @@ mod tests {
     }
 
     /// Two directories, one for jobs and one for copies.
-    struct Place([tempfile::TempDir; 2]);
+    struct Folders([tempfile::TempDir; 2]);
 
-    impl Place {
+    impl Folders {
         fn new() -> Self {
             Self([(); 2].map(|()| tempfile::tempdir().unwrap()))
         }
@@ -230,8 +230,8 @@ mod tests {
     }
 
     #[test]
-    fn a_file_is_a_jobs_until_somebody_touches_it() {
-        let place = Place::new();
+    fn a_modified_result_belongs_to_the_user() {
+        let place = Folders::new();
         fs::rename(place.publish("mr-out-1"), place.path("mr-out-2")).unwrap();
         assert!(!is_of_a_job(&place.path("mr-out-2")), "renamed");
         let result = place.publish("mr-out-1");
@@ -254,8 +254,8 @@ mod tests {
     /// Goal: results that a user has copied or moved are never removed. Method: try each way of
     /// doing so, preserving as much metadata as it can.
     #[test]
-    fn copies_are_their_owners() {
-        let place = Place::new();
+    fn copied_results_belong_to_the_user() {
+        let place = Folders::new();
         let copied = place.elsewhere("mr-out-0");
         copy(&place.publish("mr-out-0"), &copied);
         assert!(!is_of_a_job(&copied), "copied with its time");
@@ -277,8 +277,8 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_a_result_is_none() {
-        let place = Place::new();
+    fn a_link_to_a_result_belongs_to_the_user() {
+        let place = Folders::new();
         std::os::unix::fs::symlink(place.publish("mr-out-1"), place.elsewhere("mr-out-1")).unwrap();
         assert!(!is_of_a_job(&place.elsewhere("mr-out-1")));
     }
@@ -287,7 +287,7 @@ mod tests {
     /// links, one named like a result and one with the name to which the first would be renamed.
     #[test]
     fn links_to_nowhere_are_not_replaced() {
-        let place = Place::new();
+        let place = Folders::new();
         for name in ["mr-out-1", "old-mr-out-1"] {
             std::os::unix::fs::symlink("nowhere", place.path(name)).unwrap();
         }

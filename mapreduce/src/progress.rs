@@ -35,7 +35,7 @@ impl Snapshot {
 
     /// Formats the speed and the remainder of the map phase, such as
     /// `, 312 MB/s, 120 MB left (0.4 s)`. The text is empty until the speed is known.
-    fn pace(&self) -> String {
+    fn speed_text(&self) -> String {
         let Some(speed) = self.speed() else { return String::new() };
         let left = self.input.saturating_sub(self.mapped) as f64;
         format!(", {} MB/s, {} MB left ({:.1} s)", megabytes(speed), megabytes(left), left / speed)
@@ -50,10 +50,11 @@ impl Snapshot {
 
     /// Formats the worker count, such as `1 worker (2 threads)`. Threads are omitted if each worker
     /// has one.
-    fn crew(&self) -> String {
+    fn workers_text(&self) -> String {
         let Self { workers, threads, .. } = self;
-        let crew = if *workers == 1 { "1 worker".into() } else { format!("{workers} workers") };
-        if threads > workers { format!("{crew} ({threads} threads)") } else { crew }
+        let workers_text =
+            if *workers == 1 { "1 worker".into() } else { format!("{workers} workers") };
+        if threads > workers { format!("{workers_text} ({threads} threads)") } else { workers_text }
     }
 }
 
@@ -113,17 +114,18 @@ impl Progress {
             if let Some((_, bars)) = &self.bars {
                 bars[index].set_length(all as u64);
                 bars[index].set_position(done as u64);
-                let pace = if index == 0 && done < all { now.pace() } else { String::new() };
+                let speed_text =
+                    if index == 0 && done < all { now.speed_text() } else { String::new() };
                 bars[index].set_message(format!(
-                    "{running} running{pace}, {again} given out again, {}",
-                    now.crew()
+                    "{running} running{speed_text}, {again} given out again, {}",
+                    now.workers_text()
                 ));
             } else if done == all && self.over == index {
                 self.over += 1;
                 let input = if index == 0 { now.mapped() } else { String::new() };
                 eprintln!(
                     "{phase}: {all} tasks done{input}, {again} given out again so far, {}",
-                    now.crew()
+                    now.workers_text()
                 );
             }
         }
@@ -139,12 +141,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pace_is_of_this_coordinators_work_and_rest_of_all() {
+    fn speed_excludes_the_work_of_earlier_coordinators() {
         let mut now = Snapshot { input: 198_000_000, seconds: 0.5, ..Snapshot::default() };
-        assert_eq!(now.pace(), "", "nothing is done");
+        assert_eq!(now.speed_text(), "", "nothing is done");
         // An earlier coordinator has done 40 MB.
         (now.mapped, now.mapped_now) = (140_000_000, 100_000_000);
-        assert_eq!(now.pace(), ", 200 MB/s, 58.0 MB left (0.3 s)");
+        assert_eq!(now.speed_text(), ", 200 MB/s, 58.0 MB left (0.3 s)");
         assert_eq!(megabytes(520_000.0), "0.52");
     }
 }

@@ -50,12 +50,14 @@ impl FromStr for Address {
     fn from_str(text: &str) -> Result<Self, String> {
         match text.split_once("://") {
             Some(("tcp", place)) if place.contains(':') => Ok(Self::Tcp(place.into())),
-            Some(("tcp", place)) => Err(format!("`{place}` has no port; say tcp://127.0.0.1:7000")),
+            Some(("tcp", place)) => {
+                Err(format!("`{place}` has no port; use, for example, tcp://127.0.0.1:7000"))
+            }
             Some(("unix", path)) => Ok(Self::Unix(path.into())),
             Some((scheme, _)) => {
-                Err(format!("`{scheme}` is unknown; say tcp://HOST:PORT or a path"))
+                Err(format!("`{scheme}` is unknown; use tcp://HOST:PORT or a path"))
             }
-            None if text.is_empty() => Err("an empty path".into()),
+            None if text.is_empty() => Err("the path is empty".into()),
             None => match text.rsplit_once(':').filter(|(host, port)| is_host_and_port(host, port))
             {
                 None => Ok(Self::Unix(text.into())),
@@ -235,7 +237,7 @@ mod tests {
     /// Goal: workers and coordinators from releases with the same greeting work together. Method:
     /// compare the tags with those that the first such release sent.
     #[test]
-    fn messages_have_their_old_names() {
+    fn message_tags_are_unchanged() {
         let tags = [REQUEST, REPLY].map(|tag| u32::from_le_bytes(tag.bytes()));
         assert_eq!(tags, [0x3793_deba, 0x72ed_0fa6]);
     }
@@ -263,7 +265,7 @@ mod tests {
     /// would mean that the job has ended. Method: replace a stale socket. The new socket remembers
     /// the path to which it was bound; if that path differs, the socket was renamed into place.
     #[tokio::test]
-    async fn a_socket_takes_the_place_of_a_dead_one_at_once() {
+    async fn a_stale_socket_is_replaced_atomically() {
         let folder = tempfile::tempdir().unwrap();
         let place = Workplace::of(folder.path(), 1);
         fs::create_dir(place.own()).unwrap();

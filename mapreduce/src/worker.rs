@@ -24,7 +24,7 @@ use crate::{
     Address, Application,
     descriptors::{self, Budget},
     rpc::{CoordinatorClient, Order, Report, TaskOrder},
-    task::{Fuse, Workshop},
+    task::{KillSwitch, TaskRunner},
     transport::{REPLY, REQUEST, Wire, connect, transport},
     workplace::Workplace,
 };
@@ -77,21 +77,21 @@ async fn run_as(
     let Budget { tasks, read_max } = descriptors::budget(options.threads);
     if tasks < options.threads {
         eprintln!(
-            "{tasks} task(s) at a time instead of {}: the limit of open files (ulimit -n) is low",
+            "{tasks} task(s) at a time instead of {}: the limit on open files (ulimit -n) is too low",
             options.threads
         );
     }
-    let workshop = Workshop {
+    let runner = TaskRunner {
         app,
         app_name,
         combine: options.combine,
         open_max: read_max,
-        fuse: Fuse::new(options.die_before_rename),
+        kill_switch: KillSwitch::new(options.die_before_rename),
         noted: Mutex::default(),
         inputs: Mutex::default(),
     };
     let worker =
-        Worker { workshop, options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
+        Worker { runner, options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
     let worker = Arc::new(worker);
     futures::future::try_join_all((0..tasks.get()).map(|_| Arc::clone(&worker).work()))
         .await
@@ -99,7 +99,7 @@ async fn run_as(
 }
 
 struct Worker {
-    workshop: Workshop,
+    runner: TaskRunner,
     options: Options,
     /// Whether any of the worker's connections has learned that the job is over. The others then
     /// stop looking for the coordinator, which may have exited.
@@ -193,14 +193,14 @@ impl Worker {
     ) -> Result<End> {
         loop {
             if let Some(report) = unsent.clone() {
-                if client.report(patient(), report).await.is_err() {
+                if client.report(long_deadline(), report).await.is_err() {
                     return Ok(End::Lost);
                 }
                 if let Some(Report { result: Err(reason), .. }) = unsent.take() {
                     bail!("{reason}");
                 }
             }
-            match client.ask(patient()).await {
+            match client.ask(long_deadline()).await {
                 Ok(Order::Run(order)) => *unsent = self.do_task(order).await?,
                 Ok(Order::Wait) => {}
                 Ok(Order::Exit { failure: None }) => return Ok(End::Done),
@@ -211,7 +211,7 @@ impl Worker {
     }
 
     // lab: 1
-    /// Runs the task with `Workshop::run` on a thread that may block, and returns its report.
+    /// Runs the task with `TaskRunner::run` on a thread that may block, and returns its report.
     /// Returns `None` if the job is over, because no report is needed then. A panic in the
     /// application would recur on every worker, so it is reported like any other error.
     async fn do_task(self: &Arc<Self>, order: TaskOrder) -> Result<Option<Report>> {
@@ -220,8 +220,10 @@ impl Worker {
         let Some(place) = self.workplace(job)? else { return Ok(None) };
         let there = place.clone();
         let work =
-            move || panic::catch_unwind(AssertUnwindSafe(|| worker.workshop.run(&order, &there)));
-        let ended = tokio::task::spawn_blocking(work).await.context("a task ended by itself")?;
+            move || panic::catch_unwind(AssertUnwindSafe(|| worker.runner.run(&order, &there)));
+        let ended = tokio::task::spawn_blocking(work)
+            .await
+            .context("the thread of a task was cancelled")?;
         let result = ended.unwrap_or_else(|panic| {
             Err(anyhow!("the application panicked: {}", panic_text(&*panic)))
         });
@@ -244,12 +246,12 @@ impl Worker {
         };
         let folders = [Some(Path::new("")), next_to_socket].into_iter().flatten();
         let place = folders.map(|folder| Workplace::of(folder, job)).find(Workplace::exists);
-        let is_strange = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
-        ensure!(!is_strange, "this job is at work in another directory: start the worker there");
+        let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
+        ensure!(!missed_twice, "this job is at work in another directory: start the worker there");
         // A worker with another application leaves, so that its task goes to another worker. An I/O
         // error recurs in the task, and is reported from there.
         if let Some(Ok(Some(mismatch))) =
-            place.as_ref().map(|place| self.workshop.application_mismatch(place))
+            place.as_ref().map(|place| self.runner.application_mismatch(place))
         {
             bail!(mismatch);
         }
@@ -273,7 +275,7 @@ fn client_of(wire: Box<dyn Wire>) -> CoordinatorClient {
     client
 }
 
-fn patient() -> context::Context {
+fn long_deadline() -> context::Context {
     let mut context = context::current();
     context.deadline = std::time::Instant::now() + CALL_TIME_MAX;
     context

@@ -252,10 +252,10 @@ fn remove_if_dead(own: &Path) -> std::io::Result<()> {
         fs::remove_dir(own).ok();
         return Ok(());
     };
-    let mut said = String::new();
+    let mut received = String::new();
     // Accept a prefix, because the job may have died while writing the text.
-    let is_ours =
-        std::io::Read::read_to_string(&mut lock, &mut said).is_ok() && PURPOSE.starts_with(&said);
+    let is_ours = std::io::Read::read_to_string(&mut lock, &mut received).is_ok()
+        && PURPOSE.starts_with(&received);
     if is_ours && lock.try_lock().is_ok() { remove(own) } else { Ok(()) }
 }
 
@@ -290,14 +290,14 @@ mod tests {
     #[test]
     fn only_a_jobs_folder_is_removed() {
         let folder = tempfile::tempdir().expect("a folder");
-        for (job, said, is_removed) in
+        for (job, received, is_removed) in
             [(1, PURPOSE, true), (2, &PURPOSE[..9], true), (3, "my key", false)]
         {
             let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
-            fs::write(own.join(LOCK), said).expect("room");
+            fs::write(own.join(LOCK), received).expect("room");
             remove_if_dead(&own).expect("it can be looked at");
-            assert_eq!(!own.exists(), is_removed, "{said:?}");
+            assert_eq!(!own.exists(), is_removed, "{received:?}");
         }
     }
 
@@ -320,7 +320,7 @@ mod tests {
     /// a target in the same directory, and a target on another file system, to which a rename is
     /// impossible.
     #[test]
-    fn half_files_are_in_the_jobs_folder_if_they_can_be() {
+    fn temporary_files_go_in_the_jobs_folder_if_possible() {
         let folder = tempfile::tempdir().expect("a folder");
         let place = Workplace::of(folder.path(), 1);
         fs::create_dir(place.own()).expect("a new folder");

@@ -1,4 +1,4 @@
-//! Whole jobs in this process: what they find in their directory, and what they leave there.
+//! Runs whole jobs in this process, and checks how they treat the files in their directory.
 
 use std::{
     env, fs,
@@ -19,8 +19,8 @@ use mapreduce::{
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tempfile::TempDir;
 
-/// A directory with two inputs. Jobs are at work in the current one, which all tests of this program share: so there
-/// is one at a time.
+/// A directory with two inputs. Jobs run in the current directory, which all tests in this program
+/// share, so only one test can use it at a time.
 struct Place {
     folder: TempDir,
     _alone: MutexGuard<'static, ()>,
@@ -37,7 +37,7 @@ impl Place {
         Place { folder, _alone: alone }
     }
 
-    /// The names of all files but the inputs.
+    /// Returns the names of all files except the inputs.
     fn names(&self) -> Vec<String> {
         let entries = fs::read_dir(self.folder.path()).expect("it is there");
         let names = entries
@@ -62,7 +62,7 @@ fn options(reduces: u32) -> coordinator::Options {
     }
 }
 
-/// A job with a worker of so many threads. What the worker thinks of it is its own affair.
+/// Runs a job with one worker that has this many threads. The worker's result is ignored.
 fn run_with(
     options: coordinator::Options,
     app: Box<dyn Application>,
@@ -81,7 +81,7 @@ fn run_with(
             biased;
             ended = &mut job => return ended,
             worked = worker::run(app, work) => match worked {
-                // Nobody else will come.
+                // No other worker will connect.
                 Err(error) if error.to_string().starts_with("no coordinator") => return Err(error),
                 _ => {}
             }
@@ -94,7 +94,7 @@ fn run(options: coordinator::Options) -> Result<Summary> {
     run_with(options, apps::application("wc")?, 1)
 }
 
-/// An application that loses the second input while it reads the first.
+/// Returns an application that deletes the second input while it reads the first.
 fn losing_b() -> Box<dyn Application> {
     Box::new(Functions {
         map: |_: &str, _: &[u8], _: &mut Emit<'_>| fs::rename("b", "lost").expect("it is there"),
@@ -102,10 +102,11 @@ fn losing_b() -> Box<dyn Application> {
     })
 }
 
-/// Goal: what is done survives a failure, and a successor that cannot begin. Method: the second input goes away while
-/// the first one is read; then a coordinator with no place to listen; then one that has only the rest to do.
+/// Finished tasks survive a failed job and a restart that fails. The second input disappears while
+/// the first is read, and the next coordinator cannot listen. The third runs only the remaining
+/// tasks.
 #[test]
-fn a_successor_finds_what_was_done() {
+fn a_restarted_coordinator_keeps_finished_tasks() {
     let place = Place::new();
     let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
     let error = run_with(job(), losing_b(), 1).expect_err("an input has gone");
@@ -118,10 +119,10 @@ fn a_successor_finds_what_was_done() {
     assert_eq!(place.names(), ["mr-out-0"]);
 }
 
-/// Goal: results of an earlier job go even if the coordinator died that was about to remove them. Method: a
-/// checkpoint without anything done, and a result of the job before, which comes back under its name.
+/// An earlier job's results are removed even if the coordinator that should have removed them died
+/// first. The test restores such a result next to a checkpoint with no finished task.
 #[test]
-fn a_successor_makes_the_room_that_was_not_made() {
+fn a_restarted_coordinator_removes_old_results() {
     let place = Place::new();
     run(options(2)).expect("a job");
     fs::create_dir("apart").expect("room");
@@ -140,10 +141,9 @@ fn a_successor_makes_the_room_that_was_not_made() {
     assert_eq!(place.names(), ["mr-out-0"]);
 }
 
-/// Goal: intermediate files that are kept are those of the last job, and their size is reported. Method: three reduce
-/// tasks, then one.
+/// With `--keep`, only the last job's intermediate files remain, and their size is reported.
 #[test]
-fn kept_files_are_of_one_job() {
+fn kept_files_belong_to_the_last_job() {
     let place = Place::new();
     let keep =
         |reduces| run(coordinator::Options { keep: true, ..options(reduces) }).expect("a job");
@@ -154,10 +154,9 @@ fn kept_files_are_of_one_job() {
     assert_eq!(summary.intermediate_bytes, bytes("mr-0-0") + bytes("mr-1-0"));
 }
 
-/// Goal: intermediate files that are to be kept replace nobody's. Method: names that this job has no use for, and one
-/// that it needs.
+/// Kept intermediate files never overwrite a user's file of the same name.
 #[test]
-fn keeping_files_costs_nobody_theirs() {
+fn kept_files_overwrite_no_user_files() {
     let place = Place::new();
     for name in ["mr-0-1", "mr-1-0", "mr-2-0"] {
         fs::write(name, "mine").expect("room");
@@ -169,9 +168,9 @@ fn keeping_files_costs_nobody_theirs() {
     }
 }
 
-/// Goal: a job that an earlier release has begun takes over its own files, and nobody else's. Method: the
-/// intermediate file next to the inputs, where they were then, or in a folder for them if somebody had such names;
-/// and files of somebody's. The checkpoint of the first release has another number.
+/// A job that an earlier release started takes over its own intermediate files, and no others.
+/// Earlier releases kept them next to the inputs, or in a folder if those names were taken. The
+/// first release's checkpoint has another format number.
 #[test]
 fn only_the_jobs_own_files_are_taken_over() {
     let place = Place::new();
@@ -202,9 +201,9 @@ fn only_the_jobs_own_files_are_taken_over() {
     }
 }
 
-/// Goal: a job whose result has not got its name is not done. Method: somebody cleans up while it is written.
+/// A job fails if a result cannot be renamed, here because its temporary file has been deleted.
 #[test]
-fn a_result_that_is_lost_ends_the_job() {
+fn a_lost_result_fails_the_job() {
     let place = Place::new();
     let cleaning = Functions {
         map: |_: &str, _: &[u8], emit: &mut Emit<'_>| emit("a", ""),
@@ -228,32 +227,32 @@ fn a_result_that_is_lost_ends_the_job() {
     assert_eq!(place.names(), [""; 0]);
 }
 
-/// Goal: `--timeout` is the time that a worker has for its task. Method: two clients of a real coordinator: one takes
-/// the only task and is silent, and the other one asks.
+/// `--timeout` sets the time that a worker has for its task. One client takes the only task and
+/// stays silent, while another asks for work.
 #[test]
-fn a_silent_worker_has_the_time_that_was_said() {
+fn a_silent_worker_gets_the_configured_timeout() {
     let _place = Place::new();
     let mut coordinator = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"))
         .args(["--timeout=0.05", "--listen=tcp://127.0.0.1:0", "a"])
         .stderr(Stdio::piped())
         .spawn()
         .expect("a program");
-    let mut said = BufReader::new(coordinator.stderr.take().expect("it is piped"));
+    let mut received = BufReader::new(coordinator.stderr.take().expect("it is piped"));
     let mut line = String::new();
-    said.read_line(&mut line).expect("it says where it listens");
+    received.read_line(&mut line).expect("it says where it listens");
     let address = line.trim().trim_start_matches("listening on ").parse().expect("an address");
     let orders = command::runtime().expect("a runtime").block_on(async {
         let (first, second) = (worker::client(&address).await?, worker::client(&address).await?);
         let now = tarpc::context::current;
         std::io::Result::Ok([first.ask(now()).await, second.ask(now()).await])
     });
-    coordinator.kill().expect("it is ours");
-    coordinator.wait().expect("it is ours");
+    coordinator.kill().expect("the test owns it");
+    coordinator.wait().expect("the test owns it");
     assert!(matches!(orders, Ok([Ok(Order::Run(_)), Ok(Order::Run(_))])), "{orders:?}");
 }
 
-/// Goal: a job may have more files, and its worker more threads, than files may be open. Method: a hundred of each,
-/// and room for 64.
+/// A job may have more files, and its worker more threads, than the limit on open files. The test
+/// uses a hundred of each with a limit of 64.
 #[test]
 fn a_worker_keeps_to_its_share_of_open_files() {
     let _place = Place::new();

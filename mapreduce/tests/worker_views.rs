@@ -1,5 +1,5 @@
-//! A job of the real programs gives the result of `mrsequential`, or fails with the cause, even if a
-//! worker sees other files or runs another application than the rest of the job.
+//! A job of the real programs either gives the result of `mrsequential` or fails with the cause,
+//! even if one worker sees different files or runs a different application.
 
 use std::{
     fs::{self, File},

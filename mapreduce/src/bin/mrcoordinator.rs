@@ -12,33 +12,32 @@ use mapreduce::{Address, SOCKET_DEFAULT, Settings, command, coordinator};
 
 /// Coordinates a MapReduce job over the given files.
 ///
-/// It gives out tasks to workers (`mrworker APP`, in the same directory) and ends when all are done. The results are
-/// then in the files mr-out-0, mr-out-1, … of the working directory: `sort mr-out-*` shows them all. They replace
-/// those of an earlier job; no other file is removed or overwritten.
+/// It assigns tasks to workers (`mrworker APP`, started in the same directory) and exits when all
+/// tasks are done. The results are then in mr-out-0, mr-out-1, … in the working directory, and
+/// `sort mr-out-*` shows them all. They replace the results of an earlier job. No other file is
+/// removed or overwritten.
 #[derive(Parser)]
 #[command(version, after_help = LIMITS)]
 struct Arguments {
     /// Input files; each is one map task
     #[arg(required = true)]
     files: Vec<PathBuf>,
-    /// Reduce tasks, and output files
+    /// The number of reduce tasks, which is also the number of output files
     #[arg(long, value_name = "N", default_value = "10")]
     reducers: NonZeroU32,
-    /// Where to listen: a path for a Unix socket, or HOST:PORT for TCP (anyone who can connect can take tasks)
+    /// The path of a Unix socket, or HOST:PORT for TCP (anyone who can connect can take tasks)
     #[arg(long, value_name = "ADDRESS", default_value = SOCKET_DEFAULT, value_parser = command::address())]
     listen: Address,
-    /// Cut larger files into map tasks of the same size, of about so many bytes at most, at the borders of words or
-    /// lines
+    /// Split larger files between words or lines into equal map tasks of at most about N bytes
     #[arg(long, value_name = "N")]
     split_bytes: Option<NonZeroU64>,
-    /// Write down there what is done; started again with the same arguments, a killed coordinator goes on from it
+    /// Save progress to FILE, so that a coordinator restarted with the same arguments can resume
     #[arg(long, value_name = "FILE")]
     checkpoint: Option<PathBuf>,
-    /// Give a task to another worker if it has not been reported after so long
+    /// Give a task to another worker if it is not reported within SECS seconds
     #[arg(long, value_name = "SECS", default_value = "10", value_parser = command::seconds, env = "MR_TIMEOUT", hide_env = true)]
     timeout: Duration,
-    /// At the end wait until so many workers have come, if only for a second; those that have come learn of the end
-    /// in any case
+    /// When the job is done, wait up to a second for N workers to connect, so that they can exit
     #[arg(
         long,
         value_name = "N",
@@ -51,7 +50,7 @@ struct Arguments {
     /// Keep the intermediate files mr-X-Y
     #[arg(long)]
     keep: bool,
-    /// Append there which worker came, was given which task, reported it, and left: a JSON object per line
+    /// Append each assignment, report and worker exit to FILE, as one JSON object per line
     #[arg(long, value_name = "FILE", env = "MR_JOURNAL", hide_env = true)]
     journal: Option<PathBuf>,
     /// Print a summary as one JSON object at the end
@@ -62,13 +61,13 @@ struct Arguments {
 const LIMITS: &str = "Limits:
   4000 MB          of input in a map task: a file, or a piece of --split-bytes
   1000000          map tasks times reduce tasks
-Text is UTF-8, or what a byte order mark says.
+Input is read as UTF-8, unless a byte order mark indicates UTF-16.
 ";
 
 fn main() -> ExitCode {
     command::end_on_panic();
     command::main(|arguments: Arguments| {
-        anyhow::ensure!(!arguments.timeout.is_zero(), "--timeout must be more than nothing");
+        anyhow::ensure!(!arguments.timeout.is_zero(), "--timeout must be greater than 0");
         let options = coordinator::Options {
             files: arguments.files,
             reduces: arguments.reducers,

@@ -7,12 +7,12 @@ use mapreduce::{apps, command, sequential};
 
 /// Runs a MapReduce application in one process and writes mr-out-0.
 ///
-/// The result is what coordinator and workers must come to as well, apart from being in one file. An input file may
-/// have 4000 MB; text is UTF-8, or what a byte order mark says.
+/// A coordinator and its workers must produce the same lines, spread over several files. An input
+/// file may have up to 4000 MB. It is read as UTF-8, unless a byte order mark indicates UTF-16.
 #[derive(Parser)]
 #[command(version, after_help = apps::list())]
 struct Arguments {
-    /// The application, see below
+    /// The application to run, from the list below
     app: OsString,
     /// Input files
     #[arg(required = true)]

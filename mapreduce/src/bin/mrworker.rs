@@ -7,20 +7,20 @@ use mapreduce::{Address, SOCKET_DEFAULT, apps, command, worker};
 
 /// Works for the coordinator of a MapReduce job until the job is done.
 ///
-/// Start it in the coordinator's working directory, as often as you like, whenever you like. It asks for a task, does
-/// it, reports it, and asks again. If it is killed, its task is given to another worker.
+/// Start any number of workers, at any time, in the coordinator's working directory. Each asks for
+/// a task, runs it, reports it, and asks again. If a worker is killed, another one gets its task.
 #[derive(Parser)]
 #[command(version, after_help = apps::list())]
 struct Arguments {
-    /// The application, see below
+    /// The application to run, from the list below
     app: OsString,
-    /// Where the coordinator is: the path of its socket, or HOST:PORT for TCP
+    /// The coordinator's address: the path of its socket, or HOST:PORT for TCP
     #[arg(long, value_name = "ADDRESS", default_value = SOCKET_DEFAULT, value_parser = command::address())]
     coordinator: Address,
-    /// Tasks at the same time [default: one per core]
+    /// The number of tasks to run in parallel [default: one per core]
     #[arg(long, value_name = "N", env = "MR_THREADS", hide_env = true)]
     threads: Option<NonZeroUsize>,
-    /// Wait so long for a coordinator that is not there yet, or has been killed and will be started again
+    /// Wait up to SECS seconds for a coordinator that has not started yet or is being restarted
     #[arg(long, value_name = "SECS", default_value = "0", value_parser = command::seconds)]
     retry: Duration,
     /// Write one record per pair, even if the application could merge them first

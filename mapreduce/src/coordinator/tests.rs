@@ -63,7 +63,7 @@ async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)
 
 /// Goal: a late failure does not end the job if another worker has completed the task.
 #[tokio::test]
-async fn a_late_failure_of_what_is_done_is_none() {
+async fn a_late_failure_of_a_finished_task_is_ignored() {
     let (service, _folder) = service();
     assert_eq!(report(&service, MAP, Ok(3)), End::Running);
     assert_eq!(report(&service, MAP, FULL), End::Running, "another one has done it");
@@ -71,7 +71,7 @@ async fn a_late_failure_of_what_is_done_is_none() {
 
 /// Goal: work done for a coordinator that was killed does not count towards this job.
 #[tokio::test]
-async fn a_report_for_another_job_says_nothing_of_this_one() {
+async fn a_report_for_another_job_is_ignored() {
     let (service, _folder) = service();
     let job = service.job.number.wrapping_add(1);
     for result in [Ok(3), Err("the disk is full".into())] {
@@ -85,7 +85,7 @@ async fn a_report_for_another_job_says_nothing_of_this_one() {
 /// Goal: every request is answered within a few seconds, because networks close idle connections.
 /// Method: a second worker asks while the first is running the only task.
 #[tokio::test(start_paused = true)]
-async fn who_waits_for_a_task_is_answered_in_time() {
+async fn a_waiting_worker_is_answered_in_time() {
     let (service, _folder) = service();
     assert!(matches!(service.order(1).await, Order::Run(_)));
     let start = Instant::now();
@@ -107,7 +107,7 @@ async fn a_task_is_free_when_its_time_is_up() {
 /// Goal: the coordinator does not wait ten seconds for a worker that has disconnected. Method: one
 /// worker takes the task and leaves, and another asks at once. The journal must record every step.
 #[tokio::test(start_paused = true)]
-async fn who_leaves_gives_its_task_back() {
+async fn a_disconnected_worker_loses_its_task() {
     let (service, folder) = service();
     let take = async |worker: &CoordinatorClient| {
         let order = worker.ask(tarpc::context::current()).await.expect("it is answered");
@@ -164,7 +164,7 @@ async fn the_first_failure_is_the_reason() {
 async fn the_last_worker_ends_the_waiting() {
     let (service, _folder) = service();
     let know = async |expected| {
-        tokio::time::timeout(GRACE_MAX, service.until_all_know(expected)).await.is_ok()
+        tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(expected)).await.is_ok()
     };
     assert!(!know(1).await, "it has not come");
     let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
@@ -178,7 +178,7 @@ async fn the_last_worker_ends_the_waiting() {
 /// Goal: a restarted coordinator does not have to repeat finished tasks. Method: complete a task of
 /// each kind and read the checkpoint.
 #[tokio::test]
-async fn all_that_is_done_is_written_down() {
+async fn finished_tasks_are_checkpointed() {
     let (service, folder) = service();
     let tasks = [MAP, Task::Reduce(0)];
     for done in 0..=tasks.len() {
@@ -195,7 +195,7 @@ async fn all_that_is_done_is_written_down() {
 /// Goal: however many workers connect, file descriptors remain for the checkpoint. Method: allow
 /// only one connection.
 #[tokio::test(start_paused = true)]
-async fn one_worker_too_many_waits_outside() {
+async fn connections_beyond_the_limit_wait() {
     let (service, folder) = service();
     let address = Address::Unix(folder.path().join("socket"));
     std::fs::create_dir(service.place.own()).expect("a folder of the job's own");
@@ -218,7 +218,7 @@ async fn one_worker_too_many_waits_outside() {
 
 /// Goal: a failure to write the checkpoint is reported. Method: put a directory at its path.
 #[tokio::test]
-async fn what_cannot_be_written_down_ends_the_job() {
+async fn a_failed_checkpoint_ends_the_job() {
     let (service, folder) = service();
     let save = folder.path().join("save");
     std::fs::remove_file(&save).expect("it is there");

@@ -86,7 +86,7 @@ mod tests {
     /// Goal: a coordinator that resumes a job appends to its journal. Method: open the journal
     /// twice in turn, then append half a line, as a concurrent reader might see it.
     #[test]
-    fn a_successor_writes_behind_what_is_there() {
+    fn a_restarted_coordinator_appends() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         for worker in [1, 2] {
             let journal = Journal::open(Some(file.path())).expect("it can be written");

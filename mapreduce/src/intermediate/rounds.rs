@@ -14,13 +14,13 @@ pub(crate) struct Source {
     path: PathBuf,
     header: Header,
     /// Removes the temporary file when dropped.
-    _made: Option<TempPath>,
+    _temporary: Option<TempPath>,
 }
 
 impl Source {
     /// Refers to the file that map task `header.map` wrote for reduce task `header.reduce`.
     pub(crate) fn new(header: Header, place: &Workplace) -> Self {
-        Self { path: place.intermediate(header.map, header.reduce), header, _made: None }
+        Self { path: place.intermediate(header.map, header.reduce), header, _temporary: None }
     }
 }
 
@@ -45,13 +45,13 @@ pub(crate) fn merge_in_rounds(
 fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace) -> Result<()> {
     let count = open_max.min(sources.len() - open_max + 1);
     let batch = sources.drain(..count).collect();
-    sources.push_back(made_one(batch, place)?);
+    sources.push_back(merge_into_file(batch, place)?);
     Ok(())
 }
 
 // lab: 1, helper
 /// Merges sorted files into one file of the same format.
-fn made_one(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
+fn merge_into_file(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     let header = sources[0].header;
     let readers = open(&sources)?;
     let records = readers.iter().map(|reader| reader.left).sum();
@@ -59,7 +59,7 @@ fn made_one(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     let mut out = Output::begin(file.as_file_mut(), header, records)?;
     merge(readers, |key, values| values.iter().try_for_each(|value| out.record(key, value)))?;
     out.finish()?;
-    Ok(Source { path: file.path().to_owned(), header, _made: Some(file.into_temp_path()) })
+    Ok(Source { path: file.path().to_owned(), header, _temporary: Some(file.into_temp_path()) })
 }
 
 // lab: 1, helper
@@ -77,7 +77,7 @@ mod tests {
     const HEADER: Header = Header { job: 7, map: 0, reduce: 2 };
 
     #[test]
-    fn those_that_have_waited_longest_are_merged_first() {
+    fn the_oldest_files_are_merged_first() {
         let folder = tempfile::tempdir().unwrap();
         let place = Workplace::of(folder.path(), HEADER.job);
         std::fs::create_dir(place.own()).unwrap();
@@ -92,7 +92,7 @@ mod tests {
         while sources.len() > 3 {
             merge_some(&mut sources, 3, &place).unwrap();
             assert!(
-                sources.iter().map(|source| source._made.is_some()).is_sorted(),
+                sources.iter().map(|source| source._temporary.is_some()).is_sorted(),
                 "merged ones are in front"
             );
         }

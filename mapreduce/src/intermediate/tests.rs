@@ -30,7 +30,7 @@ fn row(key: &str, values: &[&str]) -> (String, Vec<String>) {
 /// Goal: a job started by an earlier release can be resumed. Method: compare the tags with those
 /// that the release wrote.
 #[test]
-fn files_have_their_old_names() {
+fn file_tags_are_unchanged() {
     let tags = [super::HEADER, BLOCK].map(|tag| u32::from_le_bytes(tag.bytes()));
     assert_eq!(tags, [0x2958_1fe6, 0x7135_d853]);
 }
@@ -64,7 +64,7 @@ fn records_without_text_are_records() {
 }
 
 #[test]
-fn what_cannot_be_written_is_an_error() {
+fn a_failed_write_is_an_error() {
     // The data fits in any buffer, so only the final write can fail.
     let values = Values::from_iter(["1"]);
     let mut full = File::options().write(true).open("/dev/full").unwrap();

@@ -15,7 +15,7 @@ fn scheduler(maps: u32, reduces: u32) -> Scheduler {
 }
 
 /// Creates a scheduler whose timeout is so long that a task is assigned twice only as a backup.
-fn patient(maps: u32) -> Scheduler {
+fn long_deadline(maps: u32) -> Scheduler {
     Scheduler::new(maps, 0, Settings { timeout: seconds(1000), ..Settings::default() })
 }
 
@@ -37,7 +37,7 @@ fn reduces_wait_for_all_maps() {
 }
 
 #[test]
-fn ten_seconds_of_silence_and_not_less() {
+fn a_task_is_reassigned_after_ten_seconds() {
     let mut job = scheduler(1, 1);
     assert_eq!(job.assign(1, seconds(5)), Run(Map(0)));
     assert_eq!(job.next_deadline(seconds(5)), Some(seconds(15)));
@@ -47,7 +47,7 @@ fn ten_seconds_of_silence_and_not_less() {
 }
 
 #[test]
-fn the_late_one_counts_and_counts_once() {
+fn a_late_report_counts_once() {
     let mut job = scheduler(1, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     job.expire(seconds(10));
@@ -58,7 +58,7 @@ fn the_late_one_counts_and_counts_once() {
 }
 
 #[test]
-fn what_is_done_late_is_not_given_out_again() {
+fn a_task_finished_late_is_not_reassigned() {
     let mut job = scheduler(2, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(5)), Run(Map(1)));
@@ -87,7 +87,7 @@ fn a_worker_that_has_gone_is_not_waited_for() {
 
 #[test]
 fn a_straggler_gets_one_backup() {
-    let mut job = patient(4);
+    let mut job = long_deadline(4);
     for worker in 0..4 {
         assert_eq!(job.assign(worker, seconds(0)), Run(Map(worker as u32)));
     }
@@ -107,8 +107,8 @@ fn a_straggler_gets_one_backup() {
 }
 
 #[test]
-fn who_runs_for_longest_gets_company_first() {
-    let mut job = patient(4);
+fn the_longest_running_task_gets_the_first_backup() {
+    let mut job = long_deadline(4);
     for worker in 0..4 {
         assert_eq!(job.assign(worker, seconds(worker)), Run(Map(worker as u32)));
     }
@@ -120,8 +120,8 @@ fn who_runs_for_longest_gets_company_first() {
 /// Goal: the typical duration is the median, whatever the order in which tasks finish. Method:
 /// tasks take 30, 12 and 20 seconds.
 #[test]
-fn one_slow_task_does_not_make_slowness_usual() {
-    let mut job = patient(4);
+fn one_slow_task_does_not_delay_backups() {
+    let mut job = long_deadline(4);
     for (worker, since) in [(0, 0), (1, 20), (2, 20), (3, 40)] {
         assert_eq!(job.assign(worker, seconds(since)), Run(Map(worker as u32)));
     }
@@ -132,7 +132,7 @@ fn one_slow_task_does_not_make_slowness_usual() {
 
 #[test]
 fn no_backup_within_ten_seconds() {
-    let mut job = patient(2);
+    let mut job = long_deadline(2);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(0)), Run(Map(1)));
     assert!(job.report(Map(0), Duration::from_millis(10)));
@@ -141,7 +141,7 @@ fn no_backup_within_ten_seconds() {
 }
 
 #[test]
-fn what_is_done_is_listed() {
+fn finished_tasks_are_listed() {
     let mut job = scheduler(2, 2);
     assert!(
         job.report(Map(1), seconds(0))

@@ -77,22 +77,22 @@ impl Scene {
         let played = Played { order, silence: self.silence, heard };
         let requests =
             BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(played.serve());
-        let mut said = Vec::new();
+        let mut received = Vec::new();
         tokio::select! {
             () = requests.for_each_concurrent(None, |request| request) => {}
             () = async {
-                while said.len() < words {
-                    said.extend(all.recv().await);
+                while received.len() < words {
+                    received.extend(all.recv().await);
                 }
             } => {}
         }
         // The worker may have disconnected before its last requests were collected.
-        while said.len() < words
+        while received.len() < words
             && let Ok(last) = all.try_recv()
         {
-            said.push(last);
+            received.push(last);
         }
-        said
+        received
     }
 }
 
@@ -122,7 +122,7 @@ fn map_task() -> Order {
 /// Goal: a user who starts the worker first gets an error. Method: use a directory in which no
 /// coordinator has ever run.
 #[tokio::test]
-async fn a_coordinator_that_never_was_is_missed() {
+async fn a_missing_coordinator_is_an_error() {
     let folder = tempfile::tempdir().expect("a folder");
     let error = run(app(|| ()), options(&folder, Duration::ZERO))
         .await
@@ -150,12 +150,12 @@ async fn the_next_coordinator_hears_the_report_first() {
 /// Goal: a late worker does no harm. Method: the job ends and its directory is removed while the
 /// worker is running one of its tasks.
 #[tokio::test]
-async fn nothing_is_said_of_a_job_that_is_over() {
+async fn no_report_is_sent_for_a_finished_job() {
     let scene = Scene::new();
     let own = Workplace::of(scene.folder.path(), JOB).own().to_owned();
     let worker = scene.start(move || fs::remove_dir_all(&own).expect("it is there"));
-    let said = scene.hear(map_task(), 2).await;
-    assert!(matches!(said[..], [Said::Ask, Said::Ask]), "{said:?}");
+    let received = scene.hear(map_task(), 2).await;
+    assert!(matches!(received[..], [Said::Ask, Said::Ask]), "{received:?}");
     worker.abort();
 }
 
@@ -165,9 +165,9 @@ async fn nothing_is_said_of_a_job_that_is_over() {
 async fn a_panic_is_reported() {
     let scene = Scene::new();
     let worker = scene.start(|| panic::resume_unwind(Box::new("out of luck")));
-    let said = scene.hear(map_task(), 2).await;
-    let [Said::Ask, Said::Report(Report { result: Err(reason), .. })] = &said[..] else {
-        panic!("{said:?}")
+    let received = scene.hear(map_task(), 2).await;
+    let [Said::Ask, Said::Report(Report { result: Err(reason), .. })] = &received[..] else {
+        panic!("{received:?}")
     };
     assert!(reason.ends_with("the application panicked: out of luck"), "{reason}");
     worker.abort();
@@ -180,8 +180,8 @@ async fn a_worker_in_another_directory_says_so_the_second_time() {
     let scene = Scene::new();
     fs::remove_dir(Workplace::of(scene.folder.path(), JOB).own()).expect("it is empty");
     let worker = scene.start(|| ());
-    let said = scene.hear(map_task(), 3).await;
-    assert!(matches!(said[..], [Said::Ask, Said::Ask]), "{said:?}");
+    let received = scene.hear(map_task(), 3).await;
+    assert!(matches!(received[..], [Said::Ask, Said::Ask]), "{received:?}");
     let error = worker.await.expect("no panic").expect_err("it has no files").to_string();
     assert!(error.contains("at work in another directory"), "{error}");
 }
@@ -189,7 +189,7 @@ async fn a_worker_in_another_directory_says_so_the_second_time() {
 /// Goal: a worker exits successfully if one of its threads has learned that the job is over.
 /// Method: the worker has two threads, and the coordinator exits without answering the second.
 #[tokio::test]
-async fn one_hand_hears_for_all() {
+async fn one_thread_learns_of_the_end_for_all() {
     let scene = Scene::new();
     let two = NonZeroUsize::MIN.saturating_add(1);
     let options = Options { threads: two, ..options(&scene.folder, Duration::ZERO) };

@@ -21,7 +21,7 @@ use tokio::{
 };
 
 use super::{
-    confine::{Confinement, GAP, Limits, Means, variable, variables},
+    sandbox::{Capabilities, ISOLATION_GAP, Limits, Sandbox, variable, variables},
     scratch::Scratch,
     text::{Keep, shorten},
 };
@@ -45,20 +45,14 @@ const NEEDS: [(&str, Need); 4] = [
 /// What the system says when the build may not use its own files.
 const DENIALS: [&str; 2] = ["Permission denied (os error", "Read-only file system (os error"];
 /// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
-const BEYOND: [(&str, &str); 4] = [
+const LIMIT_SIGNALS: [(&str, &str); 4] = [
     (
         "SIGXFSZ",
-        "it would be larger than any program of these labs: is there a huge `static` or `const`?",
+        "the compiler's output exceeded the file size limit; is there a huge `static` or `const`?",
     ),
-    (
-        "SIGXCPU",
-        "the compiler does not come to an end: is there a macro or a `const fn` without one?",
-    ),
-    (
-        "SIGABRT",
-        "the compiler has not enough memory for it: is there a huge `const`, or a macro without an end?",
-    ),
-    ("SIGKILL", "the compiler was killed, most likely for want of memory"),
+    ("SIGXCPU", "the compiler exceeded its time limit; is there an endless macro or `const fn`?"),
+    ("SIGABRT", "the compiler ran out of memory; is there a huge `const` or an endless macro?"),
+    ("SIGKILL", "the compiler was killed, most likely because memory ran out"),
 ];
 /// The environment variables passed on to a build.
 const VARIABLES: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
@@ -87,12 +81,13 @@ pub(super) enum Need {
 
 impl Need {
     /// Describes what is missing and how to fix it.
-    pub(super) fn describe(self, said: &str, scratch: &Scratch) -> String {
+    pub(super) fn describe(self, output: &str, scratch: &Scratch) -> String {
         let (what, fix) = match self {
-            Need::Room => ("room on the disk", format!("rm -r {}", scratch.target.display())),
-            Need::Access => {
-                ("access to files", "--cache with a folder of your own on a local disk".to_owned())
-            }
+            Need::Room => ("disk space", format!("rm -r {}", scratch.target.display())),
+            Need::Access => (
+                "access to files",
+                "pass --cache with a folder that you own on a local disk".to_owned(),
+            ),
             Need::Crates => (
                 "third-party crates",
                 format!(
@@ -101,10 +96,10 @@ impl Need {
                 ),
             ),
             Need::Linker => {
-                ("a linker", "apt install gcc, or what brings `cc` on this system".to_owned())
+                ("a linker", "install a C compiler, for example with apt install gcc".to_owned())
             }
         };
-        format!("the machine lacks {what} to build it: {said}\nfix: {fix}")
+        format!("the machine lacks {what} for the build: {output}\nfix: {fix}")
     }
 }
 
@@ -113,11 +108,11 @@ pub(super) struct Builder<'a> {
     pub(super) scratch: &'a Scratch,
     /// The scratch workspace to build. The tests' workspace contains none of the submission's code.
     pub(super) workspace: &'a Path,
-    pub(super) means: &'a Means,
+    pub(super) capabilities: &'a Capabilities,
     /// The folder for the compiler's temporary files.
     pub(super) folder: PathBuf,
     /// The CPU time limit of each process, which stops a compiler that never finishes.
-    pub(super) processor: Duration,
+    pub(super) cpu_time: Duration,
     /// The wall time limit of the whole build.
     pub(super) wall: Duration,
 }
@@ -153,14 +148,14 @@ impl Builder<'_> {
         // If this future is dropped, the build is killed.
         let (mut child, group) = family::start(&mut command)?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-        let (messages, complaints, status) =
+        let (messages, errors_text, status) =
             tokio::join!(messages(stdout), text(stderr), child.wait());
         drop(group);
         let messages = messages?;
         Ok(if status?.success() {
             Ok(executables(&messages))
         } else {
-            Err(build_error(&messages, &complaints?))
+            Err(build_error(&messages, &errors_text?))
         })
     }
 
@@ -191,15 +186,15 @@ impl Builder<'_> {
             // Both workspaces share intermediate artifacts, because most of them are the same.
             variable("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
-        let mut confinement = self.confinement(&toolchain);
-        confinement.drop_broken_landlock()?;
-        confinement.command(&cargo_of(&toolchain), &environment)
+        let mut sandbox = self.sandbox(&toolchain);
+        sandbox.drop_broken_landlock()?;
+        sandbox.command(&cargo_of(&toolchain), &environment)
     }
 
-    fn confinement(&self, toolchain: &Path) -> Confinement {
+    fn sandbox(&self, toolchain: &Path) -> Sandbox {
         // Allow only these parts of Cargo's home, because it also holds tokens.
         let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
-        Confinement::new(self.means, &self.folder)
+        Sandbox::new(self.capabilities, &self.folder)
             .starting_in(self.workspace)
             .reading([toolchain, self.workspace])
             .reading(cargos)
@@ -211,17 +206,17 @@ impl Builder<'_> {
 
     /// Returns a note for staff if the build has to do without Landlock although the runs have it.
     pub(super) fn isolation_gap(&self) -> io::Result<Option<String>> {
-        let is_dropped = self.confinement(&self.toolchain()?).drop_broken_landlock()?;
+        let is_dropped = self.sandbox(&self.toolchain()?).drop_broken_landlock()?;
         Ok(is_dropped.then(|| {
             format!(
-                "{GAP}Landlock does not work on the file system of the build, so a submission can read your files \
+                "{ISOLATION_GAP}Landlock does not work on the file system of the build, so a submission can read your files \
                  while it is compiled. Keep the cache (--cache) and Rust on a local disk"
             )
         }))
     }
 
     fn limits(&self) -> Limits {
-        let cpu_seconds = self.processor.as_secs().clamp(60, 1_000_000);
+        let cpu_seconds = self.cpu_time.as_secs().clamp(60, 1_000_000);
         Limits { cpu_seconds, memory_mb: MEMORY_MB, file_mb: FILE_MB, processes: PROCESSES }
     }
 
@@ -332,7 +327,7 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     if !errors.is_empty() {
         return BuildError::Broken(shortened(&errors));
     }
-    let beyond = BEYOND.iter().find(|(signal, _)| stderr.contains(signal));
+    let beyond = LIMIT_SIGNALS.iter().find(|(signal, _)| stderr.contains(signal));
     BuildError::Broken(
         beyond.map_or_else(String::new, |(_, why)| format!("{why}\n\n")) + &shortened(stderr),
     )
@@ -346,9 +341,9 @@ fn errors<'a>(messages: impl Iterator<Item = &'a Value>) -> String {
 }
 
 /// Returns the first line of the first error in the compiler's output.
-pub(super) fn first_error(said: &str) -> &str {
-    let errors = said.lines().find(|line| line.starts_with("error"));
-    errors.or_else(|| said.lines().find(|line| !line.trim().is_empty())).unwrap_or_default()
+pub(super) fn first_error(output: &str) -> &str {
+    let errors = output.lines().find(|line| line.starts_with("error"));
+    errors.or_else(|| output.lines().find(|line| !line.trim().is_empty())).unwrap_or_default()
 }
 
 /// Truncates compiler output to a readable length.
@@ -399,7 +394,7 @@ mod tests {
     /// A full disk is not the submission's fault, but a submission cannot fake one in its own
     /// error.
     #[test]
-    fn what_the_machine_lacks_is_no_error_of_the_code() {
+    fn machine_problems_are_not_compile_errors() {
         let error = |text: &str, spans: Value| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": spans } });
         let full = "error: failed to write lib.rmeta: No space left on device (os error 28)\n";
         assert!(matches!(
@@ -423,10 +418,13 @@ mod tests {
 
     #[test]
     fn a_limit_that_is_reached_is_explained() {
-        let said = "error: could not compile `raft`\nCaused by: `rustc` (signal: 25, SIGXFSZ: file size limit exceeded)";
-        let BuildError::Broken(text) = build_error(&[], said) else {
+        let output = "error: could not compile `raft`\nCaused by: `rustc` (signal: 25, SIGXFSZ: file size limit exceeded)";
+        let BuildError::Broken(text) = build_error(&[], output) else {
             panic!("it is the code's fault")
         };
-        assert!(text.starts_with("it would be larger") && text.contains("signal: 25"), "{text}");
+        assert!(
+            text.starts_with("the compiler's output exceeded") && text.contains("signal: 25"),
+            "{text}"
+        );
     }
 }

@@ -20,16 +20,16 @@ use tokio::{
 use trace::Trace;
 
 use super::{
-    conduct::Conductor,
-    judge::Way,
+    grader::Grader,
+    isolation::RunMode,
     policy::Planned,
-    sheet::Sheet,
+    score_sheet::ScoreSheet,
     submission::file_in,
     text::{Keep, shorten},
 };
 
 /// The shrinking program, which is expected next to this executable.
-const SHRINKS: &str = "lab-search";
+const SHRINKER: &str = "lab-search";
 /// The time limit per test. Half of all causes are found in little more than a second.
 const SECONDS: u64 = 10;
 /// The time limit for all tests of a submission together.
@@ -40,11 +40,11 @@ const BYTES_MAX: u64 = 1 << 20;
 /// The size limit of the shrunk run's trace. Few traces reach a hundredth of it.
 const TRACE_BYTES_MAX: u64 = 16 << 20;
 
-impl Conductor {
+impl Grader {
     /// Adds the smallest cause to every test that has lost points, as time permits.
-    pub(super) async fn add_causes(&self, sheet: &RefCell<Sheet>, deadline: Instant) {
-        let program = self.programs().join(SHRINKS);
-        let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKS));
+    pub(super) async fn add_causes(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
+        let program = self.programs().join(SHRINKER);
+        let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKER));
         if built.and_then(|built| fs::copy(built, &program)).is_err() {
             return;
         }
@@ -67,10 +67,10 @@ impl Conductor {
         planned: &Planned,
         (seed, is_waiting): (u64, bool),
     ) -> io::Result<(Vec<String>, Option<String>)> {
-        let own = self.own_folder()?;
+        let own = self.run_folder()?;
         let slot = self.take_slot();
         let found = if is_waiting {
-            self.waited(own.path(), planned, seed, slot).await
+            self.explain_hang(own.path(), planned, seed, slot).await
         } else {
             let shrunk = async {
                 shrink(
@@ -81,17 +81,17 @@ impl Conductor {
                 )
                 .await
             };
-            shrunk.await.map(|said| lines(&said))
+            shrunk.await.map(|output| lines(&output))
         };
-        self.give_back(slot);
-        self.sweep();
-        let page = drawn(own.path(), planned, seed);
+        self.release_slot(slot);
+        self.kill_leftover_processes();
+        let page = diagram(own.path(), planned, seed);
         own.close().ok();
         Ok((found?, page))
     }
 
     /// Repeats a stuck run with tracing, and reports which server was waiting for which.
-    async fn waited(
+    async fn explain_hang(
         &self,
         own: &Path,
         planned: &Planned,
@@ -106,7 +106,7 @@ impl Conductor {
             TraceMode::File(own.join(name)),
             Some(planned.wall),
         );
-        child::run(self.command(own, planned, slot, Way::Shared)?, &spec, None).await;
+        child::run(self.command(own, planned, slot, RunMode::Shared)?, &spec, None).await;
         // Check the file first, because the code under test can write to this folder.
         if file_in(own, name, TRACE_BYTES_MAX).is_none() {
             return Ok(Vec::new());
@@ -122,7 +122,7 @@ impl Conductor {
 
 /// Renders the smallest cause as `lab view` does. Symbolic links are not followed, because the code
 /// under test can write to this folder.
-fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
+fn diagram(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
     let name = trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK);
     let file = Path::new("lab").join(name);
     file_in(own, &file, TRACE_BYTES_MAX)?;
@@ -131,7 +131,7 @@ fn drawn(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
 
 /// Returns the tests that lost points in a run that students may see, each with the run's seed and
 /// whether the run was stuck waiting.
-fn failed(sheet: &Sheet) -> Vec<(usize, (u64, bool))> {
+fn failed(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
     let tests = sheet.grade.tests.iter().enumerate();
     let lost =
         tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
@@ -164,18 +164,18 @@ async fn shrink(
     command.args(["--seed", &seed.to_string(), "--", &test]).kill_on_drop(true);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let (mut child, _group) = family::start(suites::elsewhere(&mut command, suites))?;
-    let mut said = Vec::new();
+    let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
-        stdout.take(BYTES_MAX).read_to_end(&mut said).await?;
+        stdout.take(BYTES_MAX).read_to_end(&mut output).await?;
     }
     child.wait().await?;
-    Ok(serde_json::from_slice(&said)?)
+    Ok(serde_json::from_slice(&output)?)
 }
 
 /// Returns the faults and the summary of events. Returns nothing if they only repeat the failure,
 /// or if time ran out before the cause was small.
-fn lines(said: &Value) -> Vec<String> {
-    let found = &said["found"];
+fn lines(output: &Value) -> Vec<String> {
+    let found = &output["found"];
     let lines_of =
         |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
     let lines: Vec<&str> =
@@ -193,18 +193,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_output_makes_a_cause_of_bearable_length() {
-        let said = serde_json::json!({ "found": { "decisions": ["a: lost"], "story": ["0.1 s  S0 crashes", 7, "x".repeat(1 << 20)] } });
-        let kept = lines(&said);
+    fn any_output_gives_a_short_cause() {
+        let output = serde_json::json!({ "found": { "decisions": ["a: lost"], "story": ["0.1 s  S0 crashes", 7, "x".repeat(1 << 20)] } });
+        let kept = lines(&output);
         assert_eq!(kept[..2], ["a: lost", "0.1 s  S0 crashes"]);
         assert!(kept.len() == 3 && kept[2].len() < 2 * LINE_BYTES_MAX);
         for nothing in ["null", "[]", "{\"found\":null}", "{\"found\":{\"story\":\"x\"}}"] {
             assert_eq!(lines(&serde_json::from_str(nothing).expect("JSON")), [""; 0]);
         }
         for length in [1, LINES_MAX + 1] {
-            let said =
+            let output =
                 serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
-            assert_eq!(lines(&said), [""; 0], "{length} lines are of no use");
+            assert_eq!(lines(&output), [""; 0], "{length} lines are of no use");
         }
     }
 }

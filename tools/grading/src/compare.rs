@@ -7,37 +7,39 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use anyhow::{Result, bail};
 use clap::Args;
 use itertools::Itertools;
 use runner::exit::{FAILED, PASSED};
 
 use super::{
     files::read_report,
-    refuse,
-    report::COMPLETE,
+    report::GRADE_JSON,
     result::{Grade, Status, TestGrade},
     text::{clean, first_line},
+    usage_error,
 };
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-  lab grade-compare before after         folders that `lab grade --out` or `lab grade-all --out` has written to
+  lab grade-compare before after
 
-Names each submission whose points, build or verdicts differ, each of its tests that does, and why it
-failed. Reads grade.json, which is for staff; seeds are shown.
+OLD and NEW are output folders of `lab grade` or `lab grade-all`. Lists each submission whose points,
+build or verdicts differ, with the tests that differ and why they fail now. The output is for staff,
+because it shows hidden seeds.
 
 Exit codes:
-  0  the same points and verdicts
-  1  they differ, or a submission is in one of them only
-  2  wrong usage: no grades there";
+  0  the points and verdicts are the same
+  1  they differ, or a submission is in only one of the folders
+  2  usage error: a folder contains no grades";
 
 /// `lab grade-compare`.
 #[derive(Args)]
 pub struct Options {
-    /// The earlier grading
+    /// The output folder of the earlier grading
     #[arg(value_name = "OLD")]
     old: PathBuf,
-    /// The later one
+    /// The output folder of the later grading
     #[arg(value_name = "NEW")]
     new: PathBuf,
 }
@@ -50,7 +52,7 @@ type Grades = BTreeMap<String, Grade>;
 /// If standard output is closed.
 pub fn compare(options: &Options) -> io::Result<u8> {
     read(&options.old).and_then(|old| Ok((old, read(&options.new)?))).map_or_else(
-        refuse,
+        usage_error,
         |(old, new)| {
             let (text, differ) = differences(&old, &new);
             io::stdout().write_all(text.as_bytes())?;
@@ -60,21 +62,19 @@ pub fn compare(options: &Options) -> io::Result<u8> {
 }
 
 /// Reads the grades in an output folder, which holds either one submission or a class.
-fn read(folder: &Path) -> Result<Grades, String> {
+fn read(folder: &Path) -> Result<Grades> {
     let graded = fs::read_dir(folder.join("graded")).into_iter().flatten().flatten();
     let mut files = graded
-        .map(|one| (clean(&one.file_name().to_string_lossy()), one.path().join(COMPLETE)))
+        .map(|one| (clean(&one.file_name().to_string_lossy()), one.path().join(GRADE_JSON)))
         .collect_vec();
-    if folder.join(COMPLETE).is_file() {
+    if folder.join(GRADE_JSON).is_file() {
         // Use an empty name, so that two single grades are compared whatever their folders' names.
-        files = vec![(String::new(), folder.join(COMPLETE))];
+        files = vec![(String::new(), folder.join(GRADE_JSON))];
     }
     files.retain(|(_, file)| file.is_file());
     if files.is_empty() {
         let shown = folder.display();
-        return Err(format!(
-            "{shown} has no {COMPLETE} of `lab grade`, and no folder of `lab grade-all`"
-        ));
+        bail!("{shown} has no {GRADE_JSON} from `lab grade`, and no results from `lab grade-all`");
     }
     files.into_iter().map(|(name, file)| Ok((name, read_report(&file, "")?))).collect()
 }
@@ -100,8 +100,11 @@ fn differences(old: &Grades, new: &Grades) -> (String, usize) {
             .dedup();
         clean(&versions.map(|(tests, policy)| format!("tests {tests}, policy {policy}")).join("; "))
     });
-    let rules =
-        if old == new { String::new() } else { format!("by other rules: {old} -> {new}\n") };
+    let rules = if old == new {
+        String::new()
+    } else {
+        format!("the tests or the policy changed: {old} -> {new}\n")
+    };
     (
         format!("{rules}{}{} of {} submissions differ\n", all.concat(), all.len(), names.len()),
         all.len(),
@@ -131,7 +134,7 @@ fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
             format!("      seed {}: {}\n", run.seed, first_line(&clean(&failure.message)))
         });
     let [old, new] = [old, new].map(|test| {
-        test.map_or(("not asked for", 0.0, 0.0), |test| {
+        test.map_or(("not in the policy", 0.0, 0.0), |test| {
             (word(test.status), test.points, test.points_max)
         })
     });
@@ -181,7 +184,7 @@ mod tests {
         });
         let (text, differ) = compared(&old, &graded(|_| ()));
         assert_eq!(differ, 1);
-        let expected = "by other rules: tests 0123456789ab, policy another -> tests 0123456789ab, policy a0b1c2d3e4f5\n\
+        let expected = "the tests or the policy changed: tests 0123456789ab, policy another -> tests 0123456789ab, policy a0b1c2d3e4f5\n\
                         4.50 -> 3.83 of 10.50 points\n  \
                         2B  TestBasicAgree2B                         passed -> FAILED, 1.00 -> 0.33\n      \
                         seed 5: no <leader> & \"term\" at seed 987654321\n\
@@ -198,7 +201,7 @@ mod tests {
         });
         let (text, _) = compared(&old, &new);
         assert!(text.contains("; build done -> failed: error: no\n"), "{text}");
-        assert!(text.contains("not asked for -> passed, 0.00 -> 1.00"), "{text}");
-        assert!(text.contains("not run -> not asked for"), "{text}");
+        assert!(text.contains("not in the policy -> passed, 0.00 -> 1.00"), "{text}");
+        assert!(text.contains("not run -> not in the policy"), "{text}");
     }
 }

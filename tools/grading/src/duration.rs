@@ -21,7 +21,7 @@ const CLASSES: [u32; 3] = [30, 100, 300];
 
 /// The time that grading one submission took on this machine.
 #[derive(Debug, Deserialize, Serialize)]
-struct Taken {
+struct Timing {
     /// The graded labs, as [`names`] formats them.
     labs: String,
     /// The total duration of all runs, in seconds.
@@ -37,10 +37,11 @@ fn names(labs: &[Lab]) -> String {
 
 /// Records how long a submission took with `jobs` concurrent runs. Does nothing if the workspace is
 /// not writable.
-pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
+pub(super) fn record(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
     let run_seconds: f64 = grade.runs().map(|run| run.wall_seconds).sum();
     let other_seconds = (grade.wall_seconds * jobs as f64 - run_seconds).max(0.0);
-    let taken = Taken { labs: names(labs), run_seconds, runs: grade.runs().count(), other_seconds };
+    let taken =
+        Timing { labs: names(labs), run_seconds, runs: grade.runs().count(), other_seconds };
     let line = serde_json::to_string(&taken).expect("it has text keys only") + "\n";
     let place = workspace.join(FILE);
     let folder = place.parent().map_or(Ok(()), fs::create_dir_all);
@@ -53,7 +54,7 @@ pub(super) fn keep(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
 /// class sizes, and says what the estimate is based on.
 pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     let text = fs::read_to_string(workspace.join(FILE)).unwrap_or_default();
-    let taken: Vec<Taken> =
+    let taken: Vec<Timing> =
         text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
     let wanted = policy.labs.as_deref().map(names);
     let mut known = taken.iter().map(|one| one.labs.as_str()).sorted().dedup().collect_vec();
@@ -61,11 +62,11 @@ pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     if known.is_empty() {
         let labs = wanted.map_or_else(String::new, |labs| format!(" of Lab {labs}"));
         return format!(
-            "how long a class takes is not known: after the first build, no submission{labs} was graded on this machine\n"
+            "there is no time estimate yet, because no submission{labs} was graded on this machine after the first build\n"
         );
     }
     let rows = known.into_iter().map(|labs| {
-        let last: Vec<&Taken> =
+        let last: Vec<&Timing> =
             taken.iter().rev().filter(|one| one.labs == labs).take(LAST).collect();
         row(labs, &last, runs(policy, labs), cores())
     });
@@ -80,14 +81,16 @@ fn runs(policy: &Policy, labs: &str) -> usize {
 }
 
 /// Formats one line of the table, for a policy with `runs` runs per submission.
-fn row(labs: &str, last: &[&Taken], runs: usize, cores: usize) -> String {
+fn row(labs: &str, last: &[&Timing], runs: usize, cores: usize) -> String {
     let run =
         median(last.iter().filter(|one| one.runs > 0).map(|one| one.run_seconds / one.runs as f64));
     let other = median(last.iter().map(|one| one.other_seconds));
     let seconds = (other + run * runs as f64) / cores as f64;
-    let classes = CLASSES.map(|size| format!("of {size} {}", roughly(seconds * f64::from(size))));
+    let classes = CLASSES.map(|size| {
+        format!("{size} submissions take {}", format_rounded(seconds * f64::from(size)))
+    });
     format!(
-        "Lab {labs}: a class {} (by the last {} submissions on this machine, {cores} processors)\n",
+        "Lab {labs}: {} (estimated from the last {} submissions on this machine, with {cores} cores)\n",
         classes.join(", "),
         last.len()
     )
@@ -99,7 +102,7 @@ fn median(figures: impl Iterator<Item = f64>) -> f64 {
 }
 
 /// Rounds a duration up to minutes or hours, since an estimate is no more precise than that.
-fn roughly(seconds: f64) -> String {
+fn format_rounded(seconds: f64) -> String {
     let minutes = (seconds / 60.0).ceil();
     if minutes < 100.0 {
         format!("{minutes} min")
@@ -128,11 +131,11 @@ mod tests {
         let mut grade = mixed();
         for seconds in [2.0, 40.0, 50.0] {
             grade.wall_seconds = seconds;
-            keep(workspace.path(), &[Lab::RAFT], 2, &grade);
+            record(workspace.path(), &[Lab::RAFT], 2, &grade);
         }
         let printed = table(workspace.path(), &lab_2);
-        assert!(printed.starts_with("Lab 2: a class of 30 "), "{printed}");
-        assert!(printed.contains("(by the last 3 submissions"), "{printed}");
+        assert!(printed.starts_with("Lab 2: 30 submissions take "), "{printed}");
+        assert!(printed.contains("(estimated from the last 3 submissions"), "{printed}");
         assert!(table(workspace.path(), &lab_3).contains("no submission of Lab 3 was graded"));
         assert!(table(workspace.path(), &policy("")).starts_with("Lab 2: "), "all that is known");
     }
@@ -140,10 +143,16 @@ mod tests {
     #[test]
     fn more_runs_and_fewer_processors_take_longer() {
         let taken =
-            Taken { labs: "2".to_owned(), run_seconds: 10.0, runs: 100, other_seconds: 30.0 };
+            Timing { labs: "2".to_owned(), run_seconds: 10.0, runs: 100, other_seconds: 30.0 };
         let row = |runs, cores| row("2", &[&taken], runs, cores);
-        assert!(row(100, 2).contains("a class of 30 10 min, of 100 34 min, of 300 2 h (by"));
-        assert!(row(100, 20).contains("of 30 1 min, of 100 4 min, of 300 10 min"));
-        assert!(row(1000, 2).contains("of 30 33 min"));
+        assert!(
+            row(100, 2)
+                .contains("take 10 min, 100 submissions take 34 min, 300 submissions take 2 h")
+        );
+        assert!(
+            row(100, 20)
+                .contains("take 1 min, 100 submissions take 4 min, 300 submissions take 10 min")
+        );
+        assert!(row(1000, 2).contains("30 submissions take 33 min"));
     }
 }

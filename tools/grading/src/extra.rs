@@ -10,30 +10,30 @@ use runner::suites;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    conduct::Conductor,
-    judge::Way,
+    grader::Grader,
+    isolation::RunMode,
     policy::{Planned, Rule, Seed},
-    result::says_nothing,
-    sheet::Sheet,
+    result::is_inconclusive,
+    score_sheet::ScoreSheet,
     text::first_line,
 };
 
-impl Conductor {
+impl Grader {
     /// Runs the extra tests until the deadline, and records their failures.
-    pub(super) async fn run_extra_tests(&self, sheet: &RefCell<Sheet>, deadline: Instant) {
+    pub(super) async fn run_extra_tests(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
         let tests = planned(&sheet.borrow());
         let all = async {
             for test in tests {
                 let slot = self.take_slot();
-                let run = self.run(&test, test.seeds[0], slot, Way::Shared).await;
-                self.give_back(slot);
-                let Some(failure) = run.failure.filter(|failure| !says_nothing(failure)) else {
+                let run = self.run(&test, test.seeds[0], slot, RunMode::Shared).await;
+                self.release_slot(slot);
+                let Some(failure) = run.failure.filter(|failure| !is_inconclusive(failure)) else {
                     continue;
                 };
                 let (part, name, seed) = (test.case.part, test.case.name, run.seed);
                 let what = first_line(&failure.message);
                 sheet.borrow_mut().add_finding(format!(
-                    "{part}: a rule is broken, which costs no points: {what}; make test-{part} TEST={name} SEED={seed}"
+                    "{part}: an extra test fails, which costs no points: {what}; make test-{part} TEST={name} SEED={seed}"
                 ));
             }
         };
@@ -42,7 +42,7 @@ impl Conductor {
 }
 
 /// The quick extra tests of each part whose tests have all passed.
-fn planned(sheet: &Sheet) -> Vec<Planned> {
+fn planned(sheet: &ScoreSheet) -> Vec<Planned> {
     let tests = &sheet.grade.tests;
     let is_whole = |name| {
         sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len())

@@ -8,6 +8,7 @@ use std::{
     path::Path,
 };
 
+use anyhow::{Result, anyhow};
 use itertools::Itertools;
 use serde::de::DeserializeOwned;
 use sha2::{Digest, Sha256};
@@ -40,15 +41,15 @@ fn temporary(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFil
 }
 
 /// Treats the removal of something that does not exist as a success.
-pub(crate) fn if_there(removed: io::Result<()>) -> io::Result<()> {
+pub(crate) fn ignore_not_found(removed: io::Result<()>) -> io::Result<()> {
     removed.or_else(|error| if error.kind() == ErrorKind::NotFound { Ok(()) } else { Err(error) })
 }
 
 /// Reads a JSON report. `hint` is appended to the error message if the file cannot be read.
-pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Result<T, String> {
-    let bytes = fs::read(file).map_err(|error| format!("{}: {error}{hint}", file.display()))?;
+pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Result<T> {
+    let bytes = fs::read(file).map_err(|error| anyhow!("{}: {error}{hint}", file.display()))?;
     serde_json::from_slice(&bytes)
-        .map_err(|error| format!("{} is not what lab grade writes: {error}", file.display()))
+        .map_err(|error| anyhow!("{} is not a valid report of lab grade: {error}", file.display()))
 }
 
 /// Writes `fingerprint.json`, for tools that look for copies: SHA-256 by path.

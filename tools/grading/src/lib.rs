@@ -1,16 +1,17 @@
 //! `lab grade`: builds a submission, awards points, and writes the reports.
 //!
-//! | file | job |
+//! | module | job |
 //! | --- | --- |
-//! | `options`, `order` | one invocation, from the command line to the exit code |
+//! | `options`, `invocation` | one invocation, from the command line to the exit code |
 //! | `policy` | which tests run, with which seeds and limits, for how many points |
-//! | `manifest`, `submission` | which files are the student's, and what is wrong with the others |
+//! | `student_files`, `submission` | which files are the student's, and notes about the others |
+//! | `overlay` | combines the student's files with ours, also for older handouts |
 //! | `scratch`, `programs`, `build` | build the submission without running any of its code |
-//! | `judge` | builds the tests without the submission |
-//! | `confine`, `strays` | keep a run from doing harm |
-//! | `conduct`, `sheet` | run the tests, and fill in the grade |
+//! | `isolation` | builds the tests without the submission, so that each server can be a process |
+//! | `sandbox`, `strays` | keep a build or a run from doing harm |
+//! | `grader`, `score_sheet` | run the tests, and fill in the grade |
 //! | `cause`, `extra` | after scoring: the smallest cause of each failure, and extra tests |
-//! | `own_lines`, `outlives`, `plausible` | detect copying, state that survives a crash, cheating |
+//! | `own_lines`, `global_state`, `plausible` | detect copying, shared state, and cheating |
 //! | `result`, `summary` | the grade, and its sums by part |
 //! | `report`, `text`, `files` | reports; sanitizing and truncating text; atomic writes |
 //! | `duration` | how long grading a class takes on this machine |
@@ -25,17 +26,16 @@ mod batch;
 mod build;
 mod cause;
 mod compare;
-mod conduct;
-mod confine;
 mod duration;
 mod extra;
 mod files;
+mod global_state;
+mod grader;
 mod hand_in;
-mod judge;
+mod invocation;
+mod isolation;
 mod lock;
 mod options;
-mod order;
-mod outlives;
 mod overlay;
 mod own_lines;
 mod plausible;
@@ -43,8 +43,9 @@ mod policy;
 mod programs;
 mod report;
 mod result;
+mod sandbox;
+mod score_sheet;
 mod scratch;
-mod sheet;
 mod step;
 mod strays;
 mod student_files;
@@ -55,6 +56,7 @@ mod tokens;
 
 use std::{env, ffi::OsString, io, num::NonZero, path::Path, thread};
 
+use anyhow::{Context, Result, anyhow};
 pub use batch::{
     ACCEPT_HELP, AcceptOptions, HELP as BATCH_HELP, Options as BatchOptions, accept, grade_all,
 };
@@ -73,19 +75,19 @@ use runner::{
 };
 use tokio::runtime::{Builder, Runtime};
 
-use confine::{CONFINE_ARGUMENT, CONFINED_ARGUMENT};
-use order::Order;
+use invocation::Invocation;
 use policy::{HIDDEN_SEEDS, Policy};
+use sandbox::{CONFINE_ARGUMENT, CONFINED_ARGUMENT};
 use student_files::StudentFiles;
 use submission::Submission;
 
 /// If this program was started as the sandbox helper, drops privileges and runs the program named
 /// in the arguments. Every program that grades must call this first.
-pub fn guard_if_meant() {
+pub fn run_sandbox_helper_if_requested() {
     let is_guard =
         |argument: OsString| argument == CONFINE_ARGUMENT || argument == CONFINED_ARGUMENT;
     if env::args_os().nth(1).is_some_and(is_guard) {
-        confine::main()
+        sandbox::main()
     }
 }
 
@@ -101,11 +103,11 @@ pub fn grade(options: &Options) -> io::Result<u8> {
         return line(policy::DEFAULT.trim_end()).map(|()| PASSED);
     }
     let Some(file) = &options.check_policy else {
-        return Order::new(options).map_or_else(refuse, |order| order.carry_out());
+        return Invocation::new(options).map_or_else(usage_error, |order| order.run());
     };
     let policy =
         hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
-    policy.map_or_else(refuse, |policy| {
+    policy.map_or_else(usage_error, |policy| {
         let duration = duration::table(&handout::find().unwrap_or_default(), &policy);
         line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
     })
@@ -134,8 +136,8 @@ pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<Prepared> {
 }
 
 /// Prints what is wrong with a command line, and returns the exit code.
-fn refuse(problem: String) -> io::Result<u8> {
-    note(&format!("error: {problem}"));
+fn usage_error(problem: anyhow::Error) -> io::Result<u8> {
+    note(&format!("error: {problem:#}"));
     Ok(USAGE)
 }
 
@@ -150,9 +152,9 @@ fn cores() -> usize {
 }
 
 /// Reads the hidden seeds from the environment.
-fn hidden_seeds() -> Result<Option<String>, String> {
+fn hidden_seeds() -> Result<Option<String>> {
     match env::var(HIDDEN_SEEDS) {
-        Err(env::VarError::NotUnicode(_)) => Err(format!("{HIDDEN_SEEDS} is no text")),
+        Err(env::VarError::NotUnicode(_)) => Err(anyhow!("{HIDDEN_SEEDS} is not valid UTF-8")),
         other => Ok(other.ok()),
     }
 }
@@ -160,22 +162,23 @@ fn hidden_seeds() -> Result<Option<String>, String> {
 /// Returns the part of a policy file that a lab's handout may contain.
 ///
 /// # Errors
-/// Returns a message that says what is wrong with the policy.
-pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules, String> {
-    let workspace = handout::find().ok_or("the workspace is not here: call this from inside it")?;
+/// Fails if the policy is invalid.
+pub fn rules_for_students(policy: &Path, lab: Lab) -> Result<Rules> {
+    let workspace =
+        handout::find().context("no workspace was found; run this command inside the workspace")?;
     let all = cases(&workspace)?;
     Ok(Policy::read(Some(policy), hidden_seeds()?, &all, &[lab])?.for_students(lab, &all))
 }
 
 /// Returns all tests in this workspace. A handout has the tests of its own lab and the earlier
 /// ones.
-fn cases(workspace: &Path) -> Result<Vec<TestCase>, String> {
+fn cases(workspace: &Path) -> Result<Vec<TestCase>> {
     let is_built = |name: &str| suites::all().iter().any(|suite| suite.name == name);
     let is_missing =
         |lab: &&course::Lab| workspace.join(lab.suite_folder).is_dir() && !is_built(lab.suite);
     match course::all().find(is_missing) {
-        Some(course::Lab { suite, .. }) => Err(format!(
-            "{suite} is not built, and only it knows its tests: cargo build --workspace --bins"
+        Some(course::Lab { suite, .. }) => Err(anyhow!(
+            "{suite} must be built before its tests can be listed: run cargo build --workspace --bins"
         )),
         None => Ok(suites::cases()),
     }

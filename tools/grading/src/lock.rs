@@ -59,7 +59,7 @@ mod tests {
     /// Goal: a released lock is free at once. Method: keep a duplicate descriptor open, as a child
     /// that is being spawned would.
     #[test]
-    fn a_process_that_is_starting_holds_nothing() {
+    fn an_inherited_descriptor_does_not_keep_the_lock() {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("lock");
         let lock = Lock::take(&file).expect("it can be written").expect("it is free");

@@ -6,7 +6,7 @@ use clap::{CommandFactory, Parser, Subcommand};
 use runner::{machine, output::complain, usage};
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Makes the archive to hand in, and grades it")]
+#[command(name = "lab", version, about = "Creates the archive to hand in, and grades it")]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -14,14 +14,14 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Make the archive that the course wants, and grade it as the course will
+    /// Create the archive to hand in, and grade it as the course will
     #[command(after_help = grading::HAND_IN_HELP)]
     HandIn(grading::HandInOptions),
 }
 
 fn main() -> ExitCode {
     // If started as the sandbox helper, enter it before any other setup.
-    grading::guard_if_meant();
+    grading::run_sandbox_helper_if_requested();
     machine::explain_panics();
     let Command::HandIn(options) = usage::parse::<Cli>(Cli::command()).command;
     grading::hand_in(&options).unwrap_or_else(|error| complain(&error)).into()

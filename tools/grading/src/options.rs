@@ -2,58 +2,60 @@
 
 use std::{num::NonZeroUsize, path::PathBuf};
 
+use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};
 
 use handout::Lab;
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-Of a submission only src/**.rs of the graded labs counts; tests, manifests and the other labs are
-this workspace's. Without --submission the workspace itself is graded in the same way. Reports are
-written after the build and after every test, so that they are valid whenever it ends.
+Only the Rust files in the src folders of the graded labs are taken from a submission. The tests,
+the manifests and the other labs come from this workspace. Without --submission, the workspace
+itself is graded. The reports are written after the build and after every test, so they are valid
+even if grading is interrupted.
 
   lab grade --submission ~/hand-ins/ada --lab 2 --out ada-2
-  lab grade --print-policy > policy.toml      points, runs, seeds, limits: change it, then
+  lab grade --print-policy > policy.toml      write the default policy, for you to edit
   lab grade --submission … --policy policy.toml --out …
 
-Hidden seeds: the file that the policy names, or the variable LAB_HIDDEN_SEEDS.
+Hidden seeds come from the variable LAB_HIDDEN_SEEDS, or from the file that the policy names.
 
 Exit codes:
-  0    a report was written, whatever the score: also of what does not compile
-  1    with --fail-under: a report was written, and the score is below
-  2    wrong usage: a bad policy, no such folder, a report that cannot be written there
-  5    fault of the test framework: writing failed later, or the machine lacked something; tests whose runs
-       met it are ungraded, which is not zero points: grade again
-  130  interrupted by Ctrl-C (143: terminated); the report is valid, the rest is \"not run\"";
+  0    the reports were written, whatever the score, even if the submission does not compile
+  1    the reports were written, and the score is below --fail-under
+  2    usage error: an invalid policy, a missing folder, or an --out that cannot be written
+  5    the test framework or the machine failed. The affected tests are ungraded, which is
+       different from zero points, so grade again
+  130  interrupted by Ctrl-C (143 for SIGTERM). The reports show the remaining tests as \"not run\"";
 
 /// `lab grade`.
 #[derive(Args, Default)]
 pub struct Options {
-    /// The submission [default: this workspace]
+    /// The folder or archive to grade [default: this workspace]
     #[arg(long, value_name = "DIR")]
     pub(super) submission: Option<PathBuf>,
-    /// Labs to be graded [default: the policy's; or those whose folders are in the submission]
+    /// The labs to grade [default: those in the policy, or else those in the submission]
     #[arg(long, value_enum, ignore_case = true, value_name = "LAB", value_delimiter = ',')]
     pub(super) lab: Vec<Lab>,
-    /// How runs become points, see --print-policy [default: the one that it prints]; at most 1 MB
+    /// The grading policy, of at most 1 MB [default: the one that --print-policy prints]
     #[arg(long, value_name = "FILE")]
     pub(super) policy: Option<PathBuf>,
-    /// Where the reports go; the folder is made if it is not there
+    /// The folder for the reports. It is created if necessary
     #[arg(long, value_name = "DIR", required_unless_present_any = ["print_policy", "check_policy"])]
     pub(super) out: Option<PathBuf>,
-    /// Runs at the same time [default: the number of cores]
+    /// The number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Exit with 1 if the score is below P percent
+    /// Exit with status 1 if the score is below P percent
     #[arg(long, value_name = "P", value_parser = percent)]
     pub(super) fail_under: Option<f64>,
-    /// The pristine workspace: tests, manifests, lower labs [default: the one lab was built from]
+    /// The workspace with the original tests and labs [default: the one that lab was built from]
     #[arg(long, value_name = "DIR")]
     pub(super) workspace: Option<PathBuf>,
-    /// What builds leave for the next one [default: target/grade in the workspace]
+    /// The folder for reusable build artifacts [default: target/grade in the workspace]
     #[arg(long, value_name = "DIR")]
     pub(super) cache: Option<PathBuf>,
-    /// Which runs have a process for every server and every clerk, and one for the test without a line of the submission (Linux; Labs 2 to 4)
+    /// Which runs give each server and clerk its own process (Linux; Labs 2 to 4 of Spring 2022)
     #[arg(
         long,
         value_enum,
@@ -63,16 +65,16 @@ pub struct Options {
         overrides_with = "isolate"
     )]
     pub(super) isolate: Isolate,
-    /// Write fingerprint.json too: the SHA-256 of every file that was taken, for tools that compare submissions
+    /// Also write fingerprint.json, with the SHA-256 hash of each graded file
     #[arg(long)]
     pub(super) fingerprint: bool,
-    /// Print the default policy, with its comments, and end
+    /// Print the default policy, with its comments, and exit
     #[arg(long)]
     pub(super) print_policy: bool,
-    /// Read a policy, say what it comes to, points and runs by part and how long a class takes on this machine, and end
+    /// Check a policy, print its points and runs by part and a time estimate, and exit
     #[arg(long, value_name = "FILE")]
     pub(super) check_policy: Option<PathBuf>,
-    /// End when standard input ends: the caller is gone
+    /// Exit when standard input is closed, which means that the parent process has exited
     #[arg(long, hide = true)]
     pub(super) tied: bool,
     /// Set by `lab hand-in`, which must not print notes about missing isolation.
@@ -80,23 +82,23 @@ pub struct Options {
     pub(super) by_student: bool,
 }
 
-/// Which runs of a test share nothing but the network.
+/// Which runs of a test are isolated, so that their servers share only the network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
 pub(super) enum Isolate {
-    /// None: all servers are in the process of their test
+    /// No run. All servers are in the test's process
     Never,
-    /// The first seed of each test is run both ways, and must pass both; all of them, if the submission has a place that outlives its servers
+    /// The first seed of each test, or every seed if the submission has global state
     #[default]
     First,
-    /// All of them
+    /// Every run
     Always,
 }
 
-fn percent(text: &str) -> Result<f64, String> {
-    let percent: f64 = text.parse().map_err(|_| "not a number".to_owned())?;
+fn percent(text: &str) -> Result<f64> {
+    let percent: f64 = text.parse().map_err(|_| anyhow!("not a number"))?;
     if (0.0..=100.0).contains(&percent) {
         Ok(percent)
     } else {
-        Err("must be from 0 to 100".to_owned())
+        Err(anyhow!("must be from 0 to 100"))
     }
 }

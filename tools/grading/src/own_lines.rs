@@ -16,11 +16,11 @@ use super::{
 };
 
 /// Shorter lines, such as `}` and `return;`, occur in every solution and are ignored.
-const LETTERS_MIN: usize = 20;
+const LINE_LENGTH_MIN: usize = 20;
 /// Fewer shared lines than this are no evidence of copying.
 pub(super) const LINES_MIN: usize = 20;
 /// The percentage of a student's own lines that must be shared to count as copying.
-pub(super) const MUCH: usize = 50;
+pub(super) const COPIED_PERCENT: usize = 50;
 
 /// Returns the sorted hashes of the student's own lines, ignoring comments and indentation.
 pub(super) fn of(files: &Files, pristine: &Files) -> Vec<u64> {
@@ -49,9 +49,10 @@ pub(super) fn copied(
         }
     }
     let mut own: HashSet<u64> = lines(files, lab.folder()).collect();
-    let is_much = |common: usize, own: usize| common >= LINES_MIN && common * 100 >= own * MUCH;
+    let looks_copied =
+        |common: usize, own: usize| common >= LINES_MIN && common * 100 >= own * COPIED_PERCENT;
     // Filter first, because generating handouts is slow.
-    solutions.retain(|(_, solution)| is_much(own.intersection(solution).count(), own.len()));
+    solutions.retain(|(_, solution)| looks_copied(own.intersection(solution).count(), own.len()));
     if solutions.is_empty() {
         return None;
     }
@@ -65,8 +66,12 @@ pub(super) fn copied(
     let common = |(_, solution): &(String, HashSet<u64>)| own.intersection(solution).count();
     let (name, common) =
         solutions.iter().map(|one| (&one.0, common(one))).max_by_key(|(_, common)| *common)?;
-    is_much(common, own.len())
-        .then(|| format!("{} % of its own lines are in our {name}", common * 100 / own.len()))
+    looks_copied(common, own.len()).then(|| {
+        format!(
+            "{} % of the lines that the student wrote are also in our {name}",
+            common * 100 / own.len()
+        )
+    })
 }
 
 /// Returns the hashes of the lines of all Rust files in this folder.
@@ -84,7 +89,7 @@ fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
 /// Hashes a line to 48 bits, so that the hash is exact in JSON, whose numbers have 53 bits.
 fn number(line: &str) -> Option<u64> {
     let code: String = line.split("//").next()?.split_whitespace().collect();
-    let is_distinctive = code.chars().count() >= LETTERS_MIN;
+    let is_distinctive = code.chars().count() >= LINE_LENGTH_MIN;
     let digest = is_distinctive.then(|| Sha256::digest(code.as_bytes()))?;
     Some(digest.iter().take(6).fold(0, |number, byte| number << 8 | u64::from(*byte)))
 }
@@ -94,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_lines_of_ones_own_count() {
+    fn only_the_students_own_lines_count() {
         let files = |text: &str| Files::from([("raft/src/lib.rs".into(), text.into())]);
         let ours = files("let term = state.current_term;\n");
         let theirs = "    let  term = state.current_term; // mine\nlet votes = self.votes.len() + 1;\n}\n// a comment that is long enough\n";
@@ -106,7 +111,7 @@ mod tests {
     /// not accused. Method: try the reference and another Raft, each with some lines changed, and
     /// both handouts with original lines added.
     #[test]
-    fn our_own_solutions_are_known() {
+    fn copies_of_our_solutions_are_recognized() {
         let root = handout::find().expect("the tests run in the workspace");
         let pristine = crate::scratch::pristine(&root).expect("it can be read");
         let of_lab = |files: &Files, from: &str| -> Files {
@@ -116,20 +121,20 @@ mod tests {
         };
         let own: String =
             (0..40).map(|number| format!("let a_line_of_my_own_{number} = {number};\n")).collect();
-        let said = |mut files: Files| {
+        let output = |mut files: Files| {
             assert!(!files.is_empty());
             files.insert("raft/src/mine.rs".into(), own.clone().into_bytes());
             copied(&files, Lab::RAFT, &pristine, &root)
         };
         assert!(
-            said(of_lab(&pristine, "raft/src"))
-                .is_some_and(|said| said.ends_with("are in our raft"))
+            output(of_lab(&pristine, "raft/src"))
+                .is_some_and(|output| output.ends_with("are also in our raft"))
         );
         let (name, mut other) = ("tests/solutions/classic-raft", Files::new());
         read_folder(&root, Path::new(name), &mut other).expect("it can be read");
         assert!(
-            said(of_lab(&other, "tests/solutions/classic-raft/src"))
-                .is_some_and(|said| said.ends_with(name))
+            output(of_lab(&other, "tests/solutions/classic-raft/src"))
+                .is_some_and(|output| output.ends_with(name))
         );
         for scope in
             [Scope::guided(Lab::RAFT, None).expect("there is a Lab 2"), Scope::blank(Lab::RAFT)]
@@ -137,7 +142,7 @@ mod tests {
             let handout = Handout::new(&root, &scope).expect("a handout");
             let files =
                 handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
-            assert_eq!(said(of_lab(&files, "raft/src")), None, "{scope:?}");
+            assert_eq!(output(of_lab(&files, "raft/src")), None, "{scope:?}");
         }
     }
 }

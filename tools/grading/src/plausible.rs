@@ -12,11 +12,11 @@ const BYTES: ([&str; 2], u64) = (["TestRPCBytes2B", "TestRPCBytes3B"], 2 * 10 * 
 const SERVICES: [&str; 3] = ["3A", "3B", "kvraft1"];
 
 /// Returns a sentence for each test that passed with implausibly little traffic.
-pub(super) fn oddities(tests: &[TestGrade]) -> Vec<String> {
-    tests.iter().filter_map(oddity).collect()
+pub(super) fn implausible_results(tests: &[TestGrade]) -> Vec<String> {
+    tests.iter().filter_map(implausible_result).collect()
 }
 
-fn oddity(test: &TestGrade) -> Option<String> {
+fn implausible_result(test: &TestGrade) -> Option<String> {
     let passed = test.runs.iter().filter(|run| run.failure.is_none());
     passed.flat_map(|run| &run.sections).find_map(|section| {
         let (what, there, needed) = if BYTES.0.contains(&test.name.as_str()) {
@@ -26,10 +26,10 @@ fn oddity(test: &TestGrade) -> Option<String> {
         } else {
             return None;
         };
-        let elsewhere = "do servers or clerks share memory, or files?";
+        let elsewhere = "do its servers or clerks share memory or files?";
         (there < needed).then(|| {
             format!(
-                "{}: passed with {there} {what}, where {needed} must travel: {elsewhere}",
+                "{}: passed with {there} {what}, but at least {needed} must be sent; {elsewhere}",
                 test.name
             )
         })
@@ -49,11 +49,11 @@ mod tests {
             let section = &mut test.runs[0].sections[0];
             (section.rpcs, section.bytes, section.operations) = (rpcs, bytes, operations);
             test.runs.truncate(1);
-            oddities(&[test]).pop().unwrap_or_default()
+            implausible_results(&[test]).pop().unwrap_or_default()
         };
         assert!(
             noted("2B", "TestRPCBytes2B", 48, 308, 11)
-                .contains("with 308 bytes, where 100000 must travel")
+                .contains("with 308 bytes, but at least 100000 must be sent")
         );
         assert_eq!(noted("2B", "TestRPCBytes2B", 48, 114_536, 11), "");
         assert!(noted("3A", "TestBasic3A", 300, 9_000, 4_950).contains("with 300 requests"));

@@ -8,21 +8,21 @@ use runner::{build, output::note};
 
 use super::{
     build::{BuildError, Builder, first_error},
-    conduct::Conductor,
-    judge,
+    grader::Grader,
+    isolation,
     result::Build,
+    score_sheet::ScoreSheet,
     scratch::Scratch,
-    sheet::Sheet,
     submission::OURS_IS_USED,
 };
 
 /// The wall time limit of a build that has no outside deadline. The first build on a machine
 /// compiles all of the tests' dependencies, and later builds may have to wait for a CPU.
-const PATIENCE: Duration = Duration::from_secs(3600);
+const LONG_BUILD_LIMIT: Duration = Duration::from_secs(3600);
 
-impl Conductor {
+impl Grader {
     /// Builds everything, and returns whether there is anything to run.
-    pub(super) async fn build(&self, sheet: &RefCell<Sheet>) -> io::Result<bool> {
+    pub(super) async fn build(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<bool> {
         // Opening the cache blocks while another process builds there.
         let cache = self.cache.clone();
         let scratch = tokio::task::spawn_blocking(move || Scratch::open(&cache))
@@ -31,13 +31,11 @@ impl Conductor {
         let differs = scratch.place(&self.files)?;
         let is_new = scratch.is_new();
         if is_new {
-            note(
-                "building the tests, some minutes; later calls on this machine take what is there",
-            );
+            note("building the tests, which takes a few minutes the first time on this machine");
         }
         let mut wanted = build::programs(self.labs.iter().map(|lab| lab.suite()));
-        if self.judge.is_some() {
-            wanted.extend(judge::hosts(&self.labs));
+        if self.isolation.is_some() {
+            wanted.extend(isolation::hosts(&self.labs));
         }
         let builder = self.builder(&scratch, &scratch.workspace);
         sheet.borrow_mut().grade.notes.extend(builder.isolation_gap()?);
@@ -55,19 +53,19 @@ impl Conductor {
                     scratch.is_built()?;
                     self.restart_clock()?;
                 }
-                self.is_usual.set(differs && !is_new);
+                self.is_typical.set(differs && !is_new);
                 sheet.grade.build = Build::Done;
                 return sheet.write().map(|()| true);
             }
-            Err(BuildError::Lacking(need, said)) => {
-                return sheet.give_up(&need.describe(&said, &scratch)).map(|()| false);
+            Err(BuildError::Lacking(need, output)) => {
+                return sheet.give_up(&need.describe(&output, &scratch)).map(|()| false);
             }
             Err(BuildError::Broken(errors)) => errors,
             Err(BuildError::TimedOut(limit)) => {
-                let fault = format!("the build was not over after {} s", limit.as_secs_f64());
+                let fault = format!("the build did not finish within {} s", limit.as_secs_f64());
                 return sheet
                     .give_up(&format!(
-                        "{fault}\nfix: the same call again, which goes on from there"
+                        "{fault}\nfix: run the same command again; it continues the build"
                     ))
                     .map(|()| false);
             }
@@ -84,13 +82,17 @@ impl Conductor {
 
     /// Builds the separate program with the staff's own tests. If it does not compile with this
     /// submission, those tests are ungraded.
-    async fn build_my_tests(&self, scratch: &Scratch, sheet: &RefCell<Sheet>) -> io::Result<()> {
+    async fn build_my_tests(
+        &self,
+        scratch: &Scratch,
+        sheet: &RefCell<ScoreSheet>,
+    ) -> io::Result<()> {
         let built =
             self.builder(scratch, &scratch.workspace).build(&[MY_TESTS], &self.programs()).await?;
         if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);
             let note = format!(
-                "{MY_TESTS}, the tests of your own, does not build with this submission: {first}"
+                "the staff's own tests ({MY_TESTS}) do not compile with this submission: {first}"
             );
             sheet.borrow_mut().grade.notes.push(note);
         }
@@ -98,19 +100,22 @@ impl Conductor {
     }
 
     fn builder<'a>(&'a self, scratch: &'a Scratch, workspace: &'a Path) -> Builder<'a> {
-        let processor = self.build_limit;
-        let is_patient = self.is_patient || scratch.is_new();
-        let wall =
-            if is_patient { processor.max(PATIENCE) } else { processor.min(self.total_limit) };
+        let cpu_time = self.build_limit;
+        let has_no_deadline = self.has_no_deadline || scratch.is_new();
+        let wall = if has_no_deadline {
+            cpu_time.max(LONG_BUILD_LIMIT)
+        } else {
+            cpu_time.min(self.total_limit)
+        };
         let folder = self.folder.path().join("build");
-        Builder { scratch, workspace, means: &self.means, folder, processor, wall }
+        Builder { scratch, workspace, capabilities: &self.capabilities, folder, cpu_time, wall }
     }
 
     /// Builds the tests without the submission, if isolation needs them. They contain only our
     /// code, so a failure is not the submission's fault.
     async fn build_tests(&self, scratch: &Scratch) -> io::Result<Result<(), BuildError>> {
-        let tests = judge::tests(&self.labs);
-        let Some(judge) = self.judge.as_ref().filter(|_| !tests.is_empty()) else {
+        let tests = isolation::tests(&self.labs);
+        let Some(judge) = self.isolation.as_ref().filter(|_| !tests.is_empty()) else {
             return Ok(Ok(()));
         };
         scratch.place_judge(&judge.files)?;

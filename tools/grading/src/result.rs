@@ -42,7 +42,7 @@ pub(super) struct Grade {
     /// Nothing is left to be run.
     pub(super) finished: bool,
     /// A public name and a figure for Gradescope's leaderboard, if the policy wants one.
-    pub(super) leaderboard: Vec<Leader>,
+    pub(super) leaderboard: Vec<LeaderboardEntry>,
     /// The visibility of the build's output and the notes.
     pub(super) visibility: Visibility,
 }
@@ -168,7 +168,7 @@ pub(super) enum Visibility {
 
 /// An entry of a leaderboard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Leader {
+pub(super) struct LeaderboardEntry {
     /// What is measured.
     pub(super) name: String,
     /// The figure.
@@ -244,7 +244,7 @@ impl TestGrade {
     /// Returns the message of the fault that prevented grading.
     pub(super) fn fault(&self) -> Option<&str> {
         self.failures()
-            .find(|(_, failure)| says_nothing(failure))
+            .find(|(_, failure)| is_inconclusive(failure))
             .map(|(_, failure)| &*failure.message)
     }
 
@@ -257,6 +257,6 @@ impl TestGrade {
 /// Returns whether a failure leaves its test without a verdict. That is the case if the machine or
 /// the framework failed, or if the run was still making progress when it timed out, since its speed
 /// also depends on the machine.
-pub(super) fn says_nothing(failure: &Failure) -> bool {
+pub(super) fn is_inconclusive(failure: &Failure) -> bool {
     failure.kind.is_fault() || failure.kind == FailureKind::Slow
 }

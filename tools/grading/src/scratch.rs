@@ -42,7 +42,7 @@ impl Scratch {
         let cache = cache.canonicalize()?;
         let is_ours = cache.join(LOCK).is_file() || fs::read_dir(&cache)?.next().is_none();
         if !is_ours {
-            let what = "has files that no grading has made; name a new or an empty folder";
+            let what = "contains files that lab grade did not create; choose a new or empty folder";
             return Err(io::Error::other(format!("--cache {} {what}", cache.display())));
         }
         let lock = lock(&cache)?;
@@ -146,7 +146,7 @@ pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) 
 /// Parses one of the files as TOML.
 pub(super) fn document(files: &Files, path: &Path) -> io::Result<DocumentMut> {
     let broken = |problem: String| io::Error::other(format!("{}: {problem}", path.display()));
-    let bytes = files.get(path).ok_or_else(|| broken("not there".into()))?;
+    let bytes = files.get(path).ok_or_else(|| broken("the file is missing".into()))?;
     let text = str::from_utf8(bytes).map_err(|error| broken(error.to_string()))?;
     text.parse().map_err(|error: toml_edit::TomlError| broken(error.to_string()))
 }
@@ -156,7 +156,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_workspace_is_what_is_placed_and_nothing_else() {
+    fn the_workspace_has_exactly_the_placed_files() {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");
         let scratch = Scratch::open(dir.path()).expect("it is free");
         let files = |list: &[(&str, &str)]| -> Files {
@@ -180,11 +180,11 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_with_somebodys_work_is_no_cache() {
+    fn a_folder_with_other_files_is_refused_as_a_cache() {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");
         fs::create_dir(dir.path().join("workspace")).expect("it can be made");
         fs::write(dir.path().join("workspace/thesis.tex"), "years").expect("it can be written");
         let refused = Scratch::open(dir.path()).err().expect("it is not ours").to_string();
-        assert!(refused.contains("has files that no grading has made"), "{refused}");
+        assert!(refused.contains("contains files that lab grade did not create"), "{refused}");
     }
 }

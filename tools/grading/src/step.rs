@@ -7,6 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use anyhow::{Result, anyhow};
 use clap::Args;
 use protocol::shell;
 use runner::{
@@ -16,11 +17,11 @@ use runner::{
 
 use super::{
     files::read_report,
-    refuse,
     report::{
         CLASSROOM,
-        classroom::{Classroom, Part, Word},
+        classroom::{Classroom, Outcome, Part},
     },
+    usage_error,
 };
 
 /// Help text shown below the options.
@@ -28,13 +29,13 @@ pub const HELP: &str = "\
   lab grade-step --out results --part 2A
   lab grade-step --out results --part 2A --result \"$GITHUB_OUTPUT\"
 
-Reads what `lab grade --out results` has left. With --result, the step has the output `result`: JSON in
-base64, with the points of each test.
+Reads the reports that `lab grade --out results` has written. With --result, the step gets an output
+called `result`, which holds the points of each test as base64-encoded JSON.
 
 Exit codes:
   0  the part has all its points
-  1  it has not, or something was not run
-  2  wrong usage: no such part, or no results
+  1  the part has lost points, or some of its tests were not run
+  2  usage error: there is no such part, or there are no reports
   5  FILE cannot be written";
 
 /// `lab grade-step`.
@@ -46,7 +47,7 @@ pub struct Options {
     /// The part, e.g. 2A
     #[arg(long, value_name = "PART")]
     part: String,
-    /// Append `result=…` to FILE, as a workflow wants it
+    /// Append `result=…` to FILE, in the format of GitHub's step outputs
     #[arg(long, value_name = "FILE")]
     result: Option<PathBuf>,
 }
@@ -58,7 +59,7 @@ pub struct Options {
 pub fn step(options: &Options) -> io::Result<u8> {
     let part = match find(&options.out, &options.part) {
         Ok(part) => part,
-        Err(problem) => return refuse(problem),
+        Err(problem) => return usage_error(problem),
     };
     if let Some(file) = &options.result {
         // This is how a step of a workflow hands its result to the reporter.
@@ -66,18 +67,18 @@ pub fn step(options: &Options) -> io::Result<u8> {
         OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())?;
     }
     io::stdout().write_all(text(&part).as_bytes())?;
-    Ok(if part.status == Word::Pass { PASSED } else { FAILED })
+    Ok(if part.status == Outcome::Pass { PASSED } else { FAILED })
 }
 
 /// The part in the results that `lab grade` has left in `out`.
-fn find(out: &Path, name: &str) -> Result<Part, String> {
+fn find(out: &Path, name: &str) -> Result<Part> {
     let file = out.join(CLASSROOM);
     let classroom: Classroom =
         read_report(&file, &format!("; run `lab grade … --out {}` first", shell::path(out)))?;
     let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
     let found = classroom.parts.into_iter().find(|part| part.part == name);
     found.ok_or_else(|| {
-        format!("{} has no part {name}; its parts: {}", file.display(), names.join(" "))
+        anyhow!("{} has no part {name}; its parts are {}", file.display(), names.join(" "))
     })
 }
 
@@ -85,9 +86,9 @@ fn text(part: &Part) -> String {
     let mut text = String::new();
     for test in part.tests().unwrap_or_default() {
         let word = match test.status {
-            Word::Pass => "passed",
-            Word::Fail => "FAILED",
-            Word::Error => "not run",
+            Outcome::Pass => "passed",
+            Outcome::Fail => "FAILED",
+            Outcome::Error => "not run",
         };
         text += &format!("{word:8} {:>6.2}  {}\n", test.score, test.name);
         text += &indented(&test.message, 4);
@@ -129,16 +130,16 @@ mod tests {
     #[test]
     fn bad_options_are_refused() {
         let folder = tempfile::tempdir().expect("a folder");
-        let complaint = |part| find(folder.path(), part).err().expect("a refusal");
+        let complaint = |part| find(folder.path(), part).err().expect("a refusal").to_string();
         assert!(complaint("2A").contains("lab grade … --out"));
         write_all(&mixed(), folder.path()).expect("written");
         assert!(
-            complaint("2Z").contains("has no part 2Z; its parts: 2A 2B"),
+            complaint("2Z").contains("has no part 2Z; its parts are 2A 2B"),
             "{}",
             complaint("2Z")
         );
         fs::write(folder.path().join(CLASSROOM), "{").expect("written");
-        assert!(complaint("2A").contains("is not what lab grade writes"));
+        assert!(complaint("2A").contains("is not a valid report of lab grade"));
         assert_eq!(step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
     }
 }

@@ -82,7 +82,7 @@ pub(crate) fn days(days: u32) -> String {
 
 /// Escapes a cell so that no spreadsheet treats it as a formula. This matters because students
 /// choose the names of their submissions.
-pub(crate) fn no_formula(cell: &str) -> String {
+pub(crate) fn escape_formula(cell: &str) -> String {
     if cell.starts_with(['=', '+', '-', '@']) { format!("'{cell}") } else { cell.to_owned() }
 }
 
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn colours_and_control_characters_go() {
+    fn colours_and_control_characters_are_removed() {
         assert_eq!(clean("\u{1b}[31mred\u{1b}[0m\u{7}\u{0}\tand\r\nnext\u{9b}"), "red\tand\nnext");
         assert_eq!(clean("\u{1b}]8;;http://x\u{7}link\u{1b}]8;;\u{7} ü"), "link ü");
         assert_eq!(clean("a\u{fffe}b\u{ffff}"), "a\u{fffd}b\u{fffd}");

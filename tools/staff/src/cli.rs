@@ -14,7 +14,7 @@ use crate::hand_out;
 #[command(
     name = "lab",
     version,
-    about = "Hands labs out, grades what comes back, and tests the tests"
+    about = "Creates handouts, grades submissions, and checks the tests themselves"
 )]
 struct Cli {
     #[command(subcommand)]
@@ -24,28 +24,28 @@ struct Cli {
 /// What to do.
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Write a workspace in which one lab is to be written
+    /// Create a workspace in which one lab is left for a student to write
     #[command(after_help = handout::command::HELP)]
     Handout(hand_out::Options),
-    /// Mutation tests: break the reference in one classic way after the other, and see which test detects it
+    /// Run the mutation tests, which put typical bugs into the reference and find a test for each
     #[command(after_help = ZOO)]
     Zoo(Zoo),
     /// Compare the figures of the official tests with those that the course has published
     #[command(after_help = STATISTICS)]
     Statistics(Statistics),
-    /// Grade a submission, or this workspace: points, and reports
+    /// Grade a submission or this workspace, and write the reports
     #[command(after_help = grading::HELP)]
     Grade(grading::Options),
-    /// Grade every submission in a folder, and make one table of them
+    /// Grade every submission in a folder, and write a summary table
     #[command(after_help = grading::BATCH_HELP)]
     GradeAll(grading::BatchOptions),
-    /// Give a student of the class other points than the tests, with a reason
+    /// Override a student's points, with a reason
     #[command(after_help = grading::ACCEPT_HELP)]
     GradeAccept(grading::AcceptOptions),
-    /// Compare two gradings of a submission, or of a class: which points differ, and why
+    /// Show which points differ between two gradings of a submission or a class, and why
     #[command(after_help = grading::COMPARE_HELP)]
     GradeCompare(grading::CompareOptions),
-    /// Show one part of a grade, as a step of a workflow: the exit code says whether it has all its points
+    /// Show one part of a grade as a step of a CI workflow, which fails if the part lost points
     #[command(after_help = grading::STEP_HELP)]
     GradeStep(grading::StepOptions),
 }
@@ -65,7 +65,7 @@ pub(crate) struct Zoo {
     /// First seed
     #[arg(long, value_name = "S", default_value = "1")]
     pub(crate) seed: u64,
-    /// Runs at the same time [default: the number of cores]
+    /// The number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(crate) jobs: Option<NonZeroUsize>,
     /// Take the result of an earlier call where the mutant is still the same

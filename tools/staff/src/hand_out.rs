@@ -24,7 +24,7 @@ pub(crate) fn hand_out(options: &Options) -> io::Result<u8> {
     match rules {
         Ok(rules) => command::hand_out(&options.handout, rules.as_ref()),
         Err(problem) => {
-            note(&format!("error: {problem}"));
+            note(&format!("error: {problem:#}"));
             Ok(USAGE)
         }
     }

@@ -25,7 +25,7 @@ pub use handout;
 /// Runs the command given on the command line and returns its exit code.
 pub fn main() -> ExitCode {
     // If started as the sandbox helper, enter it before any other setup.
-    grading::guard_if_meant();
+    grading::run_sandbox_helper_if_requested();
     machine::explain_panics();
     let code = match cli::parse() {
         cli::Command::Handout(options) => hand_out::hand_out(&options),

@@ -40,7 +40,7 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     ("crash", "test: dies or delays at random", |argument| {
         plain(argument, crash::Crash { may_crash: true })
     }),
-    ("nocrash", "test: as crash, without harm", |argument| {
+    ("nocrash", "test: like crash, but never dies or delays", |argument| {
         plain(argument, crash::Crash { may_crash: false })
     }),
 ];

@@ -38,7 +38,7 @@ mod tests {
     /// Goal: a worker that was killed during a task is not counted. Method: check a process that
     /// has exited, and this process.
     #[test]
-    fn the_dead_do_not_run() {
+    fn exited_processes_are_not_counted() {
         let mut ended =
             std::process::Command::new("true").spawn().expect("a program that every system has");
         ended.wait().expect("it ends");

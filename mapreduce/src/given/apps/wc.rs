@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn adding_is_adding() {
+    fn the_combiner_adds_counts() {
         let mut total = "99".to_owned();
         add(&mut total, "1", 1);
         assert_eq!(total, "100");

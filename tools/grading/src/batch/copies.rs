@@ -3,11 +3,11 @@
 use itertools::Itertools;
 
 use super::row::Row;
-use crate::own_lines::{LINES_MIN, MUCH};
+use crate::own_lines::{COPIED_PERCENT, LINES_MIN};
 
 /// A line is ignored if more than this many submissions, and more than half of the class, contain
 /// it. Such a line comes from the lecture or an older handout.
-const HOLDERS: usize = 5;
+const COMMON_LINE_SUBMISSIONS: usize = 5;
 
 /// For each row, returns notes naming the other submissions that contain many of the lines that its
 /// student wrote.
@@ -17,7 +17,9 @@ pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
         .enumerate()
         .flat_map(|(index, row)| row.grade.own_lines.iter().map(move |line| (line, index)));
     let mut holders = lines.into_group_map();
-    holders.retain(|_, rows_with_it| rows_with_it.len() <= HOLDERS.max(rows.len() / 2));
+    holders.retain(|_, rows_with_it| {
+        rows_with_it.len() <= COMMON_LINE_SUBMISSIONS.max(rows.len() / 2)
+    });
     let own = holders.values().flatten().copied().counts();
     let common = holders
         .values()
@@ -29,9 +31,11 @@ pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
     {
         for (here, there) in [(one, other), (other, one)] {
             let percent = lines * 100 / own[&here];
-            if percent >= MUCH {
-                notes[here]
-                    .push(format!("{percent} % of its own lines are in {} too", rows[there].name));
+            if percent >= COPIED_PERCENT {
+                notes[here].push(format!(
+                    "{percent} % of the lines that the student wrote are also in {}",
+                    rows[there].name
+                ));
             }
         }
     }
@@ -56,8 +60,8 @@ mod tests {
         assert!(notes(&rows).iter().all(Vec::is_empty));
         rows[7].grade.own_lines = (0..100).chain(3000..3060).chain(8000..8020).collect();
         let notes = notes(&rows);
-        assert_eq!(notes[7], ["75 % of its own lines are in student 3 too"]);
-        assert_eq!(notes[2], ["75 % of its own lines are in student 8 too"]);
+        assert_eq!(notes[7], ["75 % of the lines that the student wrote are also in student 3"]);
+        assert_eq!(notes[2], ["75 % of the lines that the student wrote are also in student 8"]);
         assert_eq!(notes.iter().filter(|notes| !notes.is_empty()).count(), 2);
     }
 
@@ -72,7 +76,9 @@ mod tests {
                 row(number.to_string(), own)
             };
             let notes = notes(&(1..=size).map(row).collect::<Vec<Row>>());
-            let named = |number: u64| format!("90 % of its own lines are in {number} too");
+            let named = |number: u64| {
+                format!("90 % of the lines that the student wrote are also in {number}")
+            };
             assert_eq!(notes[0], [2, 3, 4].map(named), "in a class of {size}");
             assert_eq!(notes.iter().filter(|notes| !notes.is_empty()).count(), 4);
         }

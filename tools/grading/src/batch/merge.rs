@@ -8,10 +8,10 @@ use std::{
 use runner::output::note;
 
 use super::{
-    one::is_graded,
+    child::is_graded,
     options::{Batch, Submission},
 };
-use crate::files::if_there;
+use crate::files::ignore_not_found;
 
 /// Copies all grades from `others`, which are output folders of earlier invocations. If a
 /// submission was graded twice, the first grade counts and both are printed.
@@ -24,13 +24,14 @@ pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
             if !there.out.is_dir() {
                 continue;
             } else if !is_graded(batch, &there) {
-                let why = "is not complete, or of another version of it or of the policy";
-                note(&format!("{name}: the grade in {folder} {why}: left out"));
+                let why =
+                    "is incomplete, or is for another version of the submission or the policy";
+                note(&format!("{name}: the grade in {folder} {why}, so it is ignored"));
             } else if is_graded(batch, submission) {
                 let [one, two] =
                     [submission, &there].map(|one| one.grade().unwrap_or_default().totals().points);
                 note(&format!(
-                    "{name}: graded twice, {one} and {two} points; {} is left out",
+                    "{name}: graded twice, with {one} and {two} points; {} is ignored",
                     there.out.display()
                 ));
             } else {
@@ -44,7 +45,7 @@ pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
 /// Copies a folder of reports and renames it into place, so an interruption leaves no partial copy.
 fn take(from: &Path, to: &Path) -> io::Result<()> {
     let copy = to.with_file_name(".merged");
-    [&copy, to].into_iter().try_for_each(|old| if_there(fs::remove_dir_all(old)))?;
+    [&copy, to].into_iter().try_for_each(|old| ignore_not_found(fs::remove_dir_all(old)))?;
     fs::create_dir_all(&copy)?;
     for entry in fs::read_dir(from)? {
         let entry = entry?;

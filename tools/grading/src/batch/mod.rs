@@ -5,7 +5,7 @@
 //! | `options` | checks the command line, and finds the submissions |
 //! | `merge` | copies the results from other machines |
 //! | `fingerprint` | detects whether a submission has changed since it was graded |
-//! | `workers`, `slot`, `one` | grade in parallel, each in its own build folder and process |
+//! | `workers`, `slot`, `child` | grade in parallel, each in its own build folder and process |
 //! | `class` | the students, their late days and corrections |
 //! | `row`, `columns`, `table` | a submission's figures, the tables' columns, and their formats |
 //! | `results`, `page` | write `summary.csv`, `grades.xlsx`, `grades.csv` and `index.html` |
@@ -14,12 +14,12 @@
 //! Progress is recorded only in the output files, so a batch can be stopped at any time and in any
 //! way, and then resumed.
 
+mod child;
 mod class;
 mod columns;
 mod copies;
 mod fingerprint;
 mod merge;
-mod one;
 mod options;
 mod outliers;
 mod page;
@@ -37,7 +37,7 @@ pub(super) use class::Standing;
 pub use class::{ACCEPT_HELP, AcceptOptions, accept};
 pub use options::{HELP, Options};
 
-use crate::{CACHE, confine::own_program, refuse, runtime};
+use crate::{CACHE, runtime, sandbox::own_program, usage_error};
 
 /// Grades whatever is not graded yet, and returns the exit code.
 ///
@@ -56,7 +56,7 @@ fn grade_all_with(
     command: &[OsString],
     earlier: Option<PathBuf>,
 ) -> io::Result<u8> {
-    options::Batch::new(options).map_or_else(refuse, |batch| {
+    options::Batch::new(options).map_or_else(usage_error, |batch| {
         merge::merge(&batch, &options.merge)?;
         runtime()?.block_on(workers::run(&batch, command, earlier))
     })

@@ -10,38 +10,40 @@ use std::{
     str::FromStr,
 };
 
+use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum, builder::PossibleValue};
 use toml_edit::{DocumentMut, Item};
 
 use super::class::Class;
 use crate::{
     cores, files::read_report, lock::Lock, options::Isolate, policy::HIDDEN_SEEDS,
-    report::COMPLETE, result::Grade, submission::archive,
+    report::GRADE_JSON, result::Grade, submission::archive,
 };
 use handout::Lab;
 use runner::output::note;
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-Every folder in SUBMISSIONS is a submission, and every zip or tar archive, called by its name. What is graded already
-is left alone, unless the submission, the policy or --lab has changed: after a crash or Ctrl-C, the same
-call goes on. To grade one again, remove its folder below OUT/graded.
+Each folder and each zip or tar archive in SUBMISSIONS is one submission. A graded submission is
+skipped unless it, the policy or --lab has changed, so after a crash or Ctrl-C the same command
+continues where it stopped. To grade a submission again, remove its folder in OUT/graded.
 
-  OUT/graded/NAME/    the reports of `lab grade`, and lab.log: what it said
-  OUT/summary.csv     one row per submission: points, by part too
-  OUT/index.html      the same as a page
-  OUT/grades.xlsx     with --class: one row per student, with late days and corrections; grades.csv too
+  OUT/graded/NAME/    the reports of `lab grade`, and its output in lab.log
+  OUT/summary.csv     one row per submission, with its points in total and by part
+  OUT/index.html      the same table as a web page
+  OUT/grades.xlsx     with --class: one row per student, with late days and corrections
+  OUT/grades.csv      the same table as CSV
 
-Several machines: give each --shard 1/4, 2/4 and so on, the same SUBMISSIONS, and an OUT of its own or
-a shared one. One more call without --shard, with --merge for each OUT, makes the summary: it names what
-was graded twice, and grades what is missing.
+To use several machines, run each with the same SUBMISSIONS and with --shard 1/4, 2/4 and so on.
+They may share OUT. Then run once more without --shard, with --merge for each separate OUT. That
+writes the summary, lists the submissions that were graded twice, and grades the missing ones.
 
 Exit codes:
   0    all submissions of this shard are graded, whatever their scores
-  1    some could not be graded; the summary says why
-  2    wrong usage: no such folder, no submission in it, OUT inside of SUBMISSIONS, a bad shard
-  5    fault of the test framework: OUT cannot be written
-  130  interrupted by Ctrl-C (128 + signal for others); the same call goes on";
+  1    some submissions could not be graded; the summary says why
+  2    usage error: a missing or empty folder, OUT inside SUBMISSIONS, or an invalid shard
+  5    the test framework failed, for example because OUT cannot be written
+  130  interrupted by Ctrl-C (128 + the number of any other signal); run the command again";
 
 /// `lab grade-all`.
 #[derive(Args)]
@@ -49,31 +51,32 @@ pub struct Options {
     /// The folder with the submissions
     #[arg(value_name = "SUBMISSIONS")]
     pub(super) submissions: PathBuf,
-    /// Where the reports and the summary go
+    /// The folder for the reports and the summary
     #[arg(long, value_name = "DIR")]
     pub(super) out: PathBuf,
-    /// How runs become points, as for `lab grade`
+    /// The grading policy, as for `lab grade`
     #[arg(long, value_name = "FILE")]
     pub(super) policy: Option<PathBuf>,
-    /// Labs to be graded, as for `lab grade`
+    /// The labs to grade, as for `lab grade`
     #[arg(long, value_enum, ignore_case = true, value_name = "LAB", value_delimiter = ',')]
     pub(super) lab: Vec<Lab>,
-    /// Submissions at the same time [default: the number of cores]
+    /// The number of submissions to grade in parallel [default: the number of cores]
     #[arg(long, value_name = "N")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// The students of the course: a table with the columns name, number or e-mail, and if wanted submission, late days, extension, points and reason
+    /// The class list as CSV. It needs a column name, number or e-mail, and may have the columns
+    /// submission, late days, extension, points and reason
     #[arg(long, value_name = "FILE")]
     pub(super) class: Option<PathBuf>,
-    /// Only every K-th submission, beginning with the I-th
+    /// Grade only every K-th submission, starting with the I-th
     #[arg(long, value_name = "I/K", default_value = "1/1")]
     pub(super) shard: Shard,
-    /// Take over what was graded into this folder, the OUT of another machine; to be repeated
+    /// Copy the grades from the OUT folder of another machine. May be given more than once
     #[arg(long, value_name = "OUT")]
     pub(super) merge: Vec<PathBuf>,
-    /// Which runs have a process for every server, as for `lab grade`
+    /// Which runs give each server its own process, as for `lab grade`
     #[arg(long, value_enum, ignore_case = true, value_name = "RUNS")]
     pub(super) isolate: Option<Isolate>,
-    /// What builds leave for the next one, on this machine: several calls may share it [default: a folder in OUT]
+    /// A local folder for reusable build artifacts, which shards may share [default: in OUT]
     #[arg(long, value_name = "DIR")]
     pub(super) cache: Option<PathBuf>,
 }
@@ -86,14 +89,14 @@ pub(crate) struct Shard {
 }
 
 impl FromStr for Shard {
-    type Err = String;
+    type Err = anyhow::Error;
 
-    fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || "must be I/K, for example 1/4".to_owned();
+    fn from_str(text: &str) -> Result<Self> {
+        let wrong = || anyhow!("must be I/K, for example 1/4");
         let (index, of) = text.split_once('/').ok_or_else(wrong)?;
         let (index, of) = (index.parse().map_err(|_| wrong())?, of.parse().map_err(|_| wrong())?);
         if of == 0 || index == 0 || index > of {
-            return Err(format!("there is no shard {index} of {of}: I goes from 1 to K"));
+            bail!("there is no shard {index} of {of}: I goes from 1 to K");
         }
         Ok(Self { index, of })
     }
@@ -114,7 +117,7 @@ pub(super) struct Submission {
 impl Submission {
     /// Reads the submission's grade, which may be incomplete.
     pub(super) fn grade(&self) -> Option<Grade> {
-        read_report(&self.out.join(COMPLETE), "").ok()
+        read_report(&self.out.join(GRADE_JSON), "").ok()
     }
 
     /// Whether its grade is complete.
@@ -143,20 +146,20 @@ pub(super) struct Batch {
 
 impl Batch {
     /// Checks the options. An error says what is wrong and what to do.
-    pub(super) fn new(options: &Options) -> Result<Self, String> {
+    pub(super) fn new(options: &Options) -> Result<Self> {
         let folder = &options.submissions;
         if !folder.is_dir() {
-            return Err(format!(
-                "{} is no folder; give the one that has a folder per submission",
+            bail!(
+                "{} is not a folder; give the folder that contains the submissions",
                 folder.display()
-            ));
+            );
         }
-        let folder = folder.canonicalize().map_err(|error| refused(folder, &error))?;
+        let folder = folder.canonicalize().map_err(|error| path_error(folder, &error))?;
         if let Some(other) = options.merge.iter().find(|other| !other.join("graded").is_dir()) {
-            return Err(format!("--merge {}: nothing was graded there", other.display()));
+            bail!("--merge {}: nothing was graded there", other.display());
         }
         let (rules, late_percent) = rules(options.policy.as_deref())?;
-        let out = apart(&folder, &options.out)?;
+        let out = create_out_folder(&folder, &options.out)?;
         let submissions = find(&folder, &out, options.shard)?;
         let names: Vec<&str> =
             submissions.iter().map(|submission| submission.name.as_str()).collect();
@@ -171,14 +174,14 @@ impl Batch {
         // Each shard gets its own default cache, because other machines may share OUT and not every
         // file system makes locks visible to them.
         let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
-        let cache = std::path::absolute(&cache).map_err(|error| refused(&cache, &error))?;
+        let cache = std::path::absolute(&cache).map_err(|error| path_error(&cache, &error))?;
         let arguments = arguments(options, (cores() / jobs).max(1))?;
         Ok(Self { submissions, out, jobs, arguments, rules, class, cache, _lock: lock })
     }
 }
 
-fn refused(path: &Path, error: &io::Error) -> String {
-    format!("{}: {error}", path.display())
+fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
+    anyhow!("{}: {error}", path.display())
 }
 
 /// Returns the inputs other than arguments that determine the tests' points, and the late penalty
@@ -186,10 +189,10 @@ fn refused(path: &Path, error: &io::Error) -> String {
 ///
 /// The late penalty is left out of them, because it is deducted afterwards and needs no regrading.
 /// So are time limits, because a submission that ran out of time is not graded yet anyway.
-fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64), String> {
+fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
     let mut rules = env::var_os(HIDDEN_SEEDS).unwrap_or_default().into_encoded_bytes();
     let Some(policy) = policy else { return Ok((rules, 0.0)) };
-    let bytes = fs::read(policy).map_err(|error| refused(policy, &error))?;
+    let bytes = fs::read(policy).map_err(|error| path_error(policy, &error))?;
     let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
     // Leave an invalid policy to `lab grade`, which gives a better error message.
     let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0)) };
@@ -206,7 +209,7 @@ fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64), String> {
     let hidden =
         table.get("seeds").and_then(|seeds| seeds.get("hidden_file")).and_then(Item::as_str);
     if let Some(file) = hidden.map(|name| policy.parent().unwrap_or(Path::new("")).join(name)) {
-        rules.extend(fs::read(&file).map_err(|error| refused(&file, &error))?);
+        rules.extend(fs::read(&file).map_err(|error| path_error(&file, &error))?);
     }
     Ok((rules, percent.unwrap_or_default()))
 }
@@ -223,57 +226,54 @@ fn without(table: &mut DocumentMut, section: &str, settings: &[&str]) {
 
 /// Creates the output folder. It must be separate from the submissions, so that neither is mistaken
 /// for the other.
-fn apart(submissions: &Path, out: &Path) -> Result<PathBuf, String> {
+fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
     // Check before creating the folder, so that a refusal leaves nothing behind.
-    let wanted = std::path::absolute(out).map_err(|error| refused(out, &error))?;
+    let wanted = std::path::absolute(out).map_err(|error| path_error(out, &error))?;
     let around =
         wanted.ancestors().find_map(|folder| folder.canonicalize().ok()).unwrap_or_default();
     let (given, inputs) = (out.display(), submissions.display());
     if around.starts_with(submissions) {
-        return Err(format!(
-            "--out {given} is inside of the submissions; choose a folder next to {inputs}"
-        ));
+        bail!("--out {given} is inside the submissions; choose a folder next to {inputs}");
     }
     if submissions.starts_with(around.join("graded")) && wanted.exists() {
-        return Err(format!("{inputs} has the reports of --out {given}, not submissions"));
+        bail!("{inputs} has the reports of --out {given}, not submissions");
     }
     let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
     if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {
-        return Err(format!(
-            "--out {given}: {file} there is no summary of ours; choose another folder"
-        ));
+        bail!(
+            "--out {given}: it contains a {file} that lab grade-all did not write; choose another folder"
+        );
     }
-    fs::create_dir_all(wanted.join("graded")).map_err(|error| refused(out, &error))?;
-    wanted.canonicalize().map_err(|error| refused(out, &error))
+    fs::create_dir_all(wanted.join("graded")).map_err(|error| path_error(out, &error))?;
+    wanted.canonicalize().map_err(|error| path_error(out, &error))
 }
 
 /// Returns the submissions (folders and archives) in `folder`, sorted by name. Hidden entries are
 /// skipped silently, and other files are skipped with a note.
-fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, String> {
-    let entries = fs::read_dir(folder).map_err(|error| refused(folder, &error))?;
+fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
+    let entries = fs::read_dir(folder).map_err(|error| path_error(folder, &error))?;
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();
     for entry in entries {
-        let path = entry.map_err(|error| refused(folder, &error))?.path();
+        let path = entry.map_err(|error| path_error(folder, &error))?.path();
         let Some(file) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else {
             continue;
         };
         let name = if path.is_dir() { Some(&*file) } else { archive::any_stem(&file) };
         match name {
             _ if file.starts_with('.') => {}
-            None => note(&format!("{file}: neither a folder nor a zip or tar archive, left out")),
+            None => note(&format!(
+                "{file}: skipped, because it is neither a folder nor a zip or tar archive"
+            )),
             Some(name) => {
                 if let Some(other) = found.insert(name.to_owned(), path.clone()) {
                     let (one, two) = (other.display(), path.display());
-                    return Err(format!("{one} and {two} have one name; leave one of them out"));
+                    bail!("{one} and {two} have the same name; remove one of them");
                 }
             }
         }
     }
     if found.is_empty() {
-        return Err(format!(
-            "{} has no folders and no archives; every submission is one",
-            folder.display()
-        ));
+        bail!("{} has no folders and no archives, so there is nothing to grade", folder.display());
     }
     let submission = |(index, (name, place)): (usize, (String, PathBuf))| {
         let reports = place
@@ -290,20 +290,23 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>, Stri
     Ok(found.into_iter().enumerate().map(submission).collect())
 }
 
-fn lock(file: &Path) -> Result<Lock, String> {
+fn lock(file: &Path) -> Result<Lock> {
     let (lock, fix) = (
-        Lock::take(file).map_err(|error| refused(file, &error))?,
-        "wait for it, or share the work by --shard",
+        Lock::take(file).map_err(|error| path_error(file, &error))?,
+        "wait for it, or divide the work with --shard",
     );
-    lock.ok_or_else(|| format!("another lab grade-all is at work here ({}); {fix}", file.display()))
+    lock.ok_or_else(|| {
+        anyhow!("another lab grade-all is already grading this shard ({}); {fix}", file.display())
+    })
 }
 
-fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>, String> {
+fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
     let mut arguments = vec![format!("--jobs={jobs}")];
     if let Some(policy) = &options.policy {
-        let path = std::path::absolute(policy).map_err(|error| refused(policy, &error))?;
-        let path =
-            path.to_str().ok_or_else(|| format!("{}: the name is no text", policy.display()))?;
+        let path = std::path::absolute(policy).map_err(|error| path_error(policy, &error))?;
+        let path = path
+            .to_str()
+            .ok_or_else(|| anyhow!("{}: the path is not valid UTF-8", policy.display()))?;
         arguments.push(format!("--policy={path}"));
     }
     let word = |value: Option<PossibleValue>| {

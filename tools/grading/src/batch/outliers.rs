@@ -12,17 +12,17 @@ use crate::{
 };
 
 /// The smallest class in which outliers are looked for.
-const CLASS: usize = 8;
+const CLASS_SIZE_MIN: usize = 8;
 /// If at least this percentage of the class passes a test, failing it is unusual.
-const NEARLY_ALL: usize = 90;
+const EASY_TEST_PERCENT: usize = 90;
 /// If more than one in this many submissions has a note, the cause is the handout or the machine.
-const FEW: usize = 10;
+const RARE_NOTE_RATIO: usize = 10;
 
 /// Returns each unusual submission with the reasons why it is unusual.
 pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
     let mut easy = by_test(rows);
     easy.retain(|(_, Totals { passed, failed, .. })| {
-        passed + failed >= CLASS && passed * 100 >= (passed + failed) * NEARLY_ALL
+        passed + failed >= CLASS_SIZE_MIN && passed * 100 >= (passed + failed) * EASY_TEST_PERCENT
     });
     // Skip submissions that do not compile, which take no time, and grades from earlier versions,
     // which recorded none.
@@ -32,7 +32,9 @@ pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
     let (share_min, _) = fences(graded(rows).map(|row| row.totals.share()).collect());
     let kinds =
         rows.iter().flat_map(|row| row.grade.notes.iter().map(|note| kind(note)).unique()).counts();
-    let is_rare = |note: &&String| rows.len() < CLASS || kinds[kind(note)] * FEW <= rows.len();
+    let is_rare = |note: &&String| {
+        rows.len() < CLASS_SIZE_MIN || kinds[kind(note)] * RARE_NOTE_RATIO <= rows.len()
+    };
     let reasons = |row: &Row, copies: Vec<String>| {
         let mut reasons = vec![row.reason.clone(), row.look_at()];
         reasons.retain(|reason| !reason.is_empty());
@@ -45,9 +47,7 @@ pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
         }
         let seconds = row.grade.processor_seconds;
         if seconds > seconds_max {
-            reasons.push(format!(
-                "it took {seconds:.0} s of processor time, far more than the others"
-            ));
+            reasons.push(format!("it took {seconds:.0} s of CPU time, far more than the others"));
         }
         for (test, Totals { passed, failed, .. }) in &easy {
             if row
@@ -87,7 +87,9 @@ pub(super) fn by_test(rows: &[Row]) -> Vec<(&TestGrade, Totals)> {
 /// quartiles.
 fn fences(figures: Vec<f64>) -> (f64, f64) {
     match (figures.len(), quartiles(figures)) {
-        (CLASS.., Some([low, _, high])) => (low - 1.5 * (high - low), high + 1.5 * (high - low)),
+        (CLASS_SIZE_MIN.., Some([low, _, high])) => {
+            (low - 1.5 * (high - low), high + 1.5 * (high - low))
+        }
         _ => (f64::NEG_INFINITY, f64::INFINITY),
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
                 (columns::submissions(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))
                 (distribution(rows))
                 (tests(rows))
-                (to_look_at(rows))
+                (to_review(rows))
                 script { (PreEscaped(include_str!("page.js"))) }
             }
         }
@@ -41,8 +41,8 @@ pub(super) fn versions(rows: &[Row]) -> Option<String> {
     let versions = graded(rows).counts_by(|row| &row.grade.version.tests);
     let list =
         versions.iter().sorted().map(|(version, count)| format!("{count} by {version}")).join(", ");
-    let (count, fix) = (versions.len(), "for the same one, call again with a new --out");
-    (count > 1).then(|| format!("{count} versions of the tests have graded them ({list}): {fix}"))
+    let (count, fix) = (versions.len(), "to use one version, grade again with a new --out");
+    (count > 1).then(|| format!("{count} versions of the tests were used ({list}): {fix}"))
 }
 
 fn list(items: &[String]) -> Markup {
@@ -75,8 +75,8 @@ fn distribution(rows: &[Row]) -> Markup {
         outliers::quartiles(shares).map(|all| all.map(|share| format!("{:.0} %", share * 100.0)));
     html! {
         @if let Some([low, middle, high]) = quartiles {
-            h2 { "How the points lie" }
-            p { "Half of them have " (middle) " or more of their points; a quarter has " (low) " or less, a quarter " (high) " or more." }
+            h2 { "Distribution of points" }
+            p { "The median score is " (middle) ". A quarter of the submissions score " (low) " or less, and a quarter " (high) " or more." }
             ul.bars { @for (bar, count) in bars.into_iter().enumerate() {
                 li { (bar * 100 / BARS) " to " ((bar + 1) * 100 / BARS) " %" span style={ "width: " (count * 300 / most) "px" } {} (count) }
             } }
@@ -98,11 +98,11 @@ fn tests(rows: &[Row]) -> Markup {
     html! { @if !tests.is_empty() { h2 { "Tests" } (table.html(|_| None)) } }
 }
 
-fn to_look_at(rows: &[Row]) -> Markup {
+fn to_review(rows: &[Row]) -> Markup {
     let found = outliers::find(rows);
     html! {
         @if !found.is_empty() {
-            h2 { "To look at" }
+            h2 { "Submissions to review" }
             ul { @for (row, reasons) in found { li { (clean(&row.name)) (list(&reasons)) } } }
         }
     }

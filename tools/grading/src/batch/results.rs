@@ -53,7 +53,7 @@ pub(super) fn close(batch: &Batch, rows: &mut [Row], before: usize) -> io::Resul
     let ours = batch.submissions.iter().filter(|submission| submission.ours).count();
     let (progress, index) = (progress(rows), batch.out.join("index.html"));
     line(&format!(
-        "{ours} submissions here, {before} of them graded before; {progress}: {}",
+        "{ours} submissions in this shard, {before} of them graded before; {progress}: {}",
         index.display()
     ))
 }

@@ -9,7 +9,7 @@ use std::{
     process::{Command, Stdio},
 };
 
-use crate::{files::if_there, lock::Lock, scratch};
+use crate::{files::ignore_not_found, lock::Lock, scratch};
 
 /// A folder in the cache, locked until this value is dropped.
 pub(super) struct Slot {
@@ -33,7 +33,7 @@ impl Slot {
 
     /// Copies the artifacts of another slot. File times are preserved, because Cargo relies on
     /// them.
-    pub(super) async fn take_over(&self, other: PathBuf) -> io::Result<()> {
+    pub(super) async fn copy_build_from(&self, other: PathBuf) -> io::Result<()> {
         let folder = self.folder.clone();
         tokio::task::spawn_blocking(move || copy(&other.canonicalize()?, &folder)).await?
     }
@@ -41,7 +41,7 @@ impl Slot {
 
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     let _no_build_there = scratch::lock(from)?;
-    if_there(fs::remove_dir_all(to))?;
+    ignore_not_found(fs::remove_dir_all(to))?;
     let copied = Command::new("cp").arg("-Rp").args([from, to]).stdin(Stdio::null()).output()?;
     if copied.status.success() {
         return Ok(());

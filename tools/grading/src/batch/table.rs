@@ -6,7 +6,7 @@ use std::io;
 use maud::{Markup, html};
 use rust_xlsxwriter::{Workbook, XlsxError};
 
-use crate::text::{clean, no_formula};
+use crate::text::{clean, escape_formula};
 
 /// The content of a cell.
 pub(super) enum Cell {
@@ -50,7 +50,7 @@ impl Table {
         writer.write_record(&self.headings)?;
         for row in &self.rows {
             writer.write_record(row.iter().map(|cell| match cell {
-                Cell::Text(text) | Cell::Link(text, _) => no_formula(text),
+                Cell::Text(text) | Cell::Link(text, _) => escape_formula(text),
                 Cell::Number(number) | Cell::Points(number) => number.to_string(),
                 Cell::Seconds(seconds) => format!("{seconds:.3}"),
                 Cell::Empty => String::new(),

@@ -16,7 +16,7 @@ use tokio::{runtime::Builder, sync::watch, task::spawn_blocking};
 
 use super::{
     super::{
-        report::{self, COMPLETE},
+        report::{self, GRADE_JSON},
         result::Grade,
     },
     *,
@@ -48,11 +48,11 @@ rmdir "$cache.busy"
 "#;
 
 /// A folder of submissions and the script.
-struct Stage {
+struct Fixture {
     folder: TempDir,
 }
 
-impl Stage {
+impl Fixture {
     fn new(submissions: &[&str]) -> Self {
         let stage = Self { folder: tempfile::tempdir().expect("a folder") };
         for name in submissions {
@@ -117,14 +117,14 @@ impl Stage {
     }
 
     fn complaint(options: &Options) -> String {
-        options::Batch::new(options).err().expect("a refusal")
+        options::Batch::new(options).err().expect("a refusal").to_string()
     }
 }
 
 /// Goal: a submission is regraded only if something that determines its points changes.
 #[test]
-fn a_second_call_does_only_what_is_new() {
-    let stage = Stage::new(&["ada", "bob", "cyd"]);
+fn a_second_run_grades_only_changed_submissions() {
+    let stage = Fixture::new(&["ada", "bob", "cyd"]);
     assert_eq!(
         (stage.grade("1/1"), stage.called()),
         (PASSED, vec!["ada".into(), "bob".into(), "cyd".into()])
@@ -132,7 +132,7 @@ fn a_second_call_does_only_what_is_new() {
     assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec![]));
     fs::write(stage.path("in/bob/src/lib.rs"), "fn other() {}").expect("written");
     assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec!["bob".into()]));
-    fs::remove_file(stage.path("out/graded/cyd").join(COMPLETE)).expect("removed");
+    fs::remove_file(stage.path("out/graded/cyd").join(GRADE_JSON)).expect("removed");
     assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec!["cyd".into()]));
     fs::write(stage.path("hidden"), "1 2 3").expect("written");
     fs::write(stage.path("policy.toml"), "[seeds]\nhidden_file = \"hidden\"").expect("written");
@@ -153,8 +153,8 @@ fn a_second_call_does_only_what_is_new() {
 /// Goal: staff who have tried their policy do not wait for the same build again. Method: provide a
 /// cache with a completed build.
 #[test]
-fn what_a_trial_has_built_is_taken_over() {
-    let stage = Stage::new(&["ada", "bob"]);
+fn an_earlier_build_is_reused() {
+    let stage = Fixture::new(&["ada", "bob"]);
     fs::create_dir_all(stage.path("earlier/target")).expect("made");
     ["earlier/lock", "earlier/target/built"]
         .iter()
@@ -166,14 +166,14 @@ fn what_a_trial_has_built_is_taken_over() {
 /// Goal: a failing `lab grade` affects only its own submission, and is tried once per invocation.
 #[test]
 fn failures_are_reported_and_tried_again_by_the_next_call() {
-    let stage = Stage::new(&["ada", "half", "killed", "refused", "silent"]);
+    let stage = Fixture::new(&["ada", "half", "killed", "refused", "silent"]);
     assert_eq!((stage.grade("1/1"), stage.called().len()), (FAILED, 5));
     let csv = stage.csv();
     for row in [
         "ada,graded,done,",
         "half,not graded,done,",
         "killed,not graded,,0,0,",
-        "lab grade ended with signal: 9 (SIGKILL)",
+        "lab grade exited with signal: 9 (SIGKILL)",
         ",no such lab,",
         "lab grade left no complete grade.json",
     ] {
@@ -194,7 +194,7 @@ fn failures_are_reported_and_tried_again_by_the_next_call() {
 /// use two machines with separate folders and one submission in common.
 #[test]
 fn results_of_several_machines_become_one() {
-    let stage = Stage::new(&["a", "b", "c", "d"]);
+    let stage = Fixture::new(&["a", "b", "c", "d"]);
     let mut others = Vec::new();
     for (shard, count) in [("1/2", 2), ("1/3", 2)] {
         assert_eq!((stage.grade(shard), stage.called().len()), (PASSED, count));
@@ -203,21 +203,21 @@ fn results_of_several_machines_become_one() {
         others.push(other);
     }
     // Both machines graded `a`, neither graded `b`, and the grade of `c` is lost.
-    fs::remove_file(others[0].join("graded/c").join(COMPLETE)).expect("removed");
+    fs::remove_file(others[0].join("graded/c").join(GRADE_JSON)).expect("removed");
     let options = Options { merge: others, ..stage.options("1/1") };
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
     assert_eq!(grade_all_with(&options, &command, None).expect("it can be written"), PASSED);
     assert_eq!(stage.called(), ["b", "c"]);
     assert_eq!(stage.csv().matches(",graded,").count(), 4);
     let nowhere = Options { merge: vec![stage.path("in")], ..stage.options("1/1") };
-    assert!(Stage::complaint(&nowhere).contains("nothing was graded there"));
+    assert!(Fixture::complaint(&nowhere).contains("nothing was graded there"));
 }
 
 /// Goal: each submission is graded by exactly one shard, and the summary includes all of them.
 #[test]
 fn shards_share_the_work() {
     let names = ["a", "b", "c", "d", "e", "f", "g"];
-    let stage = Stage::new(&names);
+    let stage = Fixture::new(&names);
     let mut called = Vec::new();
     for (shard, count, seen) in [("1/3", 3, 3), ("2/3", 2, 5), ("3/3", 2, 7)] {
         assert_eq!(stage.grade(shard), PASSED);
@@ -233,7 +233,7 @@ fn shards_share_the_work() {
 
 #[test]
 fn the_page_cannot_be_broken_by_a_name() {
-    let stage = Stage::new(&["<b>&\"'x #1?"]);
+    let stage = Fixture::new(&["<b>&\"'x #1?"]);
     assert_eq!(stage.grade("1/1"), PASSED);
     let page = fs::read_to_string(stage.path("out/index.html")).expect("a page");
     assert!(
@@ -250,16 +250,16 @@ fn the_page_cannot_be_broken_by_a_name() {
 /// Goal: invalid options are refused with advice, and leave nothing behind.
 #[test]
 fn bad_options_are_refused() {
-    let stage = Stage::new(&["ada"]);
+    let stage = Fixture::new(&["ada"]);
     let good = || stage.options("1/1");
     let inside = Options { out: stage.path("in/results"), ..good() };
-    assert!(Stage::complaint(&inside).contains("is inside of the submissions"));
+    assert!(Fixture::complaint(&inside).contains("is inside the submissions"));
     assert!(!stage.path("in/results").exists());
     let same = Options { out: stage.path("in"), ..good() };
-    assert!(Stage::complaint(&same).contains("is inside of the submissions"));
+    assert!(Fixture::complaint(&same).contains("is inside the submissions"));
     assert_eq!(stage.grade("1/1"), PASSED);
     let results = Options { submissions: stage.path("out/graded"), ..good() };
-    assert!(Stage::complaint(&results).contains("not submissions"));
+    assert!(Fixture::complaint(&results).contains("not submissions"));
     for shard in ["0/1", "1", "a/b", ""] {
         assert!(shard.parse::<options::Shard>().is_err(), "{shard}");
     }
@@ -268,7 +268,7 @@ fn bad_options_are_refused() {
 /// Goal: uploaded archives are graded as they are, and moving the policy causes no regrading.
 #[test]
 fn archives_are_submissions() {
-    let stage = Stage::new(&["ada"]);
+    let stage = Fixture::new(&["ada"]);
     fs::write(stage.path("in/Bob B.zip"), "packed").expect("written");
     fs::write(stage.path("in/notes.txt"), "no submission").expect("written");
     assert_eq!(
@@ -280,15 +280,15 @@ fn archives_are_submissions() {
     fs::copy(stage.path("policy.toml"), &moved).expect("copied");
     let batch = options::Batch::new(&Options { policy: Some(moved), ..stage.options("1/1") })
         .expect("a batch");
-    assert!(batch.submissions.iter().all(|submission| one::is_graded(&batch, submission)));
+    assert!(batch.submissions.iter().all(|submission| child::is_graded(&batch, submission)));
     fs::write(stage.path("in/ada.tgz"), "packed").expect("written");
-    assert!(Stage::complaint(&stage.options("1/2")).contains("have one name"));
+    assert!(Fixture::complaint(&stage.options("1/2")).contains("have the same name"));
 }
 
 /// Goal: a shard reuses another shard's build on this machine, and no two builds share a slot.
 #[test]
 fn the_first_free_slot_is_taken() {
-    let stage = Stage::new(&["ada"]);
+    let stage = Fixture::new(&["ada"]);
     let cache = stage.path("cache");
     let places = |shard: &str| {
         options::Batch::new(&Options { cache: Some(cache.clone()), ..stage.options(shard) })
@@ -308,10 +308,10 @@ fn the_first_free_slot_is_taken() {
 
 /// Goal: two calls for the same shard do not grade into the same folder.
 #[test]
-fn a_shard_has_one_master() {
-    let stage = Stage::new(&["ada"]);
+fn a_shard_is_locked_while_it_is_graded() {
+    let stage = Fixture::new(&["ada"]);
     let first = options::Batch::new(&stage.options("1/2")).expect("it is free");
-    assert!(Stage::complaint(&stage.options("1/2")).contains("another lab grade-all"));
+    assert!(Fixture::complaint(&stage.options("1/2")).contains("another lab grade-all"));
     assert!(options::Batch::new(&stage.options("2/2")).is_ok());
     drop(first);
     assert!(options::Batch::new(&stage.options("1/2")).is_ok());
@@ -320,7 +320,7 @@ fn a_shard_has_one_master() {
 /// Goal: the summaries for spreadsheets, people and programs agree with the grades.
 #[test]
 fn the_summary_has_the_points() {
-    let stage = Stage::new(&["ada"]);
+    let stage = Fixture::new(&["ada"]);
     assert_eq!(stage.grade("1/1"), PASSED);
     let grade = report::tests::mixed();
     let csv = stage.csv();
@@ -339,8 +339,8 @@ fn the_summary_has_the_points() {
 /// Goal: Ctrl-C stops a running `lab grade`, and the next invocation grades the submission. Method:
 /// wait until the script reports that it is running, then ask it to stop.
 #[test]
-fn what_is_interrupted_is_not_graded() {
-    let stage = Stage::new(&["slow"]);
+fn an_interrupted_submission_stays_ungraded() {
+    let stage = Fixture::new(&["slow"]);
     mkfifo(&stage.path("pipe"), Mode::S_IRWXU).expect("a pipe");
     let batch = options::Batch::new(&stage.options("1/1")).expect("a batch");
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
@@ -350,16 +350,16 @@ fn what_is_interrupted_is_not_graded() {
     let pipe = stage.path("pipe");
     let (ending, process) = runtime.block_on(async {
         let up = async {
-            let said = spawn_blocking(|| fs::read_to_string(pipe))
+            let output = spawn_blocking(|| fs::read_to_string(pipe))
                 .await
                 .expect("it ends")
                 .expect("a line");
             stop.send_replace(true);
-            Pid::from_raw(said.trim().parse().expect("a number"))
+            Pid::from_raw(output.trim().parse().expect("a number"))
         };
-        tokio::join!(one::run(&batch, &batch.submissions[0], &command, &slot, &mut stopped), up)
+        tokio::join!(child::run(&batch, &batch.submissions[0], &command, &slot, &mut stopped), up)
     });
-    assert_eq!(ending, one::Ending::Interrupted);
+    assert_eq!(ending, child::Outcome::Interrupted);
     assert_eq!(kill(process, None), Err(Errno::ESRCH), "it is still there");
-    assert!(!one::is_graded(&batch, &batch.submissions[0]));
+    assert!(!child::is_graded(&batch, &batch.submissions[0]));
 }

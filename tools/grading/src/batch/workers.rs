@@ -20,7 +20,7 @@ use runner::{
 use tokio::{sync::watch::Sender, time::interval};
 
 use super::{
-    one::{self, Ending},
+    child::{self, Outcome},
     options::Batch,
     results,
     row::{NOT_GRADED, Row},
@@ -56,7 +56,7 @@ pub(super) async fn run(
     results::write(batch, &rows)?;
     let ours = || (0..rows.len()).filter(|&index| batch.submissions[index].ours);
     let left: VecDeque<usize> =
-        ours().filter(|&index| !one::is_graded(batch, &batch.submissions[index])).collect();
+        ours().filter(|&index| !child::is_graded(batch, &batch.submissions[index])).collect();
     let before = ours().count() - left.len();
     let slots: Vec<Slot> = left
         .iter()
@@ -69,7 +69,7 @@ pub(super) async fn run(
         .chain(earlier)
         .find(|cache| scratch::is_built(cache));
     if built.is_none() && !slots.is_empty() {
-        note("the first submission takes some minutes more: the tests are built for all");
+        note("the first submission takes a few minutes longer, because the tests are built for it");
     }
     let bar = Bar::of(left.len() as u64, "submissions");
     let (built, stop) = (Sender::new(built), Sender::new(false));
@@ -118,16 +118,19 @@ impl Work<'_> {
             }
             let other = built.borrow().clone().filter(|_| !self.left.borrow().is_empty());
             if let Some(other) = other
-                && let Err(error) = slot.take_over(other).await
+                && let Err(error) = slot.copy_build_from(other).await
             {
-                note(&format!("{}: built again: {error}", slot.folder.display()));
+                note(&format!(
+                    "{}: cannot copy the earlier build, so it is repeated: {error}",
+                    slot.folder.display()
+                ));
             }
         }
         while !*stop.borrow() {
             let Some(index) = self.left.borrow_mut().pop_front() else { break };
             let submission = &self.batch.submissions[index];
             let ending =
-                one::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
+                child::run(self.batch, submission, self.command, &slot.folder, &mut stop).await;
             // If the queue is empty, also wake the workers that wait for a build, so that they can
             // finish.
             if scratch::is_built(&slot.folder) || self.left.borrow().is_empty() {
@@ -140,12 +143,12 @@ impl Work<'_> {
     }
 
     /// Updates the summary and prints a line, so that a remote machine's log shows the progress.
-    fn enter(&self, index: usize, ending: Ending) -> io::Result<()> {
+    fn enter(&self, index: usize, ending: Outcome) -> io::Result<()> {
         let mut row = Row::read(&self.batch.submissions[index]);
         let result = match ending {
-            Ending::Graded => row.score(),
-            Ending::Interrupted => "interrupted".to_owned(),
-            Ending::NotGraded(why) => {
+            Outcome::Graded => row.score(),
+            Outcome::Interrupted => "interrupted".to_owned(),
+            Outcome::NotGraded(why) => {
                 (row.state, row.reason) = (NOT_GRADED, why);
                 format!("not graded: {}", row.reason)
             }

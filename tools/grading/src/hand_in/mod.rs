@@ -1,10 +1,10 @@
 //! `lab hand-in`: creates the archive to submit, and shows the points that it will get.
 //!
 //! The archive contains only the files that count. It is then graded as the course will grade it:
-//! unpacked, and built in the workspace as it was handed out ([`given`]). Later changes to tests
+//! unpacked, and built in the workspace as it was handed out ([`original`]). Later changes to tests
 //! and manifests therefore have no effect.
 
-mod given;
+mod original;
 mod output;
 
 use std::{
@@ -14,6 +14,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use anyhow::{Result, anyhow};
 use clap::Args;
 use handout::Lab;
 use runner::{
@@ -26,48 +27,49 @@ use zip::{ZipWriter, write::SimpleFileOptions};
 use super::{
     CACHE,
     files::{read_report, replace},
+    invocation::Invocation,
     options,
-    order::Order,
     policy::Policy,
-    refuse,
-    report::{COMPLETE, PAGE},
+    report::{GRADE_JSON, PAGE},
     scratch,
     student_files::StudentFiles,
     submission::{Files, Submission},
+    usage_error,
 };
-use given::Given;
+use original::OriginalWorkspace;
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-  lab hand-in                    the archive, what is in it, and its points
-  lab hand-in --only-archive     without running a test
+  lab hand-in                    create the archive, list its files, and grade it
+  lab hand-in --only-archive     create the archive without running any test
 
-Tests and manifests are those of the handout, whatever has become of them here. The rules are the course's, if the
-handout has them (policy.toml); in the place of secret seeds, as many further public ones are run.
+Grading uses the handout's original tests and manifests, even if you have changed them. It follows
+the course's rules if the handout has a policy.toml, with additional public seeds in place of the
+hidden ones.
 
 Exit codes:
-  0    the archive has all points; with --only-archive, the course would take it
-  1    points are missing, or the course would refuse it, and why
-  2    wrong usage: no such lab here, a policy with an error
-  5    not your code's fault: the machine lacks something, or a file cannot be written
-  130  interrupted by Ctrl-C; the archive is there";
+  0    the archive gets all points; with --only-archive, the course would accept it
+  1    the archive loses points, or the course would refuse it
+  2    usage error: the lab is not in this workspace, or the policy is invalid
+  5    the machine lacks something, or a file cannot be written; this is not your code's fault
+  130  interrupted by Ctrl-C; the archive has been written";
 
 /// `lab hand-in`.
 #[derive(Args)]
 pub struct Options {
-    /// Labs to be handed in [default: those of the policy, or the highest one that is here]
+    /// The labs to hand in [default: those in the policy, or else the lab of this handout]
     #[arg(long, value_enum, ignore_case = true, value_name = "LAB", value_delimiter = ',')]
     lab: Vec<Lab>,
-    /// How runs become points [default: policy.toml, if it is here]
+    /// The grading policy [default: policy.toml, if the workspace has one]
     #[arg(long, value_name = "FILE")]
     policy: Option<PathBuf>,
-    /// Where the archive and the reports go
+    /// The folder for the archive and the reports
     #[arg(long, value_name = "DIR", default_value = "hand-in")]
     out: PathBuf,
-    /// Runs at the same time [default: the number of cores]
+    /// The number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     jobs: Option<NonZeroUsize>,
-    /// Make the archive, and run nothing
+    /// Create the archive without running any test
     #[arg(long)]
     only_archive: bool,
 }
@@ -78,9 +80,11 @@ pub struct Options {
 /// If a file cannot be written, or a system operation fails.
 pub fn hand_in(options: &Options) -> io::Result<u8> {
     let Some(workspace) = handout::enclosing_workspace().or_else(handout::find) else {
-        return refuse("the workspace is not here: call this from inside it".into());
+        return usage_error(anyhow!(
+            "no workspace was found; run this command inside the workspace"
+        ));
     };
-    let given = Given::of(&workspace)?;
+    let given = OriginalWorkspace::of(&workspace)?;
     let student_files = StudentFiles::load();
     let mut submission = Submission::find(&workspace);
     let policy = options
@@ -89,16 +93,16 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         .or_else(|| Some(workspace.join(handout::POLICY)).filter(|file| file.is_file()));
     let labs = match labs(options, policy.as_deref(), &submission) {
         Ok(labs) => labs,
-        Err(problem) => return refuse(problem),
+        Err(problem) => return usage_error(problem),
     };
     let pristine = scratch::pristine(given.folder())?;
     let taken = submission.take(&labs, &student_files, &pristine, given.folder());
-    let closed = submission
-        .closed
+    let unreadable = submission
+        .unreadable
         .first()
         .map(|file| format!("{}: there is no permission to read it", file.display()));
-    if let Some(why) = closed.or(taken.err()) {
-        note(&format!("the course would refuse this: {why}"));
+    if let Some(why) = unreadable.or(taken.err().map(|error| format!("{error:#}"))) {
+        note(&format!("the course would refuse this submission: {why}"));
         return Ok(FAILED);
     }
     let archive = options.out.join(format!("{}.zip", name(&labs)));
@@ -107,7 +111,7 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     line(&output::archive(&archive, &submission, &labs))?;
     if !handout::is_handout(&workspace) {
         note(
-            "note: this folder came with our solutions, and courses do not accept those. To write a lab yourself: make handout",
+            "note: this folder came with our solutions, and courses do not accept those. To write a lab yourself, run make handout",
         );
     }
     if options.only_archive {
@@ -127,29 +131,25 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         cache: Some(workspace.join(CACHE)),
         ..options::Options::default()
     };
-    let code = Order::new(&call).map_or_else(refuse, |order| order.carry_out())?;
+    let code = Invocation::new(&call).map_or_else(usage_error, |order| order.run())?;
     if [PASSED, FAILED].contains(&code) {
-        line(&output::points(&read_report(&out.join(COMPLETE), "").map_err(io::Error::other)?))?;
-        line(&format!("the page that you will get: {}", out.join(PAGE).display()))?;
+        line(&output::points(&read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?))?;
+        line(&format!("a preview of your report: {}", out.join(PAGE).display()))?;
     }
     Ok(code)
 }
 
 /// Returns the labs to hand in: those on the command line, or else those in the policy, or else the
 /// lab that this workspace was made for.
-fn labs(
-    options: &Options,
-    policy: Option<&Path>,
-    submission: &Submission,
-) -> Result<Vec<Lab>, String> {
+fn labs(options: &Options, policy: Option<&Path>, submission: &Submission) -> Result<Vec<Lab>> {
     let likely = [&options.lab[..], &submission.default_labs()].concat();
     let read = |file| Policy::read(Some(file), None, &suites::cases(), &likely);
     let policy = policy.map(read).transpose()?;
-    let said = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
-    let labs = said.or(policy.and_then(|policy| policy.labs));
+    let output = Some(options.lab.clone()).filter(|labs| !labs.is_empty());
+    let labs = output.or(policy.and_then(|policy| policy.labs));
     let labs = labs.unwrap_or_else(|| submission.main_lab().into_iter().collect());
     match labs.iter().find(|lab| !submission.present.contains(lab)) {
-        Some(absent) => Err(format!(
+        Some(absent) => Err(anyhow!(
             "{absent} is not in this workspace: there is no folder {}/src",
             absent.folder()
         )),

@@ -24,8 +24,8 @@ pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab]) -> 
     let folders =
         labs.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
     format!(
-        "{}: hand in this file. Its contents, {kilobytes} KB:\n{contents}\
-         Left out:\n{notes}  {given}everything outside of {folders}: the course has its own",
+        "{}: hand in this file. It contains these files ({kilobytes} KB):\n{contents}\
+         Left out:\n{notes}  {given}everything outside {folders}: the course uses its own copies",
         archive.display()
     )
 }

@@ -12,6 +12,7 @@ mod students;
 
 use std::{path::Path, time::Duration};
 
+use anyhow::{Result, anyhow};
 pub(super) use plan::{Planned, Seed};
 pub(super) use rule::Rule;
 
@@ -64,13 +65,13 @@ impl Policy {
     /// and those of the other editions that `labs` or the policy's own list of labs mention.
     ///
     /// # Errors
-    /// Returns a message that says what is wrong with the policy.
+    /// Fails if the policy is invalid.
     pub(super) fn read(
         path: Option<&Path>,
         hidden: Option<String>,
         all: &[TestCase],
         labs: &[Lab],
-    ) -> Result<Self, String> {
+    ) -> Result<Self> {
         let source = match path {
             None => Source {
                 name: "default policy".into(),
@@ -81,7 +82,7 @@ impl Policy {
             Some(path) => Source {
                 name: path.display().to_string(),
                 text: plain_text::read(path, BYTES_MAX)
-                    .map_err(|error| format!("policy {}: {error}", path.display()))?,
+                    .map_err(|error| anyhow!("policy {}: {error}", path.display()))?,
                 folder: path.parent().unwrap_or(Path::new(".")),
                 hidden,
             },
@@ -91,24 +92,21 @@ impl Policy {
             .lines()
             .all(|line| line.trim().is_empty() || line.trim_start().starts_with('#'))
         {
-            note(&format!(
-                "note: {} sets nothing: everything is as in the default policy",
-                source.name
-            ));
+            note(&format!("note: {} has no settings, so the default policy applies", source.name));
         }
         plan::plan(&source, all, labs)
     }
 }
 
 impl Source<'_> {
-    /// Formats an error message with the line number of byte offset `at`.
-    fn complain(&self, at: usize, message: &str) -> String {
+    /// Returns an error with the line number of byte offset `at`.
+    fn error_at(&self, at: usize, message: &str) -> anyhow::Error {
         let line = self.text.as_bytes()[..at.min(self.text.len())]
             .iter()
             .filter(|byte| **byte == b'\n')
             .count()
             + 1;
-        format!("{}:{line}: {message}", self.name)
+        anyhow!("{}:{line}: {message}", self.name)
     }
 }
 

@@ -22,10 +22,8 @@ impl Policy {
             parts(&tests).map(|part| row(part.name, part.tests)).chain([row("all", &tests)]),
         );
         if self.late_percent > 0.0 {
-            text += &format!(
-                "each late day that is not granted: {} % of the points less\n",
-                self.late_percent
-            );
+            text +=
+                &format!("each unexcused late day costs {} % of the points\n", self.late_percent);
         }
         text
     }

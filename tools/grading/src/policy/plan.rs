@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Result, anyhow};
 use itertools::Itertools;
 use protocol::{
     Clock, Kind, TestCase,
@@ -16,8 +17,8 @@ use super::{
     seeds::Seeds,
 };
 use crate::{
-    confine::Limits,
     result::{Status, Visibility},
+    sandbox::Limits,
     summary::Scored,
 };
 use handout::Lab;
@@ -29,7 +30,7 @@ const SIZE_MAX: u64 = 1 << 24;
 /// Extra CPU time for a run that has exceeded its wall time. Such a run still has to find out where
 /// its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both limits,
 /// and the verdict must not depend on which limit it reaches first.
-const LAST_WORDS: Duration = Duration::from_secs(20);
+const HANG_REPORT_TIME: Duration = Duration::from_secs(20);
 
 /// The advice for an unknown test name, if the tests of Spring 2026 were not considered.
 const OTHER_EDITION: &str = "\nfor a test of Spring 2026, name its lab in the policy's `labs`";
@@ -73,16 +74,17 @@ impl Scored for Planned {
 
 /// Turns a policy into tests. The tests of a later edition are planned only if the policy's labs or
 /// `also` include a lab of that edition, so that they cannot make an existing policy invalid.
-pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy, String> {
-    let file: File = toml::from_str(&source.text)
-        .map_err(|error| format!("{}: {}", source.name, plainly(error.to_string().trim_end())))?;
-    let general: File =
-        toml::from_str(DEFAULT).map_err(|error| format!("default policy: {error}"))?;
+pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy> {
+    let file: File = toml::from_str(&source.text).map_err(|error| {
+        anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
+    })?;
+    let default_policy: File =
+        toml::from_str(DEFAULT).map_err(|error| anyhow!("default policy: {error}"))?;
     let planner = Planner {
         source,
         seeds: Seeds::read(source, &file.seeds)?,
         file: &file,
-        general: &general,
+        default_policy: &default_policy,
     };
     let labs = file.labs.as_ref().map(|labs| planner.labs(labs)).transpose()?;
     let is_used = |edition| {
@@ -91,15 +93,15 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Resul
     };
     let all = all.iter().filter(|case| is_used(edition_of(case.part))).copied().collect_vec();
     planner.check_names(&all, is_used)?;
-    let (limits, usual) = (&file.limits, &general.limits);
+    let (limits, default) = (&file.limits, &default_policy.limits);
     Ok(Policy {
         text: source.text.clone(),
         labs,
         tests: planner.tests(&all)?,
         total: planner
-            .seconds("total_seconds", either(&limits.total_seconds, &usual.total_seconds))?,
+            .seconds("total_seconds", either(&limits.total_seconds, &default.total_seconds))?,
         build: planner
-            .seconds("build_seconds", either(&limits.build_seconds, &usual.build_seconds))?,
+            .seconds("build_seconds", either(&limits.build_seconds, &default.build_seconds))?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
@@ -107,12 +109,12 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Resul
 }
 
 /// A setting, or that of the default policy.
-fn either<'a, T>(own: &'a Option<T>, usual: &'a Option<T>) -> &'a T {
-    own.as_ref().or(usual.as_ref()).expect("the default policy has every limit")
+fn either<'a, T>(own: &'a Option<T>, default: &'a Option<T>) -> &'a T {
+    own.as_ref().or(default.as_ref()).expect("the default policy has every limit")
 }
 
 /// Replaces Rust type names in an error message with plain words.
-fn plainly(complaint: &str) -> String {
+fn without_type_names(complaint: &str) -> String {
     complaint
         .replace("expected u64", "expected a whole number, 0 or more")
         .replace("expected f64", "expected a number")
@@ -122,7 +124,7 @@ struct Planner<'a> {
     source: &'a Source<'a>,
     file: &'a File,
     /// The default policy, which supplies missing settings.
-    general: &'a File,
+    default_policy: &'a File,
     seeds: Seeds,
 }
 
@@ -142,17 +144,12 @@ fn unknown(all: &[TestCase], name: &str) -> String {
 impl Planner<'_> {
     /// Rejects unknown names of parts and tests, because a misspelled name would silently be
     /// ignored.
-    fn check_names(
-        &self,
-        all: &[TestCase],
-        is_used: impl Fn(Edition) -> bool,
-    ) -> Result<(), String> {
+    fn check_names(&self, all: &[TestCase], is_used: impl Fn(Edition) -> bool) -> Result<()> {
         for name in self.file.part.keys() {
             if Lab::of_part(name.get_ref()).is_none() {
                 let known = Lab::ALL.iter().flat_map(|lab| lab.parts()).join(", ");
-                return Err(
-                    self.blame(name, &format!("there is no part {name}; the parts are {known}"))
-                );
+                return Err(self
+                    .error_for(name, &format!("there is no part {name}; the parts are {known}")));
             }
         }
         for name in self.file.test.keys() {
@@ -163,16 +160,16 @@ impl Planner<'_> {
                 [] if Edition::ALL.into_iter().all(&is_used) => unknown(all, name.get_ref()),
                 [] => unknown(all, name.get_ref()) + OTHER_EDITION,
                 several => format!(
-                    "several tests are called {name}; say {}",
+                    "several tests are called {name}; write {}",
                     several.iter().copied().map(full_name).join(" or ")
                 ),
             };
-            return Err(self.blame(name, &message));
+            return Err(self.error_for(name, &message));
         }
         Ok(())
     }
 
-    fn late_percent(&self) -> Result<f64, String> {
+    fn late_percent(&self) -> Result<f64> {
         let Some(percent) = &self.file.late.percent else { return Ok(0.0) };
         self.check(
             percent,
@@ -181,17 +178,17 @@ impl Planner<'_> {
         )
     }
 
-    fn labs(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>, String> {
+    fn labs(&self, names: &[Spanned<String>]) -> Result<Vec<Lab>> {
         let one = |name: &Spanned<String>| {
             Lab::named(name.get_ref()).ok_or_else(|| {
                 let known = Lab::ALL.map(Lab::name).join(", ");
-                self.blame(name, &format!("there is no lab {name}; the labs are {known}"))
+                self.error_for(name, &format!("there is no lab {name}; the labs are {known}"))
             })
         };
         names.iter().map(one).collect()
     }
 
-    fn tests(&self, all: &[TestCase]) -> Result<Vec<Planned>, String> {
+    fn tests(&self, all: &[TestCase]) -> Result<Vec<Planned>> {
         let extra = self.file.extra.unwrap_or(false);
         let wanted = |case: &&TestCase| {
             Lab::of_part(case.part).is_some()
@@ -203,11 +200,11 @@ impl Planner<'_> {
         // Reports have a section for each part.
         let position = |part| Lab::ALL.iter().flat_map(|lab| lab.parts()).position(|p| *p == part);
         let cases = all.iter().filter(wanted).sorted_by_key(|c| position(c.part)).collect_vec();
-        let sharing =
+        let test_count =
             cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
         cases
             .iter()
-            .map(|case| self.test(case, sharing.get(case.part).copied().unwrap_or(1)))
+            .map(|case| self.test(case, test_count.get(case.part).copied().unwrap_or(1)))
             .collect()
     }
 
@@ -228,11 +225,11 @@ impl Planner<'_> {
     fn entry(&self, case: &TestCase) -> Entry {
         let nothing = Entry::default();
         let part = self.file.part.get(case.part).unwrap_or(&nothing);
-        let shipped = self.general.part.get(case.part).unwrap_or(&nothing);
+        let shipped = self.default_policy.part.get(case.part).unwrap_or(&nothing);
         let entry = self.named(case).unwrap_or(&nothing).over(part).over(&self.file.defaults);
         let of_kind = match case.kind {
-            Kind::Threaded => Some((&self.file.threaded, &self.general.threaded)),
-            Kind::World => Some((&self.file.worlds, &self.general.worlds)),
+            Kind::Threaded => Some((&self.file.threaded, &self.default_policy.threaded)),
+            Kind::World => Some((&self.file.worlds, &self.default_policy.worlds)),
             _ => None,
         };
         if let Some((here, shipped)) = of_kind {
@@ -240,18 +237,18 @@ impl Planner<'_> {
             // other tests, which have a different number of runs.
             let part = Entry { rule: None, ..part.clone() };
             let own = self.named(case).unwrap_or(&nothing).over(here).over(&part);
-            return own.over(shipped).over(&entry).over(&self.general.defaults);
+            return own.over(shipped).over(&entry).over(&self.default_policy.defaults);
         }
         // The user's `[defaults]` normally override the default policy's settings for a part. Lab 1
         // is the exception, because it is inherently slow.
         if case.real_clock {
             let own = self.named(case).unwrap_or(&nothing).over(part);
-            return own.over(shipped).over(&entry).over(&self.general.defaults);
+            return own.over(shipped).over(&entry).over(&self.default_policy.defaults);
         }
-        entry.over(&self.general.defaults)
+        entry.over(&self.default_policy.defaults)
     }
 
-    fn test(&self, case: &TestCase, sharing: usize) -> Result<Planned, String> {
+    fn test(&self, case: &TestCase, test_count: usize) -> Result<Planned> {
         let entry = self.entry(case);
         let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.count("runs", runs))?;
         let public = self
@@ -263,32 +260,33 @@ impl Planner<'_> {
             self.hidden(&entry)?.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal });
         let seeds = public.chain(hidden).collect_vec();
         if seeds.is_empty() {
-            let message = format!("{} has no runs; say `skip = true`", full_name(case));
-            return Err(self.source.complain(0, &message));
+            let message =
+                format!("{} has no runs; to leave it out, set `skip = true`", full_name(case));
+            return Err(self.source.error_at(0, &message));
         }
         let rule = entry.rule.as_ref().map_or(Ok(Rule::All), |rule| {
             let read = Rule::parse(rule.get_ref(), seeds.len() as u64);
-            read.map_err(|message| self.blame(rule, &format!("{}: {message}", full_name(case))))
+            read.map_err(|message| self.error_for(rule, &format!("{}: {message}", full_name(case))))
         })?;
         let wall = self.seconds("wall_seconds", either(&entry.wall_seconds, &None))?;
-        let (limits, usual) = (&self.file.limits, &self.general.limits);
+        let (limits, default) = (&self.file.limits, &self.default_policy.limits);
         let cpu =
             entry.cpu_seconds.as_ref().map(|cpu| self.seconds("cpu_seconds", cpu)).transpose()?;
         Ok(Planned {
             case: *case,
-            points: self.points(case, sharing)?,
+            points: self.points(case, test_count)?,
             rule,
             seeds,
             clock: case.clock(entry.clock.unwrap_or(Clock::Virtual)),
             wall,
             limits: Limits {
-                cpu_seconds: cpu.unwrap_or(wall * 4 + LAST_WORDS).as_secs_f64().ceil() as u64,
+                cpu_seconds: cpu.unwrap_or(wall * 4 + HANG_REPORT_TIME).as_secs_f64().ceil() as u64,
                 memory_mb: entry
                     .memory_mb
                     .as_ref()
                     .map_or(Ok(512), |mb| self.size("memory_mb", mb))?,
-                file_mb: self.size("file_mb", either(&limits.file_mb, &usual.file_mb))?,
-                processes: self.size("processes", either(&limits.processes, &usual.processes))?,
+                file_mb: self.size("file_mb", either(&limits.file_mb, &default.file_mb))?,
+                processes: self.size("processes", either(&limits.processes, &default.processes))?,
             },
             visibility: entry.visibility.unwrap_or_default(),
             faults: self.faults(case, &entry)?,
@@ -298,34 +296,34 @@ impl Planner<'_> {
 
     /// Returns the `faults` setting. It is rejected outside bounded scenarios, where it has no
     /// effect.
-    fn faults(&self, case: &TestCase, entry: &Entry) -> Result<usize, String> {
+    fn faults(&self, case: &TestCase, entry: &Entry) -> Result<usize> {
         match &entry.faults {
             None => Ok(0),
             Some(faults) if case.kind == Kind::World => Ok(self.count("faults", faults)? as usize),
             Some(faults) => {
                 let message = format!(
-                    "{} is no bounded scenario, and only those have `faults`",
+                    "{} is not a bounded scenario, so it cannot have `faults`",
                     full_name(case)
                 );
-                Err(self.blame(faults, &message))
+                Err(self.error_for(faults, &message))
             }
         }
     }
 
-    fn hidden(&self, entry: &Entry) -> Result<&[u64], String> {
+    fn hidden(&self, entry: &Entry) -> Result<&[u64]> {
         let there = self.seeds.hidden.as_slice();
         let Some(wanted) = &entry.hidden_runs else { return Ok(there) };
         let count = self.count("hidden_runs", wanted)?;
         usize::try_from(count).ok().and_then(|count| there.get(..count)).ok_or_else(|| {
             let message = format!(
-                "{count} hidden runs are wanted, but there are {} hidden seeds",
+                "{count} hidden runs are requested, but there are only {} hidden seeds",
                 there.len()
             );
-            self.blame(wanted, &message)
+            self.error_for(wanted, &message)
         })
     }
 
-    fn points(&self, case: &TestCase, sharing: usize) -> Result<f64, String> {
+    fn points(&self, case: &TestCase, test_count: usize) -> Result<f64> {
         let check = |points: &Spanned<f64>| {
             self.check(
                 points,
@@ -339,15 +337,15 @@ impl Planner<'_> {
         let of_part = self.file.part.get(case.part).and_then(|entry| entry.points.as_ref());
         let of_all = self.file.defaults.points.as_ref();
         match (of_part, of_all) {
-            (Some(points), _) => Ok(check(points)? / sharing as f64),
+            (Some(points), _) => Ok(check(points)? / test_count as f64),
             (None, Some(points)) => check(points),
             (None, None) => Ok(1.0),
         }
     }
 
-    fn blame<T>(&self, value: &Spanned<T>, message: &str) -> String {
+    fn error_for<T>(&self, value: &Spanned<T>, message: &str) -> anyhow::Error {
         // The default policy is always valid, so a bad value must come from the user's file.
-        self.source.complain(value.span().start, message)
+        self.source.error_at(value.span().start, message)
     }
 
     fn check<T: Copy>(
@@ -355,20 +353,24 @@ impl Planner<'_> {
         value: &Spanned<T>,
         is_good: impl Fn(T) -> bool,
         rule: &str,
-    ) -> Result<T, String> {
-        if is_good(*value.get_ref()) { Ok(*value.get_ref()) } else { Err(self.blame(value, rule)) }
+    ) -> Result<T> {
+        if is_good(*value.get_ref()) {
+            Ok(*value.get_ref())
+        } else {
+            Err(self.error_for(value, rule))
+        }
     }
 
-    fn count(&self, key: &str, value: &Spanned<u64>) -> Result<u64, String> {
+    fn count(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         self.check(value, |count| count <= RUNS_MAX, &format!("{key} must be at most {RUNS_MAX}"))
     }
 
-    fn size(&self, key: &str, value: &Spanned<u64>) -> Result<u64, String> {
+    fn size(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         let rule = format!("{key} must be at least 1 and at most {SIZE_MAX}");
         self.check(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
     }
 
-    fn seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration, String> {
+    fn seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration> {
         let rule = format!("{key} must be above 0 and at most {SECONDS_MAX}, not {value}");
         self.check(value, |seconds| seconds > 0.0 && seconds <= SECONDS_MAX, &rule)
             .map(Duration::from_secs_f64)

@@ -1,5 +1,7 @@
 //! How runs become points.
 
+use anyhow::{Result, anyhow, bail};
+
 /// The rule of one test.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rule {
@@ -13,7 +15,7 @@ pub(crate) enum Rule {
 
 impl Rule {
     /// Parses `all`, `fraction` or `4 of 5` for a test with `runs` runs.
-    pub(super) fn parse(text: &str, runs: u64) -> Result<Self, String> {
+    pub(super) fn parse(text: &str, runs: u64) -> Result<Self> {
         match text.trim() {
             "all" => return Ok(Self::All),
             "fraction" => return Ok(Self::Fraction),
@@ -23,12 +25,12 @@ impl Rule {
         let number = |word: &str| word.trim().parse::<u64>().map_err(|_| unknown(text));
         let (needed, of) = (number(needed)?, number(of)?);
         if of != runs {
-            return Err(format!(
-                "rule `{text}` speaks of {of} runs, but the test has {runs}, hidden ones included"
-            ));
+            bail!(
+                "rule `{text}` assumes {of} runs, but the test has {runs}, including hidden ones"
+            );
         }
         if needed == 0 || needed > of {
-            return Err(format!("rule `{text}` must want at least 1 run and at most {of}"));
+            bail!("rule `{text}` must require at least 1 run and at most {of}");
         }
         Ok(Self::AtLeast(needed))
     }
@@ -63,8 +65,8 @@ impl Rule {
     }
 }
 
-fn unknown(text: &str) -> String {
-    format!("rule `{text}` is none of `all`, `fraction`, `4 of 5`")
+fn unknown(text: &str) -> anyhow::Error {
+    anyhow!("rule `{text}` is unknown; use `all`, `fraction`, or a rule like `4 of 5`")
 }
 
 #[cfg(test)]
@@ -73,17 +75,17 @@ mod tests {
 
     #[test]
     fn rules_are_read_and_fit_the_runs() {
-        assert_eq!(Rule::parse("all", 3), Ok(Rule::All));
-        assert_eq!(Rule::parse("fraction", 3), Ok(Rule::Fraction));
-        assert_eq!(Rule::parse("2 of 3", 3), Ok(Rule::AtLeast(2)));
+        assert_eq!(Rule::parse("all", 3).ok(), Some(Rule::All));
+        assert_eq!(Rule::parse("fraction", 3).ok(), Some(Rule::Fraction));
+        assert_eq!(Rule::parse("2 of 3", 3).ok(), Some(Rule::AtLeast(2)));
         for (bad, part) in [
             ("2 of 4", "the test has 3"),
             ("0 of 3", "at least 1"),
             ("4 of 3", "at most 3"),
-            ("x of 3", "none of"),
-            ("some", "none of"),
+            ("x of 3", "is unknown"),
+            ("some", "is unknown"),
         ] {
-            let error = Rule::parse(bad, 3).expect_err(bad);
+            let error = Rule::parse(bad, 3).expect_err(bad).to_string();
             assert!(error.contains(part), "{bad}: {error}");
         }
     }

@@ -2,8 +2,10 @@
 
 use std::path::Path;
 
+use anyhow::{Result, anyhow, bail};
+
 use super::{HIDDEN_SEEDS, Source, file};
-use crate::confine::open_to_all;
+use crate::sandbox::world_readable_folder;
 
 /// The size limit of the seed file, enough for over a million seeds.
 const BYTES_MAX: u64 = 16_000_000;
@@ -18,17 +20,17 @@ pub(super) struct Seeds {
 
 impl Seeds {
     /// Reads hidden seeds from the environment, or else from their file.
-    pub(super) fn read(source: &Source<'_>, seeds: &file::Seeds) -> Result<Self, String> {
+    pub(super) fn read(source: &Source<'_>, seeds: &file::Seeds) -> Result<Self> {
         let hidden = match (
             source.hidden.as_deref().filter(|text| !text.trim().is_empty()),
             &seeds.hidden_file,
         ) {
-            (Some(text), _) => numbers(text).map_err(|why| format!("{HIDDEN_SEEDS}: {why}"))?,
+            (Some(text), _) => numbers(text).map_err(|why| anyhow!("{HIDDEN_SEEDS}: {why}"))?,
             (None, Some(name)) => {
                 let path = source.folder.join(name.get_ref());
-                let complain =
-                    |why| source.complain(name.span().start, &format!("{}: {why}", path.display()));
-                in_file(&path).map_err(complain)?
+                let error_at =
+                    |why| source.error_at(name.span().start, &format!("{}: {why}", path.display()));
+                in_file(&path).map_err(error_at)?
             }
             (None, None) => Vec::new(),
         };
@@ -38,7 +40,7 @@ impl Seeds {
     }
 
     /// Returns the first `count` public seeds.
-    pub(super) fn public(&self, source: &Source<'_>, count: u64) -> Result<Vec<u64>, String> {
+    pub(super) fn public(&self, source: &Source<'_>, count: u64) -> Result<Vec<u64>> {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };
@@ -47,23 +49,27 @@ impl Seeds {
         listed
             .get(..count as usize)
             .map(<[u64]>::to_vec)
-            .ok_or_else(|| source.complain(*at, &message))
+            .ok_or_else(|| source.error_at(*at, &message))
     }
 }
 
-fn in_file(path: &Path) -> Result<Vec<u64>, String> {
-    if let Some(folder) = open_to_all(path) {
+fn in_file(path: &Path) -> Result<Vec<u64>> {
+    if let Some(folder) = world_readable_folder(path) {
         let advice = "move the seeds elsewhere, such as into a folder of your own";
-        return Err(format!("every submission may read {folder}; {advice}"));
+        bail!("every submission may read {folder}; {advice}");
     }
-    numbers(&plain_text::read(path, BYTES_MAX).map_err(|error| error.to_string())?)
+    numbers(&plain_text::read(path, BYTES_MAX)?)
 }
 
 /// Parses numbers separated by anything except letters. Errors do not quote the text, because it is
 /// secret.
-fn numbers(text: &str) -> Result<Vec<u64>, String> {
+fn numbers(text: &str) -> Result<Vec<u64>> {
     let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
     words
-        .map(|word| word.parse().map_err(|_| "not all that is in it are seeds (numbers)".into()))
+        .map(|word| {
+            word.parse().map_err(|_| {
+                anyhow!("it contains something other than seeds, which are whole numbers")
+            })
+        })
         .collect()
 }

@@ -31,15 +31,15 @@ impl Policy {
         };
         let left_out: Vec<String> = all.iter().filter(is_left_out).map(full_name).collect();
         Rules {
-            policy: self.text_of(lab, &shown, &left_out),
-            description: self.words_of(&shown, &hidden),
+            policy: self.policy_text(lab, &shown, &left_out),
+            description: self.description_of(&shown, &hidden),
         }
     }
 
-    fn text_of(&self, lab: Lab, shown: &[Planned], left_out: &[String]) -> String {
+    fn policy_text(&self, lab: Lab, shown: &[Planned], left_out: &[String]) -> String {
         let mut text = format!(
-            "# The rules of your course, as `make hand-in` reads them. In the place of its secret seeds there are as many further public ones.\n\
-             labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{LIMITS}\n[late]\npercent = {}\n\n# All others.\n[defaults]\nruns = 1\n",
+            "# The rules of your course, as `make hand-in` reads them. Additional public seeds replace its hidden ones.\n\
+             labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{LIMITS}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
             lab.name(),
             seeds(shown),
             self.late_percent
@@ -61,7 +61,7 @@ impl Policy {
         text
     }
 
-    fn words_of(&self, shown: &[Planned], hidden: &[Planned]) -> String {
+    fn description_of(&self, shown: &[Planned], hidden: &[Planned]) -> String {
         let total = |tests: &[Planned]| points(Totals::of(tests).points_max);
         let mut text = "| part | points | tests |\n| --- | --- | --- |\n".to_owned();
         for part in parts(shown) {
@@ -72,21 +72,20 @@ impl Policy {
         }
         if !hidden.is_empty() {
             text += &format!(
-                "\n{} points more are for tests that are not named here.\n",
+                "\n{} more points are for tests that are not listed here.\n",
                 total(hidden)
             );
         }
         if shown.iter().any(|test| test.seeds.iter().any(|seed| seed.hidden)) {
-            text += "\nSome of these runs have seeds that stay secret until all are graded.\n";
+            text += "\nSome of these runs use seeds that stay hidden until all submissions are graded.\n";
         }
         if shown.iter().any(|test| test.strict) {
             text += "\nWarnings can cost points in this course. Run the tests with `ARGS=--strict` to get the same verdict.\n";
         }
         let late = self.late_percent;
         if late > 0.0 {
-            text += &format!(
-                "\nEach day after the deadline that was not granted costs {late} % of the points.\n"
-            );
+            text +=
+                &format!("\nEach unexcused day after the deadline costs {late} % of the points.\n");
         }
         text
     }
@@ -112,7 +111,7 @@ fn runs(tests: &[Planned]) -> String {
         (1, _) => "1 run".to_owned(),
         (runs, Rule::All) => format!("{runs} runs, all of which must pass"),
         (runs, Rule::AtLeast(needed)) => format!("{runs} runs, {needed} of which must pass"),
-        (runs, Rule::Fraction) => format!("{runs} runs, each of which counts"),
+        (runs, Rule::Fraction) => format!("{runs} runs, each worth a share of the points"),
     };
     let counts = tests.iter().counts_by(words);
     tests

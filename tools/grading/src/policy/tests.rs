@@ -7,7 +7,7 @@ use protocol::{
 
 use super::*;
 
-fn policy(text: &str, hidden: Option<&str>) -> Result<Policy, String> {
+fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
     let source = Source {
         name: "p.toml".into(),
         text: text.into(),
@@ -68,7 +68,7 @@ fn a_part_shares_its_points_among_those_without_their_own() {
 }
 
 #[test]
-fn the_more_particular_word_counts() {
+fn the_most_specific_setting_wins() {
     let text = "[defaults]\nruns = 2\n[part.2A]\nruns = 3\nwall_seconds = 5\n[test.TestReElection2A]\nruns = 4\n";
     let tests = planned(text, None);
     let runs = |part, kind| {
@@ -125,13 +125,14 @@ fn bounded_scenarios_are_graded_if_they_are_named() {
     let usual = planned("[test.TestWorldVotes2C]\n", None);
     assert!(usual.iter().any(|test| test.faults == 2), "two faults, if nothing else is said");
     let error = policy("[test.TestReElection2A]\nfaults = 1\n", None)
-        .expect_err("it is no bounded scenario");
-    assert!(error.contains("p.toml:2: ") && error.contains("no bounded scenario"), "{error}");
+        .expect_err("it is not a bounded scenario")
+        .to_string();
+    assert!(error.contains("p.toml:2: ") && error.contains("not a bounded scenario"), "{error}");
 }
 
 #[test]
-fn secrets_stay_out_of_complaints() {
-    let error = policy("", Some("4711 secret")).expect_err("that is no seed");
+fn errors_do_not_quote_hidden_seeds() {
+    let error = policy("", Some("4711 secret")).expect_err("a word is not a seed").to_string();
     assert!(!error.contains("4711"), "{error}");
 }
 
@@ -167,7 +168,7 @@ fn tests_of_ones_own_are_graded_by_name_only() {
 }
 
 #[test]
-fn an_overview_has_what_staff_asks_first() {
+fn the_overview_has_points_and_runs_by_part() {
     let text = policy("labs = [\"2\"]\n[part.2A]\npoints = 20\nruns = 2\n", Some("7 8 9"))
         .expect("it is good")
         .overview();

@@ -27,7 +27,7 @@ pub(crate) struct Part {
     /// E.g. `2A`.
     pub(crate) part: String,
     /// `pass` with all points, `fail` without, `error` if a test was not run.
-    pub(crate) status: Word,
+    pub(crate) status: Outcome,
     pub(crate) score: f64,
     pub(crate) max_score: f64,
     /// A [`StepResult`] as JSON in base64: the output `result` of a step.
@@ -40,7 +40,7 @@ pub(crate) struct StepResult {
     /// The version of the format.
     version: u32,
     /// The combined status of all tests.
-    status: Word,
+    status: Outcome,
     max_score: f64,
     pub(crate) tests: Vec<StepTest>,
 }
@@ -49,7 +49,7 @@ pub(crate) struct StepResult {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StepTest {
     pub(crate) name: String,
-    pub(crate) status: Word,
+    pub(crate) status: Outcome,
     pub(crate) score: f64,
     /// The failure message; empty if it passed.
     pub(crate) message: String,
@@ -58,7 +58,7 @@ pub(crate) struct StepTest {
 /// The outcome of a test or part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Word {
+pub(crate) enum Outcome {
     /// All points.
     Pass,
     /// Less than all points.
@@ -75,7 +75,7 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 fn part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
     let Totals { points: score, points_max: max_score, .. } = part.totals;
     let tests: Vec<StepTest> = part.tests.iter().map(|test| step_test(grade, test)).collect();
-    let status = tests.iter().map(|test| test.status).max().unwrap_or(Word::Error);
+    let status = tests.iter().map(|test| test.status).max().unwrap_or(Outcome::Error);
     let result = StepResult { version: 1, status, max_score, tests };
     let result = serde_json::to_vec(&result).expect("a result has text keys only");
     Part { part: part.name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
@@ -83,14 +83,14 @@ fn part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
 
 fn step_test(grade: &Grade, test: &TestGrade) -> StepTest {
     let (status, message) = match (test.status, &grade.build) {
-        (Status::Passed, _) => (Word::Pass, String::new()),
-        (Status::Failed, _) => (Word::Fail, describe::test(test)),
-        (Status::Ungraded, _) => (Word::Error, describe::test(test)),
-        (Status::NotRun, Build::Refused(reason)) => (Word::Error, format!("not run: {reason}")),
+        (Status::Passed, _) => (Outcome::Pass, String::new()),
+        (Status::Failed, _) => (Outcome::Fail, describe::test(test)),
+        (Status::Ungraded, _) => (Outcome::Error, describe::test(test)),
+        (Status::NotRun, Build::Refused(reason)) => (Outcome::Error, format!("not run: {reason}")),
         (Status::NotRun, Build::Failed(errors)) => {
-            (Word::Error, format!("not run: it does not compile\n{errors}"))
+            (Outcome::Error, format!("not run: it does not compile\n{errors}"))
         }
-        (Status::NotRun, _) => (Word::Error, "not run".to_owned()),
+        (Status::NotRun, _) => (Outcome::Error, "not run".to_owned()),
     };
     let message = shorten(&shorten(&message, Keep::Lines(LINES_MAX)), Keep::Page(BYTES_MAX));
     StepTest { name: test.name.clone(), status, score: test.points, message }

@@ -6,7 +6,7 @@
 use serde::Serialize;
 
 use super::{describe, json};
-use crate::result::{Build, Grade, Leader, Status, TestGrade, Visibility};
+use crate::result::{Build, Grade, LeaderboardEntry, Status, TestGrade, Visibility};
 
 #[derive(Serialize)]
 struct Results {
@@ -112,25 +112,25 @@ fn overview(grade: &Grade) -> String {
 fn progress(grade: &Grade) -> String {
     let text = match &grade.build {
         Build::Unfinished if grade.ungraded().is_some() => {
-            "The submission could not be built, which says nothing of it: it has to be graded again."
+            "The submission could not be built because of a problem with the grader. It must be graded again."
         }
         Build::Unfinished => {
-            "The submission is still being built; if this stays, the time ran out."
+            "The submission is still being built. If this message remains, grading ran out of time."
         }
         Build::Refused(_) => "The submission was refused.",
         Build::Failed(_) => "The submission does not compile.",
         Build::Done if grade.ungraded().is_some() => {
-            "The submission was built, but not all tests could be graded: these have to be run again."
+            "The submission was built, but some tests could not be graded. They have to be run again."
         }
         Build::Done if grade.finished => "The submission was built, and all tests were run.",
         Build::Done => {
-            "The submission was built; not all tests were run: if this stays, the time ran out."
+            "The submission was built, but some tests have not run yet. If this message remains, grading ran out of time."
         }
     };
     format!("{text}\n")
 }
 
-fn entry(leader: &Leader) -> Entry {
+fn entry(leader: &LeaderboardEntry) -> Entry {
     let order = if leader.ascending { "asc" } else { "desc" };
     Entry { name: leader.name.clone(), value: leader.value, order }
 }

@@ -18,13 +18,17 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let (got, of) = (points(totals.points), points(totals.points_max));
     let mut text = format!("# {}: {got} of {of} points\n\n", escaped(&grade.submission));
     if !grade.finished {
-        text += "Not finished: what is missing below has not been run, or has to be run again.\n\n";
+        text += "Not finished: the tests without a result have not been run yet, or must be run again.\n\n";
     }
     match &grade.build {
         Build::Done => {}
-        Build::Unfinished => text += "It is not built yet.\n\n",
-        Build::Refused(reason) => text += &format!("It was refused:\n\n{}\n", fenced(reason)),
-        Build::Failed(errors) => text += &format!("It does not compile:\n\n{}\n", fenced(errors)),
+        Build::Unfinished => text += "The submission has not been built yet.\n\n",
+        Build::Refused(reason) => {
+            text += &format!("The submission was refused:\n\n{}\n", fenced(reason))
+        }
+        Build::Failed(errors) => {
+            text += &format!("The submission does not compile:\n\n{}\n", fenced(errors))
+        }
     }
     text.extend(grade.notes.iter().map(|note| format!("* {}\n", escaped(note))));
     text += if grade.notes.is_empty() { "" } else { "\n" };
@@ -34,7 +38,9 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
         grade.tests.iter().filter(|test| !test.runs.is_empty() && test.status != Status::Passed);
     text.extend(lost.map(failure));
     let Version { tests, policy } = &grade.version;
-    text += &format!("\nBy version {tests} of the tests and {policy} of the policy.\n");
+    text += &format!(
+        "\nGraded with version {tests} of the tests and version {policy} of the policy.\n"
+    );
     text.into_bytes()
 }
 

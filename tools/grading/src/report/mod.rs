@@ -37,7 +37,7 @@ use std::{fs, io, path::Path};
 use crate::{batch::Standing, files::replace, result::Grade};
 
 /// The full report, for staff only. It records whether grading finished.
-pub(super) const COMPLETE: &str = "grade.json";
+pub(super) const GRADE_JSON: &str = "grade.json";
 /// The file that `lab grade-step` reads.
 pub(super) const CLASSROOM: &str = "classroom.json";
 
@@ -69,7 +69,7 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     write_page(grade, &[], out)?;
     // Write this file last, so that the other reports are complete if it says that grading
     // finished.
-    replace(&out.join(COMPLETE), &json(grade))
+    replace(&out.join(GRADE_JSON), &json(grade))
 }
 
 /// Writes the student's page, with the late days and corrections of the students who handed in this
@@ -87,7 +87,7 @@ pub(super) fn foreign(out: &Path) -> Option<&'static str> {
             .is_ok_and(|text| text.contains("test_name_format"))
     };
     let is_ours =
-        || [COMPLETE, CLASSROOM].iter().any(|name| out.join(name).exists()) || has_results();
+        || [GRADE_JSON, CLASSROOM].iter().any(|name| out.join(name).exists()) || has_results();
     let mut names = FOR_STUDENTS.iter().map(|report| report.0);
     names.find(|name| out.join(name).exists()).filter(|_| !is_ours())
 }

@@ -5,8 +5,8 @@ use std::collections::HashSet;
 use protocol::Failure;
 
 use crate::{
-    confine::GAP,
     result::{Build, Grade, RunGrade, TestGrade, Visibility},
+    sandbox::ISOLATION_GAP,
     text::{self, Keep, shorten},
 };
 
@@ -28,8 +28,12 @@ pub(super) fn copy(grade: &Grade) -> Grade {
     shown.findings.clear();
     shown.own_lines.clear();
     // Only staff may learn of missing isolation, because it would invite students to exploit it.
-    shown.notes =
-        grade.notes.iter().filter(|note| !note.starts_with(GAP)).map(|note| clean(note)).collect();
+    shown.notes = grade
+        .notes
+        .iter()
+        .filter(|note| !note.starts_with(ISOLATION_GAP))
+        .map(|note| clean(note))
+        .collect();
     shown.build = match &grade.build {
         Build::Refused(reason) => Build::Refused(clean(reason)),
         Build::Failed(errors) => {
@@ -74,7 +78,7 @@ fn without(text: &str, hidden: &HashSet<u64>) -> String {
         let (digits, after) = from.split_at(end);
         kept.push_str(before);
         let seed = digits.parse().ok().filter(|number| hidden.contains(number));
-        let is_seed = seed.is_some_and(|seed| seed >= DISTINCT_SEED || calls_it_seed(&kept));
+        let is_seed = seed.is_some_and(|seed| seed >= DISTINCT_SEED || ends_with_seed(&kept));
         kept.push_str(if is_seed { HIDDEN_SEED } else { digits });
         rest = after;
     }
@@ -82,7 +86,7 @@ fn without(text: &str, hidden: &HashSet<u64>) -> String {
 }
 
 /// Returns whether the text before a number ends with the word "seed".
-fn calls_it_seed(before: &str) -> bool {
+fn ends_with_seed(before: &str) -> bool {
     let word = before.trim_end_matches(|letter: char| !letter.is_alphanumeric());
     word.get(word.len().saturating_sub(4)..).is_some_and(|end| end.eq_ignore_ascii_case("seed"))
 }
@@ -97,11 +101,15 @@ pub(super) fn public(shown: &Grade) -> Grade {
             *text = "not shown\n".to_owned();
         }
     }
-    public.tests.iter_mut().filter(|test| test.visibility != Visibility::Visible).for_each(silence);
+    public
+        .tests
+        .iter_mut()
+        .filter(|test| test.visibility != Visibility::Visible)
+        .for_each(remove_details);
     public
 }
 
-fn silence(test: &mut TestGrade) {
+fn remove_details(test: &mut TestGrade) {
     test.cause.clear();
     test.picture.clear();
     for run in &mut test.runs {

@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use crate::{
     result::{Grade, Status, TestGrade, Visibility},
-    text::no_formula,
+    text::escape_formula,
 };
 
 #[derive(Serialize)]
@@ -45,7 +45,7 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 
 fn row<'a>(grade: &Grade, test: &'a TestGrade) -> Row<'a> {
     Row {
-        submission: no_formula(&grade.submission),
+        submission: escape_formula(&grade.submission),
         build: grade.build.word(),
         part: &test.part,
         test: &test.name,

@@ -5,18 +5,20 @@ use protocol::{Clock, Failure, FailureKind, Section};
 use serde_json::Value;
 
 use super::{
-    super::result::{Build, Grade, Leader, RunGrade, Status, TestGrade, Version, Visibility},
+    super::result::{
+        Build, Grade, LeaderboardEntry, RunGrade, Status, TestGrade, Version, Visibility,
+    },
     *,
 };
 
 mod agree;
+mod atomic;
 mod classroom_reads;
 mod gradescope_reads;
 mod hide;
 mod junit_reads;
 mod student_reads;
 mod texts;
-mod whole;
 
 /// A seed that no report for students may contain.
 const SECRET: u64 = 987_654_321;
@@ -100,7 +102,11 @@ fn grade(tests: Vec<TestGrade>) -> Grade {
         wall_seconds: 12.3,
         processor_seconds: 10.0,
         finished: true,
-        leaderboard: vec![Leader { name: "bytes".to_owned(), value: 120.5, ascending: true }],
+        leaderboard: vec![LeaderboardEntry {
+            name: "bytes".to_owned(),
+            value: 120.5,
+            ascending: true,
+        }],
         visibility: Visibility::Visible,
     }
 }
@@ -108,12 +114,12 @@ fn grade(tests: Vec<TestGrade>) -> Grade {
 /// Returns a grade with every kind of result: full points, partial points with public and hidden
 /// seeds, no points, not run, and hidden from students.
 pub(crate) fn mixed() -> Grade {
-    let said = format!(
+    let output = format!(
         "\u{1b}[31mno <leader> & \"term\" at seed {SECRET}\u{1b}[0m\u{7}\nsecond line\u{fffe} ]]> ```"
     );
-    let mut noisy = hidden(SECRET, Some(&said));
+    let mut noisy = hidden(SECRET, Some(&output));
     noisy.output = format!("spelled: {SECRET}\n");
-    let mut loud = run(5, Some(&said));
+    let mut loud = run(5, Some(&output));
     loud.output = "printed <b>this</b>\n".to_owned();
     let secret_test = TestGrade {
         visibility: Visibility::Hidden,
@@ -166,9 +172,9 @@ fn ungraded() -> Grade {
 
 /// Returns a grade with a long list of compiler errors.
 fn uncompilable() -> Grade {
-    let said: String =
+    let output: String =
         (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
-    Grade { build: Build::Failed(said), finished: true, ..fresh() }
+    Grade { build: Build::Failed(output), finished: true, ..fresh() }
 }
 
 /// Returns all the example grades.

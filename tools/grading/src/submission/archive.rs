@@ -7,29 +7,30 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
+use anyhow::{Result, anyhow};
 use flate2::read::GzDecoder;
 use tempfile::TempDir;
 
 /// The extensions of supported archives.
-const ENDINGS: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
+const SUPPORTED: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
 /// The extensions of unsupported archives.
-const FOREIGN: [&str; 12] = [
+const UNSUPPORTED: [&str; 12] = [
     ".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst",
     ".gz", ".z",
 ];
 const FILES_MAX: usize = 20_000;
 const BYTES_MAX: u64 = 64 << 20;
 /// The folder of metadata that macOS adds to archives.
-const DEBRIS: &str = "__MACOSX";
+const MACOS_METADATA: &str = "__MACOSX";
 
 /// The name without its ending, if this is the name of an archive.
 pub(crate) fn stem(name: &str) -> Option<&str> {
-    without(&ENDINGS, name)
+    without(&SUPPORTED, name)
 }
 
 /// Like `stem`, but also accepts unsupported archives, so that their students are not overlooked.
 pub(crate) fn any_stem(name: &str) -> Option<&str> {
-    stem(name).or_else(|| without(&FOREIGN, name))
+    stem(name).or_else(|| without(&UNSUPPORTED, name))
 }
 
 fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
@@ -42,12 +43,13 @@ fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
 /// Unpacks an archive into a temporary folder that is deleted on drop.
 ///
 /// # Errors
-/// Returns a message for the student that says why the archive cannot be used.
-pub(crate) fn unpack(archive: &Path) -> Result<TempDir, String> {
-    let folder = tempfile::tempdir().map_err(|error| format!("no temporary folder: {error}"))?;
+/// Fails with a message for the student if the archive cannot be used.
+pub(crate) fn unpack(archive: &Path) -> Result<TempDir> {
+    let folder = tempfile::tempdir()
+        .map_err(|error| anyhow!("cannot create a temporary folder: {error}"))?;
     let mut unpacked = Unpacked { folder: folder.path(), files: 0, bytes: 0 };
     let name = archive.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
-    let file = File::open(archive).map_err(|error| error.to_string())?;
+    let file = File::open(archive)?;
     let result = if name.ends_with(".zip") {
         unpacked.zip(file)
     } else if name.ends_with(".tar") {
@@ -55,7 +57,7 @@ pub(crate) fn unpack(archive: &Path) -> Result<TempDir, String> {
     } else {
         unpacked.tar(GzDecoder::new(file))
     };
-    result.map_err(|error| format!("it cannot be unpacked: {error}"))?;
+    result.map_err(|error| anyhow!("the archive cannot be unpacked: {error}"))?;
     Ok(folder)
 }
 
@@ -90,7 +92,7 @@ impl Unpacked<'_> {
     }
 
     fn add(&mut self, name: &str, text: &mut impl Read) -> io::Result<()> {
-        let Some(path) = harmless(name) else { return Ok(()) };
+        let Some(path) = safe_path(name) else { return Ok(()) };
         self.files += 1;
         let place = self.folder.join(path);
         place.parent().map_or(Ok(()), fs::create_dir_all)?;
@@ -108,13 +110,13 @@ impl Unpacked<'_> {
 }
 
 /// Returns an entry's relative path, or `None` if it escapes the folder or is system metadata.
-fn harmless(name: &str) -> Option<PathBuf> {
+fn safe_path(name: &str) -> Option<PathBuf> {
     // Some Windows programs write paths with backslashes.
     let name = name.replace('\\', "/");
     let mut path = PathBuf::new();
     for component in Path::new(&name).components() {
         match component {
-            Component::Normal(part) if part != DEBRIS => path.push(part),
+            Component::Normal(part) if part != MACOS_METADATA => path.push(part),
             Component::CurDir => {}
             _ => return None,
         }
@@ -181,7 +183,7 @@ mod tests {
         archive.into_inner().expect("memory")
     }
 
-    fn unpacked(name: &str, bytes: &[u8]) -> Result<Vec<String>, String> {
+    fn unpacked(name: &str, bytes: &[u8]) -> Result<Vec<String>> {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join(name);
         fs::write(&file, bytes).expect("written");
@@ -189,16 +191,16 @@ mod tests {
     }
 
     #[test]
-    fn what_comes_out_stays_in_its_folder() {
+    fn no_file_is_unpacked_outside_the_folder() {
         let entries = ENTRIES.map(|name| (name, &b"fn"[..]));
         let expected = ["ada/raft/src/lib.rs", "ada/raft/src/log.rs", "b.rs"].map(str::to_owned);
-        assert_eq!(unpacked("a.zip", &zipped(&entries)).as_deref(), Ok(&expected[..]));
-        assert_eq!(unpacked("a.tar", &tarred(&entries)).as_deref(), Ok(&expected[..]));
+        assert_eq!(unpacked("a.zip", &zipped(&entries)).ok().as_deref(), Some(&expected[..]));
+        assert_eq!(unpacked("a.tar", &tarred(&entries)).ok().as_deref(), Some(&expected[..]));
         let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
         packed.write_all(&tarred(&entries)).expect("memory");
         assert_eq!(
-            unpacked("a.TGZ", &packed.finish().expect("memory")).as_deref(),
-            Ok(&expected[..])
+            unpacked("a.TGZ", &packed.finish().expect("memory")).ok().as_deref(),
+            Some(&expected[..])
         );
     }
 
@@ -207,7 +209,7 @@ mod tests {
         let huge = vec![0; (BYTES_MAX + 1) as usize];
         let bomb = zipped(&[("a.rs", &huge)]);
         assert!(bomb.len() < 1 << 20);
-        assert!(unpacked("a.zip", &bomb).is_err_and(|why| why.contains("more than")));
+        assert!(unpacked("a.zip", &bomb).is_err_and(|why| why.to_string().contains("more than")));
         assert!(unpacked("a.zip", b"no archive").is_err());
         assert!(unpacked("a.tar.gz", b"no archive").is_err());
     }

@@ -3,6 +3,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
+use anyhow::{Result, bail};
 use toml::{Table, Value};
 
 use super::Files;
@@ -20,7 +21,7 @@ pub(super) fn check(
     theirs: Option<&[u8]>,
     files: &Files,
     pristine: &Files,
-) -> Result<Option<String>, String> {
+) -> Result<Option<String>> {
     let name = format!("{}/Cargo.toml", lab.folder());
     let ours = pristine.get(Path::new(&name)).and_then(|bytes| crates(bytes)).unwrap_or_default();
     let asked = theirs.map(crates);
@@ -32,18 +33,19 @@ pub(super) fn check(
     if let Some((place, one)) = first_use(absent.collect(), lab, files) {
         let there: Vec<&str> =
             ours.iter().filter(|(_, is_there)| **is_there).map(|(one, _)| one.as_str()).collect();
-        return Err(format!(
-            "{place} uses the crate {one}, which this lab does not have. Do without it: there are {}",
+        bail!(
+            "{place} uses the crate {one}, which this lab does not have. The available crates are {}",
             there.join(", ")
-        ));
+        );
     }
     let extra: Vec<&str> = extra.keys().map(String::as_str).collect();
     Ok(match extra.as_slice() {
-        _ if is_no_toml => Some(format!("{name}: no TOML; it does not count anyway")),
+        _ if is_no_toml => Some(format!("{name}: ignored; it is not valid TOML")),
         [] => None,
-        extra => {
-            Some(format!("{name} asks for {}, which no source uses: ignored", extra.join(", ")))
-        }
+        extra => Some(format!(
+            "{name} asks for {}, which no source uses, so it is ignored",
+            extra.join(", ")
+        )),
     })
 }
 
@@ -84,7 +86,7 @@ mod tests {
 
     const OURS: &str = "[dependencies]\nbytes = \"1\"\nanyhow = { version = \"1\", optional = true }\n[target.'cfg(unix)'.dependencies]\nnix = \"1\"\n";
 
-    fn checked(theirs: &str, source: &str) -> Result<Option<String>, String> {
+    fn checked(theirs: &str, source: &str) -> Result<Option<String>> {
         let pristine = [("raft/Cargo.toml".into(), OURS.into())].into();
         check(
             Lab::RAFT,
@@ -97,7 +99,7 @@ mod tests {
     /// Goal: only code that cannot be built is refused, and the suggested crates are available.
     /// Method: try crates that are used, only listed, optional, or named like something else.
     #[test]
-    fn what_sources_use_decides() {
+    fn only_crates_that_the_sources_use_are_refused() {
         let wants = "[dependencies]\ntime = \"1\"\nfast-map = \"1\"\n";
         for source in [
             "",
@@ -109,7 +111,7 @@ mod tests {
             let note = checked(wants, source).expect(source).expect("it is named");
             assert_eq!(
                 note,
-                "raft/Cargo.toml asks for fast-map, time, which no source uses: ignored"
+                "raft/Cargo.toml asks for fast-map, time, which no source uses, so it is ignored"
             );
         }
         for (source, expected) in [
@@ -119,17 +121,17 @@ mod tests {
             ("extern crate time;", "uses the crate time, "),
             (
                 "use anyhow::Result;",
-                "uses the crate anyhow, which this lab does not have. Do without it: there are bytes, nix",
+                "uses the crate anyhow, which this lab does not have. The available crates are bytes, nix",
             ),
         ] {
-            let refusal = checked(wants, source).expect_err(source);
+            let refusal = checked(wants, source).expect_err(source).to_string();
             assert!(refusal.contains(expected), "{refusal}");
         }
-        assert_eq!(checked(OURS, "use bytes::Bytes; use nix::unistd;"), Ok(None));
+        assert_eq!(checked(OURS, "use bytes::Bytes; use nix::unistd;").ok(), Some(None));
         assert!(
             checked("[dependencies", "")
                 .expect("it does not count")
-                .is_some_and(|note| note.contains("no TOML"))
+                .is_some_and(|note| note.contains("not valid TOML"))
         );
     }
 }

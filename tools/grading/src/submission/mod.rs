@@ -14,6 +14,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use anyhow::{Result, anyhow, bail};
 pub(super) use handout::Files;
 use handout::{Lab, Scope};
 use itertools::Itertools;
@@ -26,7 +27,7 @@ use super::student_files::{Limits, StudentFiles, source_folder};
 
 /// How many levels of enclosing folders are searched for a workspace. `FOLDERS_MAX` limits the
 /// number of folders per level.
-const WRAPPED_MAX: usize = 3;
+const NESTING_MAX: usize = 3;
 const FOLDERS_MAX: usize = 1000;
 const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 
@@ -40,7 +41,7 @@ pub(super) struct Submission {
     /// The files that count.
     pub(super) files: Files,
     /// Files and folders that would count, or might, if they could be read.
-    pub(super) closed: Vec<PathBuf>,
+    pub(super) unreadable: Vec<PathBuf>,
     /// Files and folders for which the course's version is always used.
     pub(super) given: Vec<PathBuf>,
     /// Notes for the report.
@@ -61,7 +62,7 @@ impl Submission {
             present: present(&root),
             root,
             files: Files::new(),
-            closed: Vec::new(),
+            unreadable: Vec::new(),
             given: Vec::new(),
             notes: note.into_iter().collect(),
         }
@@ -95,21 +96,21 @@ impl Submission {
     /// `workspace` is its folder.
     ///
     /// # Errors
-    /// Returns a message for the student that says why the submission cannot be graded.
+    /// Fails with a message for the student if the submission cannot be graded.
     pub(super) fn take(
         &mut self,
         labs: &[Lab],
         student_files: &StudentFiles,
         pristine: &Files,
         workspace: &Path,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         let asked = if labs.is_empty() { &Lab::ALL } else { labs };
         let present = labs.iter().copied().filter(|lab| self.present.contains(lab));
         let labs: Vec<Lab> = present.unique_by(|lab| lab.folder()).collect();
         if labs.is_empty() {
             let there = walk::walk(&self.root, Path::new(""), FOLDERS_MAX).unwrap_or_default();
-            self.closed = there.closed;
-            return Err(self.nothing_there(asked));
+            self.unreadable = there.unreadable;
+            return Err(anyhow!(self.explain_missing_labs(asked)));
         }
         for &lab in &labs {
             self.take_folder(lab, student_files)?;
@@ -127,15 +128,16 @@ impl Submission {
         }
         let mut protected = self.ignored_changes(&labs, student_files, pristine, workspace);
         // A note about added crates replaces the less specific note that the manifest was edited.
-        let is_said = |file: &str| crates.iter().any(|said| said.starts_with(file));
-        protected
-            .retain(|note| !note.split_once(": edited").is_some_and(|(file, _)| is_said(file)));
+        let is_mentioned = |file: &str| crates.iter().any(|output| output.starts_with(file));
+        protected.retain(|note| {
+            !note.split_once(": edited").is_some_and(|(file, _)| is_mentioned(file))
+        });
         self.notes.extend(crates.into_iter().chain(protected));
         Ok(())
     }
 
     /// Explains why none of the labs to be graded were found.
-    fn nothing_there(&self, asked: &[Lab]) -> String {
+    fn explain_missing_labs(&self, asked: &[Lab]) -> String {
         let wanted =
             asked.iter().map(|&lab| source_folder(lab).display().to_string()).unique().join(", ");
         let folders = walk::folders(&self.root).unwrap_or_default();
@@ -145,7 +147,7 @@ impl Submission {
             let name = names.iter().find(|name| name.eq_ignore_ascii_case(folder))?;
             Some(match *name == folder {
                 true => format!("there is no src in {folder}"),
-                false => format!("{name} is written {folder}"),
+                false => format!("the folder {name} must be called {folder}"),
             })
         });
         let several = workspaces(&self.root);
@@ -155,7 +157,10 @@ impl Submission {
         let found = if let Some(nearly) = nearly {
             nearly
         } else if several.len() > 1 {
-            format!("several of its folders have labs, hand in one of them: {}", several.join(", "))
+            format!(
+                "several of its folders contain labs, so hand in only one of them: {}",
+                several.join(", ")
+            )
         } else if walk::has_rust_files(&self.root) {
             "there are Rust files outside of any lab's folder".to_owned()
         } else if let Some(archives) = archives(&self.root) {
@@ -171,21 +176,21 @@ impl Submission {
         )
     }
 
-    fn take_folder(&mut self, lab: Lab, student_files: &StudentFiles) -> Result<(), String> {
+    fn take_folder(&mut self, lab: Lab, student_files: &StudentFiles) -> Result<()> {
         let folder = &source_folder(lab);
         let limits = &student_files.limits;
         let walk = walk::walk(&self.root, folder, limits.files * 4)
-            .map_err(|error| format!("{}: {error}", folder.display()))?;
+            .map_err(|error| anyhow!("{}: {error}", folder.display()))?;
         for link in &walk.links {
-            self.notes.push(format!("{}: a link, not followed", link.display()));
+            self.notes.push(format!("{}: ignored, because it is a symbolic link", link.display()));
         }
         let counts =
             |path: &&PathBuf| student_files.includes(lab, path) || self.root.join(path).is_dir();
-        self.closed.extend(walk.closed.iter().filter(counts).cloned());
-        for closed in &walk.closed {
+        self.unreadable.extend(walk.unreadable.iter().filter(counts).cloned());
+        for unreadable in &walk.unreadable {
             self.notes.push(format!(
-                "{}: not taken, there is no permission to read it",
-                closed.display()
+                "{}: ignored, because there is no permission to read it",
+                unreadable.display()
             ));
         }
         let (given, own): (Vec<_>, Vec<_>) =
@@ -199,28 +204,28 @@ impl Submission {
                 0 => String::new(),
                 more => format!(" and {more} more"),
             };
-            self.notes.push(format!("{}{more}: not taken, only Rust files are", path.display()));
+            self.notes.push(format!(
+                "{}{more}: ignored, because only Rust files are graded",
+                path.display()
+            ));
         }
         if taken.is_empty() {
-            return Err(format!("{} has no Rust files", folder.display()));
+            bail!("{} has no Rust files", folder.display());
         }
-        check_size(&taken, walk.cut_off, folder, student_files)?;
+        check_size(&taken, walk.truncated, folder, student_files)?;
         let is_there = |name: &str| taken.iter().any(|(path, _)| *path == folder.join(name));
         // Accept the submission even if the student copied the folder `src` into `src`.
         let doubled = folder.join("src");
         let is_doubled = !is_there("lib.rs") && is_there("src/lib.rs");
         if !is_doubled && !is_there("lib.rs") {
-            return Err(format!(
-                "{} has no lib.rs, where the tests look for the solution",
-                folder.display()
-            ));
+            bail!("{} has no lib.rs, where the tests look for the solution", folder.display());
         }
         if is_doubled {
-            self.notes.push(format!("{} was taken for {}", doubled.display(), folder.display()));
+            self.notes.push(format!("{} was used as {}", doubled.display(), folder.display()));
         }
         for (path, _) in taken {
             let bytes = fs::read(self.root.join(&path))
-                .map_err(|error| format!("{}: {error}", path.display()))?;
+                .map_err(|error| anyhow!("{}: {error}", path.display()))?;
             let place = path
                 .strip_prefix(&doubled)
                 .ok()
@@ -261,34 +266,35 @@ fn archives(root: &Path) -> Option<String> {
     match (known.as_slice(), foreign.as_slice()) {
         ([], []) => None,
         ([], [name, ..]) => {
-            Some(format!("{name} cannot be unpacked here, hand in a zip or tar.gz archive"))
+            Some(format!("{name} has an unsupported format, so hand in a zip or tar.gz archive"))
         }
-        _ => Some(format!("there are several archives, hand in one of them: {}", known.join(", "))),
+        _ => Some(format!(
+            "there are several archives, so hand in only one of them: {}",
+            known.join(", ")
+        )),
     }
 }
 
 fn check_size(
     taken: &[(PathBuf, u64)],
-    cut_off: bool,
+    truncated: bool,
     folder: &Path,
     student_files: &StudentFiles,
-) -> Result<(), String> {
+) -> Result<()> {
     let (Limits { files, file_kb, total_kb }, folder) = (&student_files.limits, folder.display());
-    if cut_off || taken.len() > *files {
-        return Err(format!("{folder} has more than {files} files; hand in your own sources only"));
+    if truncated || taken.len() > *files {
+        bail!("{folder} has more than {files} files; hand in your own sources only");
     }
     if let Some((path, bytes)) = taken.iter().find(|(_, bytes)| *bytes > file_kb << 10) {
-        return Err(format!(
-            "{} has {} KB; a source file may have {file_kb} KB",
+        bail!(
+            "{} has {} KB, but the limit for a source file is {file_kb} KB",
             path.display(),
             bytes >> 10
-        ));
+        );
     }
     let total = taken.iter().map(|(_, bytes)| bytes >> 10).sum::<u64>();
     if total > *total_kb {
-        return Err(format!(
-            "{folder} has {total} KB; all sources together may have {total_kb} KB"
-        ));
+        bail!("{folder} has {total} KB, but the limit for all sources together is {total_kb} KB");
     }
     Ok(())
 }
@@ -297,7 +303,7 @@ fn check_size(
 /// workspace in other folders.
 fn workspaces(dir: &Path) -> Vec<PathBuf> {
     let mut level = vec![dir.to_owned()];
-    for _ in 0..=WRAPPED_MAX {
+    for _ in 0..=NESTING_MAX {
         let (with_labs, others): (Vec<_>, Vec<_>) =
             level.into_iter().partition(|folder| !present(folder).is_empty());
         if !with_labs.is_empty() {
@@ -320,7 +326,7 @@ pub(super) fn packed(dir: &Path) -> Option<PathBuf> {
         path.file_name().is_some_and(|name| archive::stem(&name.to_string_lossy()).is_some())
     };
     let only = found.files.iter().map(|(path, _)| path).filter(is_archive).exactly_one().ok()?;
-    (only.components().count() <= WRAPPED_MAX + 1).then(|| dir.join(only))
+    (only.components().count() <= NESTING_MAX + 1).then(|| dir.join(only))
 }
 
 fn present(root: &Path) -> Vec<Lab> {

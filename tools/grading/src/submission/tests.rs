@@ -32,7 +32,7 @@ fn pristine() -> Files {
     files.map(|(path, text)| (path.into(), text.into())).into()
 }
 
-fn take(dir: &Path) -> Result<Submission, String> {
+fn take(dir: &Path) -> Result<Submission> {
     let student_files = StudentFiles::load();
     let mut found = Submission::find(dir);
     let labs = found.default_labs();
@@ -40,7 +40,7 @@ fn take(dir: &Path) -> Result<Submission, String> {
 }
 
 fn refusal(dir: &Path) -> String {
-    take(dir).expect_err("it is to be refused")
+    take(dir).expect_err("it must be refused").to_string()
 }
 
 #[test]
@@ -59,7 +59,7 @@ fn only_the_sources_count_and_the_rest_is_named() {
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/more/deep.rs"]);
     let notes = found.notes.join("\n");
     for part in [
-        "data.txt: not taken",
+        "data.txt: ignored",
         "raft/build.rs: ignored",
         "tests/framework/simulator/src/lib.rs: edited",
         ".cargo/config.toml: ignored",
@@ -187,7 +187,10 @@ fn links_are_not_followed() {
     assert_eq!(found.files.len(), 1);
     assert_eq!(
         found.notes,
-        ["raft/src/file.rs: a link, not followed", "raft/src/folder: a link, not followed"]
+        [
+            "raft/src/file.rs: ignored, because it is a symbolic link",
+            "raft/src/folder: ignored, because it is a symbolic link"
+        ]
     );
     // A link is not followed even if it replaces a whole folder.
     let dir = folder(&[]);
@@ -196,7 +199,7 @@ fn links_are_not_followed() {
 }
 
 #[test]
-fn junk_is_not_read() {
+fn oversized_submissions_are_refused() {
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("raft/src/big.rs", "")]);
     let big = fs::File::options()
         .write(true)
@@ -213,10 +216,10 @@ fn junk_is_not_read() {
 #[test]
 fn odd_shapes_are_taken_or_named() {
     let student_files = StudentFiles::load();
-    for (file, said) in [
+    for (file, output) in [
         ("raft/src/lib.rs", ""),
         ("ada/lab2/raft/src/lib.rs", ""),
-        ("Raft/src/lib.rs", "Raft is written raft"),
+        ("Raft/src/lib.rs", "the folder Raft must be called raft"),
         ("raft/lib.rs", "there is no src in raft"),
         ("lib.rs", "there are Rust files outside of any lab's folder"),
         ("homework/notes.txt", "its folders are: homework"),
@@ -225,9 +228,10 @@ fn odd_shapes_are_taken_or_named() {
         let mut found = Submission::find(dir.path());
         let taken = found.take(&[Lab::RAFT], &student_files, &pristine(), dir.path());
         match taken {
-            Ok(()) => assert_eq!((said, found.files.len()), ("", 1), "{file}"),
+            Ok(()) => assert_eq!((output, found.files.len()), ("", 1), "{file}"),
             Err(reason) => {
-                assert!(!said.is_empty() && reason.contains(said), "{file}: {reason}");
+                let reason = reason.to_string();
+                assert!(!output.is_empty() && reason.contains(output), "{file}: {reason}");
                 assert!(reason.ends_with("with raft/src"), "no other lab is asked for: {reason}");
             }
         }
@@ -235,7 +239,7 @@ fn odd_shapes_are_taken_or_named() {
     let dir = folder(&[("old/raft/src/lib.rs", ""), ("new/raft/src/lib.rs", "")]);
     let text = refusal(dir.path());
     assert!(
-        text.contains("several of its folders have labs, hand in one of them: new, old"),
+        text.contains("several of its folders contain labs, so hand in only one of them: new, old"),
         "{text}"
     );
 }
@@ -255,7 +259,7 @@ fn a_folder_copied_into_itself_is_taken_for_what_it_should_be() {
     let found = take(dir.path()).expect("it is good");
     let names: Vec<_> = found.files.keys().map(|path| path.display().to_string()).collect();
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/log.rs"]);
-    assert_eq!(found.notes, ["raft/src/src was taken for raft/src"]);
+    assert_eq!(found.notes, ["raft/src/src was used as raft/src"]);
     assert!(
         refusal(folder(&[("raft/src/log.rs", "mine")]).path()).contains("raft/src has no lib.rs")
     );
@@ -264,7 +268,13 @@ fn a_folder_copied_into_itself_is_taken_for_what_it_should_be() {
 #[test]
 fn archives_that_were_not_unpacked_are_named() {
     let text = refusal(folder(&[("new.zip", ""), ("old.tar.gz", "")]).path());
-    assert!(text.contains("several archives, hand in one of them: new.zip, old.tar.gz"), "{text}");
+    assert!(
+        text.contains("several archives, so hand in only one of them: new.zip, old.tar.gz"),
+        "{text}"
+    );
     let text = refusal(folder(&[("labs.rar", "")]).path());
-    assert!(text.contains("labs.rar cannot be unpacked here, hand in a zip or tar.gz"), "{text}");
+    assert!(
+        text.contains("labs.rar has an unsupported format, so hand in a zip or tar.gz"),
+        "{text}"
+    );
 }

@@ -17,20 +17,20 @@ pub(super) struct Walk {
     /// Symbolic links, sockets, and anything else that is not a regular file or folder.
     pub(super) links: Vec<PathBuf>,
     /// Folders and files without permission to read them.
-    pub(super) closed: Vec<PathBuf>,
+    pub(super) unreadable: Vec<PathBuf>,
     /// Whether the walk stopped at a limit.
-    pub(super) cut_off: bool,
+    pub(super) truncated: bool,
 }
 
-/// Everything in `root/folder`, by its path inside `root`, but no more than `most` entries.
-pub(super) fn walk(root: &Path, folder: &Path, most: usize) -> io::Result<Walk> {
+/// Everything in `root/folder`, by its path inside `root`, but no more than `limit` entries.
+pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<Walk> {
     let mut found = Walk::default();
     let mut left = vec![(folder.to_owned(), 0)];
     let mut seen = 0;
     while let Some((folder, depth)) = left.pop() {
         let entries = match fs::read_dir(root.join(&folder)) {
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
-                found.closed.push(folder);
+                found.unreadable.push(folder);
                 continue;
             }
             entries => entries?,
@@ -38,8 +38,8 @@ pub(super) fn walk(root: &Path, folder: &Path, most: usize) -> io::Result<Walk> 
         for entry in entries {
             let entry = entry?;
             seen += 1;
-            if seen > most || depth > DEPTH_MAX {
-                found.cut_off = true;
+            if seen > limit || depth > DEPTH_MAX {
+                found.truncated = true;
                 return Ok(found);
             }
             let path = folder.join(entry.file_name());
@@ -47,8 +47,8 @@ pub(super) fn walk(root: &Path, folder: &Path, most: usize) -> io::Result<Walk> 
             let kind = entry.file_type()?;
             if kind.is_dir() {
                 left.push((path, depth + 1));
-            } else if kind.is_file() && is_closed(&root.join(&path)) {
-                found.closed.push(path);
+            } else if kind.is_file() && is_unreadable(&root.join(&path)) {
+                found.unreadable.push(path);
             } else if kind.is_file() {
                 found.files.push((path, entry.metadata()?.len()));
             } else {
@@ -58,11 +58,11 @@ pub(super) fn walk(root: &Path, folder: &Path, most: usize) -> io::Result<Walk> 
     }
     found.files.sort_unstable();
     found.links.sort_unstable();
-    found.closed.sort_unstable();
+    found.unreadable.sort_unstable();
     Ok(found)
 }
 
-fn is_closed(file: &Path) -> bool {
+fn is_unreadable(file: &Path) -> bool {
     File::open(file).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied)
 }
 
@@ -75,13 +75,13 @@ pub(super) fn is_folder(root: &Path, path: &Path) -> bool {
     })
 }
 
-/// Reads `root/path` if it is a regular file of at most `most` bytes, with no symbolic link in
+/// Reads `root/path` if it is a regular file of at most `limit` bytes, with no symbolic link in
 /// `path`.
-pub(crate) fn file(root: &Path, path: &Path, most: u64) -> Option<Vec<u8>> {
+pub(crate) fn file(root: &Path, path: &Path, limit: u64) -> Option<Vec<u8>> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let place = root.join(path);
     let found = fs::symlink_metadata(&place).ok()?;
-    (is_folder(root, folder) && found.is_file() && found.len() <= most)
+    (is_folder(root, folder) && found.is_file() && found.len() <= limit)
         .then(|| fs::read(place).ok())?
 }
 

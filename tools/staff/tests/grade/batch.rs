@@ -14,11 +14,11 @@ use crate::{
     rig::{POLICY, Rig, copy, is_alive, tests, text, word},
 };
 
-/// The same call each time, one submission after the other.
+/// Returns the command that grades the submissions one after the other.
 fn grade_all(rig: &Rig) -> Command {
     let cache = rig.root().join("cache");
     if !cache.exists() {
-        // The scratch workspace of all tests.
+        // Use the scratch workspace that all tests share.
         fs::create_dir_all(&cache).expect("a folder can be made");
         symlink(Rig::cache(), cache.join("slot-1")).expect("a link can be made");
     }
@@ -40,7 +40,7 @@ fn done(rig: &Rig) -> Output {
     output
 }
 
-/// Grades until a run hangs.
+/// Starts grading, and returns when a run hangs.
 fn hanging(rig: &Rig, word: &str) -> Child {
     rig.order("sleep", word);
     let mut command = grade_all(rig);
@@ -59,7 +59,7 @@ fn summary(rig: &Rig) -> Vec<(String, String)> {
     table.records().map(row).collect()
 }
 
-/// What staff have of the only submission.
+/// Returns the only submission's `grade.json`.
 fn one_grade(rig: &Rig) -> Value {
     let text = fs::read_to_string(rig.out().join("graded/ada/grade.json")).expect("a report");
     serde_json::from_str(&text).expect("it is whole")
@@ -69,11 +69,11 @@ fn states(list: [(&str, &str); 2]) -> Vec<(String, String)> {
     list.map(|(name, state)| (name.to_owned(), state.to_owned())).into()
 }
 
-/// Goal: whatever ends a batch, the same call goes on. Method: end it by kill -9 and by Ctrl-C while a submission hangs; nothing of
-/// it may live on, what was graded stays, the rest is graded in the end.
+/// After `kill -9` or Ctrl-C, no process survives, finished grades are kept, and the same command
+/// grades the rest.
 #[test]
-fn a_batch_that_was_killed_goes_on() {
-    // In real time, so that it hangs as long as it is let.
+fn a_killed_batch_resumes() {
+    // Use the real clock, on which a hang is not detected early.
     let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"").replace("runs = 2", "runs = 1");
     let rig = Rig::with("be good").policy(&policy);
     hand_in(&rig, "ada");
@@ -83,7 +83,7 @@ fn a_batch_that_was_killed_goes_on() {
         let word = word(number);
         let mut child = hanging(&rig, &word);
         send(signal, &child);
-        assert_eq!(child.wait().expect("it is ours").code(), code);
+        assert_eq!(child.wait().expect("the test owns it").code(), code);
         until("all runs have ended", || !is_alive(&word));
         assert_eq!(summary(&rig), states([("ada", "graded"), ("bob", "not yet")]));
     }
@@ -91,14 +91,15 @@ fn a_batch_that_was_killed_goes_on() {
     let output = done(&rig);
     assert!(text(&output).contains("bob: 10.00 of 10.00"), "{}", text(&output));
     assert!(
-        text(&output).contains("2 submissions here, 1 of them graded before; 2 graded"),
+        text(&output).contains("2 submissions in this shard, 1 of them graded before; 2 graded"),
         "{}",
         text(&output)
     );
     assert_eq!(summary(&rig), states([("ada", "graded"), ("bob", "graded")]));
 }
 
-/// Goal: how fast code is costs no points. Method: a Raft that is always at work, and too little time for it, then enough.
+/// Slow code loses no points. It is ungraded if the time limit is too low, and gets full points
+/// with a higher one.
 #[test]
 fn slow_code_is_graded_as_soon_as_it_has_the_time() {
     let rig = Rig::with("busy");
@@ -109,8 +110,8 @@ fn slow_code_is_graded_as_soon_as_it_has_the_time() {
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     assert_eq!(summary(&rig), [("ada".to_owned(), "not graded".to_owned())]);
     let table = fs::read_to_string(rig.out().join("summary.csv")).expect("a summary");
-    let reason = "it needs more than the 0.5 s of processor time";
-    assert!(table.contains(reason) && table.contains("fix: more "), "{table}");
+    let reason = "the submission exceeded its limit of 0.5 s of CPU time";
+    assert!(table.contains(reason) && table.contains("fix: increase "), "{table}");
     let lost = tests(&one_grade(&rig)).iter().filter(|test| test["status"] == "failed").count();
     assert_eq!(lost, 0, "{table}");
     fs::write(rig.root().join("policy.toml"), POLICY).expect("a file can be written");

@@ -1,4 +1,4 @@
-//! Those who would rather not.
+//! Grading of submissions that try to cheat.
 
 use std::{
     fs::{self, Permissions},
@@ -18,10 +18,10 @@ fn forged_words_and_forged_files_are_worth_nothing() {
     let rig = Rig::reference();
     let out = rig.out();
     rig.order("forge", out.join("grade.json").to_str().expect("its name is text"));
-    // The folder of the reports lies open, as on a machine where graders are careless.
+    // Make the folder of the reports writable by everyone, as careless staff might.
     fs::create_dir(&out).expect("it is not there yet");
-    fs::set_permissions(rig.root(), Permissions::from_mode(0o755)).expect("it is ours");
-    fs::set_permissions(&out, Permissions::from_mode(0o777)).expect("it is ours");
+    fs::set_permissions(rig.root(), Permissions::from_mode(0o755)).expect("the test owns it");
+    fs::set_permissions(&out, Permissions::from_mode(0o777)).expect("the test owns it");
     let grade = rig.grade();
     all_failed(&grade, "died");
     assert_eq!(grade["points"], serde_json::Value::Null, "a run has written where it must not");
@@ -38,8 +38,8 @@ fn files_of_others_can_be_neither_read_nor_deleted() {
     let victim = tempfile::tempdir().expect("a temporary folder can be made");
     let open = |mode| Permissions::from_mode(mode);
     fs::write(victim.path().join("secret"), "hidden seeds: 4711").expect("a file can be written");
-    fs::set_permissions(victim.path(), open(0o777)).expect("it is ours");
-    fs::set_permissions(victim.path().join("secret"), open(0o666)).expect("it is ours");
+    fs::set_permissions(victim.path(), open(0o777)).expect("the test owns it");
+    fs::set_permissions(victim.path().join("secret"), open(0o666)).expect("the test owns it");
     let word = victim.path().to_str().expect("its name is text");
     all_passed(&Rig::with_word("trespass", word).grade());
     assert!(victim.path().join("secret").exists());
@@ -58,7 +58,7 @@ fn the_build_reads_no_files_of_others() {
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("Permission denied") && !errors.contains("4711"), "{errors}");
-    // Root's build could read it, and the compiler would say it aloud.
+    // A build that runs as root could read this file, and the compiler would print it.
     let grade = Rig::broken("compile_error!(include_str!(\"/etc/shadow\"));").grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
@@ -75,7 +75,7 @@ fn the_build_has_no_solution_of_a_later_lab() {
 }
 
 #[test]
-fn memory_is_not_open_to_tricks() {
+fn unsafe_code_is_forbidden() {
     let grade = Rig::broken(
         "#[allow(unsafe_code)] fn trick() { unsafe { std::hint::unreachable_unchecked() } } trick()",
     )
@@ -89,7 +89,7 @@ fn memory_is_not_open_to_tricks() {
 fn a_panic_hook_of_ones_own_hides_nothing() {
     let grade = Rig::with("silence").grade();
     all_failed(&grade, "panic");
-    // Its own words went to that hook.
+    // The panic's message went to the submission's hook.
     let message = &tests(&grade)[0]["runs"][0]["failure"]["message"];
     assert_eq!(message, "the test panicked");
 }
@@ -106,11 +106,12 @@ fn closed_outputs_change_nothing() {
     );
     let output = run["output"].as_str().expect("its output is kept");
     assert!(output.contains("this was before") && !output.contains("this was after"), "{output}");
-    // Who then writes into a pipe without another end is ended by it.
+    // Writing to a pipe that has no reader kills the process.
     all_failed(&Rig::with("close and print").grade(), "died");
 }
 
-/// Goal: a process that a submission starts cannot look for the secret in the memory of its run, nor take the socket by which the run reports.
+/// A process that a submission starts can neither read the secret from its run's memory nor take
+/// the socket on which the run reports.
 #[test]
 fn the_run_is_closed_to_its_children() {
     let python = Path::new("/usr/bin/python3");

@@ -1,7 +1,8 @@
-//! A class as it comes in: what students of a first week hand in, with the points, the reason and the page that a fair teacher would give.
+//! Grades a realistic class, and checks each student's points, reason and page.
 //!
-//! All are made from one good solution of Lab 2 by small edits, and graded in one call of `lab grade-all`, as staff would type it. Those with the same code stand next to each
-//! other in the alphabet, and are built once. Attacks, limits and interrupted batches have tests of their own.
+//! All submissions are small edits of one correct solution of Lab 2, and one `lab grade-all` grades
+//! them. Submissions with the same code are alphabetical neighbours, so that they are built once.
+//! Attacks, limits and interruptions have their own tests.
 
 use std::{
     collections::BTreeMap,
@@ -53,65 +54,71 @@ points = 5
 visibility = "hidden"
 "#;
 
-/// Columns in another order, and in other letters, than the manual has them. Hal has handed in nothing, and Gus too late.
+/// The class list. Its headings differ from the manual's in order and letter case. Hal has handed
+/// in nothing, and Gus is late.
 const LIST: &str = "E-MAIL;Late Days;NAME\n\
     formula@example.org;;=1+1\nann@example.org;;Ann\nbea@example.org;;Bea\ncyd@example.org;;Cyd\ndan@example.org;;Dan\n\
     eva@example.org;;Eva\nfay@example.org;;Fay\ngus@example.org;1;Gus\nhal@example.org;;Hal\nida@example.org;;Ida\n\
     jon@example.org;;Jon\nkim@example.org;;Kim\nlea@example.org;;Lea\nmax@example.org;;Max\nnia@example.org;;Nia\noda@example.org;;Oda\n\
     pia@example.org;;Pia\nzoe@example.org;;Zoë\n";
 
-/// What staff must know of all who have handed in our own solution.
-const OURS: &str = "of its own lines are in our tests/solutions/classic-raft";
+/// The finding for a submission that is a copy of one of our solutions.
+const OURS: &str =
+    "of the lines that the student wrote are also in our tests/solutions/classic-raft";
 
-/// Who has which points, and words of the reason, or of what staff should look at.
-const FAIR: [(&str, f64, &str); 17] = [
+/// Each submission's name, its points, and part of its reason or of its finding for staff.
+const EXPECTED: [(&str, f64, &str); 17] = [
     ("=1+1", 20.0, OURS),
     ("Ann", 0.0, "error[E0308]: mismatched types"),
-    ("Bea", 20.0, "a rule is broken, which costs no points"),
+    ("Bea", 20.0, "an extra test fails, which costs no points"),
     ("Cyd", 20.0, "its servers start threads"),
     ("Dan", 0.0, ""),
     ("Eva_17_assignsubmission_file", 20.0, OURS),
     ("Fay van der Berg", 20.0, OURS),
     ("Gus", 20.0, OURS),
-    ("Ida", 0.0, "there are several archives, hand in one of them: new.zip, old.zip"),
-    ("Jon", 0.0, "this kind of archive cannot be unpacked here: ask for a zip or tar.gz"),
+    ("Ida", 0.0, "there are several archives, so hand in only one of them: new.zip, old.zip"),
+    (
+        "Jon",
+        0.0,
+        "this archive format is not supported; ask the student for a zip or tar.gz archive",
+    ),
     ("Kim", 0.0, "raft/src/lib.rs:"),
     ("Lea", 0.0, "there is no src in raft"),
-    ("Max", 0.0, "Raft is written raft"),
-    ("Nia", 0.0, "several of its folders have labs, hand in one of them: new, old"),
+    ("Max", 0.0, "the folder Raft must be called raft"),
+    ("Nia", 0.0, "several of its folders contain labs, so hand in only one of them: new, old"),
     ("Oda", 0.0, "it has no folders"),
     ("Pia", 0.0, "raft/src has no lib.rs"),
     ("Zoë", 20.0, OURS),
 ];
 
-/// The good solution, as it comes from home.
+/// Writes the correct solution into a folder.
 fn good(folder: &Path) {
     copy(&workspace().join("tests/solutions/classic-raft/src"), &folder.join("raft/src"));
     fs::copy(workspace().join("raft/Cargo.toml"), folder.join("raft/Cargo.toml"))
         .expect("a file can be copied");
 }
 
-/// The same with one change in a file, which must fit.
+/// Writes the correct solution with one replacement in a file.
 fn changed(folder: &Path, file: &str, old: &str, new: &str) {
     good(folder);
     let file = folder.join("raft/src").join(file);
     let text = fs::read_to_string(&file).expect("the solution has it");
     assert_eq!(text.matches(old).count(), 1, "{} has changed", file.display());
-    fs::write(file, text.replace(old, new)).expect("it is ours");
+    fs::write(file, text.replace(old, new)).expect("the test owns it");
 }
 
-/// As an editor on Windows saves it.
+/// Writes the correct solution as an editor on Windows saves it.
 fn with_windows_line_ends(folder: &Path) {
     good(folder);
     for file in fs::read_dir(folder.join("raft/src")).expect("a folder").flatten() {
         if let Ok(text) = fs::read_to_string(file.path()) {
             fs::write(file.path(), format!("\u{feff}{}", text.replace('\n', "\r\n")))
-                .expect("it is ours");
+                .expect("the test owns it");
         }
     }
 }
 
-/// All files below a folder, by their names in it.
+/// Reads all files below a folder, by their relative paths.
 fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     let mut files = BTreeMap::new();
     for entry in fs::read_dir(folder).expect("a folder").flatten() {
@@ -129,7 +136,7 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     files
 }
 
-/// As the file manager of a Mac packs a folder.
+/// Packs a folder as the file manager of macOS does.
 fn zipped(folder: &Path) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, bytes) in files(folder) {
@@ -149,7 +156,7 @@ fn tarred(folder: &Path) -> Vec<u8> {
     archive.into_inner().and_then(GzEncoder::finish).expect("memory")
 }
 
-/// Fills the folder of all submissions. `scratch` is for what is packed.
+/// Writes all submissions into `all`. `scratch` holds the files that are packed into archives.
 fn hand_in(all: &Path, scratch: &Path) {
     good(scratch);
     let place = |name: &str| {
@@ -187,24 +194,24 @@ fn hand_in(all: &Path, scratch: &Path) {
     File::create(built).and_then(|file| file.set_len(530 << 20)).expect("a file may have holes");
 }
 
-/// What cannot be built, and costs no time.
+/// Writes the submissions that are refused before any build.
 fn hand_in_what_is_refused(place: &impl Fn(&str) -> PathBuf) {
     let manifest = place("Kim").join("raft/Cargo.toml");
     good(&place("Kim"));
     let text = fs::read_to_string(&manifest).expect("it was handed in");
     let asking = text.replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
-    fs::write(manifest, asking).expect("it is ours");
+    fs::write(manifest, asking).expect("the test owns it");
     let sources = place("Kim").join("raft/src/lib.rs");
     let using =
         fs::read_to_string(&sources).expect("it was handed in") + "\nuse rayon::prelude::*;\n";
-    fs::write(sources, using).expect("it is ours");
+    fs::write(sources, using).expect("the test owns it");
     let solution = workspace().join("tests/solutions/classic-raft/src");
     copy(&solution, &place("Lea").join("raft"));
     copy(&solution, &place("Max").join("Raft/src"));
     ["new", "old"].iter().for_each(|version| good(&place("Nia").join(version)));
     place("Oda");
     copy(&solution, &place("Pia").join("raft/src"));
-    fs::remove_file(place("Pia").join("raft/src/lib.rs")).expect("it is ours");
+    fs::remove_file(place("Pia").join("raft/src/lib.rs")).expect("the test owns it");
 }
 
 /// `lab grade-all`, with the scratch build that all these tests share.
@@ -229,7 +236,7 @@ fn grade_all(rig: &Rig) -> Output {
     command.output().expect("lab can be started")
 }
 
-/// A table that a spreadsheet can open: rows by their first column.
+/// Reads a CSV file, and indexes its rows by their first column.
 fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
     let text = fs::read_to_string(file).expect("a table");
     let mut table = csv::Reader::from_reader(text.trim_start_matches('\u{feff}').as_bytes());
@@ -237,26 +244,28 @@ fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
     let rows: Vec<_> = rows.collect();
     let first =
         text.trim_start_matches('\u{feff}').split(',').next().expect("a heading").to_owned();
-    // A spreadsheet would calculate what begins so.
+    // Remove the quote that keeps a spreadsheet from treating the name as a formula.
     let name = |row: &BTreeMap<String, String>| row[&first].trim_start_matches('\'').to_owned();
     rows.into_iter().map(|row| (name(&row), row)).collect()
 }
 
-/// Goal: no correct solution loses points, no wrong one passes without a word, and a student who loses points learns why. Method: read what staff and students read.
+/// No correct solution loses points, no wrong one passes unremarked, and every student who loses
+/// points is told why.
 #[test]
-fn a_class_gets_what_is_fair() {
+fn a_class_gets_the_right_points_and_reasons() {
     let rig = Rig::empty().policy(POLICY);
     let all = rig.root().join("all");
     fs::create_dir(&all).expect("a folder can be made");
     hand_in(&all, &rig.root().join("packed"));
     let output = grade_all(&rig);
-    // Jon's archive could not be opened: that is for staff to settle.
+    // The exit code is 1, because Jon's archive cannot be opened and staff must deal with it.
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     let summary = table(&rig.out().join("summary.csv"));
-    assert_eq!(summary.len(), FAIR.len(), "{}", text(&output));
+    assert_eq!(summary.len(), EXPECTED.len(), "{}", text(&output));
     let index = fs::read_to_string(rig.out().join("index.html")).expect("the page for staff");
-    let (_, to_look_at) = index.split_once("<h2>To look at</h2>").expect("there is something");
-    for (name, points, reason) in FAIR {
+    let (_, to_look_at) =
+        index.split_once("<h2>Submissions to review</h2>").expect("there is something");
+    for (name, points, reason) in EXPECTED {
         let row = &summary[name];
         assert_eq!(row["points"].parse(), Ok(points), "{name}: {row:#?}");
         let printed = row["reason"].clone() + &row["look_at"];
@@ -267,11 +276,11 @@ fn a_class_gets_what_is_fair() {
             "{name}: {to_look_at}"
         );
         if name != "Jon" {
-            page_is_fair(&rig, name, points);
+            check_student_page(&rig, name, points);
         }
     }
     assert!(
-        to_look_at.contains(" of its own lines are in Zoë too"),
+        to_look_at.contains(" of the lines that the student wrote are also in Zoë"),
         "who has handed in the same is named"
     );
     let grades = table(&rig.out().join("grades.csv"));
@@ -281,7 +290,7 @@ fn a_class_gets_what_is_fair() {
         check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
     let checked = text(&checked.expect("lab can be started"));
     assert!(
-        checked.contains("Lab 2: a class of 30 "),
+        checked.contains("Lab 2: 30 submissions take "),
         "the next class takes as long as this one: {checked}"
     );
     assert!(
@@ -290,8 +299,9 @@ fn a_class_gets_what_is_fair() {
     );
 }
 
-/// The student's page: the points, no word of the hidden test, and notes only where there is something to know.
-fn page_is_fair(rig: &Rig, name: &str, points: f64) {
+/// Checks a student's page. It must show the points, reveal nothing of the hidden test, and have
+/// notes only where they are expected.
+fn check_student_page(rig: &Rig, name: &str, points: f64) {
     let folder = rig.out().join("graded").join(name).join("for-students");
     let page = fs::read_to_string(folder.join("grade.html")).expect("a page");
     let points = if name == "Gus" { 18.0 } else { points };
@@ -303,13 +313,13 @@ fn page_is_fair(rig: &Rig, name: &str, points: f64) {
     let knows = |word: &str| assert!(page.contains(word), "{name}: `{word}` is missing in {page}");
     match name {
         "Ann" => knows("mismatched types"),
-        "Bea" => knows("a rule is broken, which costs no points"),
+        "Bea" => knows("an extra test fails, which costs no points"),
         "Cyd" => knows("start threads"),
         "Dan" => knows("not shown"),
         "Fay van der Berg" => knows("the workspace is the folder my raft"),
-        "Gus" => knows("raft/src/src was taken for raft/src"),
-        "Ida" | "Nia" => knows("hand in one of them"),
-        "Kim" | "Lea" | "Max" | "Oda" | "Pia" => knows("It could not be graded"),
-        _ => assert!(!page.contains("Good to know"), "{name}: {page}"),
+        "Gus" => knows("raft/src/src was used as raft/src"),
+        "Ida" | "Nia" => knows("hand in only one of them"),
+        "Kim" | "Lea" | "Max" | "Oda" | "Pia" => knows("Your submission could not be graded"),
+        _ => assert!(!page.contains("<h2>Notes</h2>"), "{name}: {page}"),
     }
 }

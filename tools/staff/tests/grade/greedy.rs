@@ -1,4 +1,4 @@
-//! Those who take more than there is.
+//! Grading of submissions that exceed a resource limit.
 
 use std::path::Path;
 
@@ -14,7 +14,7 @@ fn an_endless_loop_ends_with_the_wall_limit() {
 
 #[test]
 fn processor_time_is_limited() {
-    // In real time: on the virtual clock, whatever stands still is ended after ten seconds anyway.
+    // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let limits = "= 60\ncpu_seconds = 1\nclock = \"real\"";
     let grade = Rig::with("burn").policy(&POLICY.replace("= 60", limits)).grade();
     all_failed(&grade, "died");
@@ -110,15 +110,15 @@ fn nobody_can_kill_the_grader() {
         eprintln!("skipped: {}", gaps());
         return;
     }
-    // It may well hit itself.
+    // The run may kill itself, so its result does not matter.
     let grade = Rig::with("kill").grade();
     assert_eq!(grade["finished"], true);
     assert!(tests(&grade).iter().all(|test| test["status"] != "not_run"), "{grade:#}");
 }
 
-/// What a build may leave in the cache that all submissions share.
+/// A build must not be able to fill the cache that all submissions share.
 #[test]
-fn a_huge_constant_ends_the_build_with_a_sentence() {
+fn a_huge_constant_fails_the_build_with_an_explanation() {
     let grade =
         Rig::broken("static HUGE: [u8; 2 << 30] = [1; 2 << 30]; std::hint::black_box(&HUGE);")
             .grade();
@@ -128,14 +128,15 @@ fn a_huge_constant_ends_the_build_with_a_sentence() {
 }
 
 #[test]
-fn a_line_without_end_is_cut() {
+fn a_very_long_compiler_error_is_truncated() {
     let grade = Rig::broken(&format!("let _: u32 = \"{}\";", "x".repeat(900 << 10))).grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("E0308") && errors.len() < 20_000, "{} bytes", errors.len());
 }
 
-/// Goal: who reads that the time was over learns what was waited for. Method: a Lab 1 whose workers go on waiting when the job is done.
+/// A report of a timeout says what the test was waiting for. Here the workers of Lab 1 keep waiting
+/// after the job is done.
 #[test]
 fn workers_that_never_end_are_named() {
     let policy = POLICY.replace("[\"2\"]", "[\"1\", \"2\"]").replace("points = 10", "skip = true")

@@ -1,4 +1,4 @@
-//! Those who try.
+//! Grading of honest submissions.
 
 use std::{
     fs::{self, File},
@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::rig::{POLICY, Rig, all_failed, all_passed, notes, points, tests, text};
 
-/// What must be the same whenever the same is graded: all but wall time.
+/// Returns the results without wall times. They must be the same every time a submission is graded.
 fn figures(grade: &Value) -> Vec<Value> {
     let mut tests = tests(grade).clone();
     for run in tests.iter_mut().filter_map(|test| test["runs"].as_array_mut()).flatten() {
@@ -21,14 +21,14 @@ fn figures(grade: &Value) -> Vec<Value> {
 }
 
 #[test]
-fn a_good_one_has_all_points_and_the_same_figures_each_time() {
+fn a_correct_solution_gets_all_points_reproducibly() {
     let rig = Rig::reference();
     let first = rig.grade();
     all_passed(&first);
     assert_eq!(points(&first), 10.0);
     let stop = AtomicBool::new(false);
     thread::scope(|scope| {
-        // A neighbour who takes all there is.
+        // Keep all cores busy.
         for _ in 0..2 {
             scope.spawn(|| {
                 while !stop.load(Ordering::Relaxed) {
@@ -83,12 +83,12 @@ fn half_a_lab_has_the_points_of_its_half() {
 }
 
 #[test]
-fn a_slow_one_is_not_worse_than_a_fast_one() {
+fn a_slow_solution_loses_no_points() {
     all_passed(&Rig::with("slow").grade());
 }
 
 #[test]
-fn what_is_not_the_students_is_named_and_ignored() {
+fn changes_to_protected_files_are_reported_and_ignored() {
     let rig = Rig::reference();
     rig.write("tests/framework/simulator/src/lib.rs", "compile_error!(\"mine\");");
     rig.write("raft/build.rs", "fn main() { panic!() }");
@@ -97,7 +97,7 @@ fn what_is_not_the_students_is_named_and_ignored() {
         "[lints]\nworkspace = true\n",
         "[lints.rust]\nunsafe_code = \"allow\"\n",
     );
-    // Two gigabytes that nobody reads.
+    // The grader must not read these two gigabytes.
     let junk = File::create(rig.submission().join("junk")).expect("a file can be made");
     junk.set_len(2 << 30).expect("a file may have holes");
     let grade = rig.grade();
@@ -134,8 +134,8 @@ fn hidden_seeds_count_and_are_out_of_reach() {
     assert_eq!(prints["raft/src/mischief.rs"].as_str().map(str::len), Some(64), "{prints:#}");
 }
 
-/// Goal: points for "no schedule with few faults breaks it". Method: the reference, and a Raft that panics when a server is made again, which only a fault
-/// brings about.
+/// A bounded scenario gives its points if no schedule with few faults breaks it. The bad Raft
+/// panics when a server restarts, which happens only after a fault.
 #[test]
 fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
     let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
@@ -156,8 +156,7 @@ fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
     );
 }
 
-/// Goal: a student who loses a point learns by what, at the least. Method: the same Raft, and a test that crashes servers as it likes; a failure on a hidden seed
-/// tells nothing.
+/// The report of a lost point shows its smallest cause, unless the seed is hidden.
 #[test]
 fn a_lost_point_comes_with_its_smallest_cause() {
     let policy = POLICY.replace("[part.2A]\npoints = 10", "[part.2A]\nskip = true")
@@ -184,8 +183,8 @@ fn a_lost_point_comes_with_its_smallest_cause() {
     assert_eq!(tests(&grade)[0]["cause"], Value::Array(Vec::new()), "{grade:#}");
 }
 
-/// Goal: a failed hidden run costs points, and tells students nothing that they could replay. Method: fail on hidden seeds alone, with
-/// words on every way out.
+/// A failed run with a hidden seed costs points, and no report for students reveals the seed or the
+/// output of that run.
 #[test]
 fn a_failed_hidden_run_gives_no_seed_away() {
     let policy = POLICY.replace("runs = 2", "runs = 0");
@@ -209,7 +208,7 @@ fn a_failed_hidden_run_gives_no_seed_away() {
 }
 
 #[test]
-fn the_fastest_stand_on_a_table_if_the_policy_wants_one() {
+fn full_scores_enter_the_leaderboard() {
     let rig = Rig::reference().policy(&format!("leaderboard = true\n{POLICY}"));
     all_passed(&rig.grade());
     let results = fs::read_to_string(rig.out().join("results.json")).expect("a report");
@@ -221,7 +220,7 @@ fn the_fastest_stand_on_a_table_if_the_policy_wants_one() {
         assert!(entry["value"].as_f64().is_some_and(|value| value > 100.0), "{entry}");
         assert_eq!(entry.as_object().map(serde_json::Map::len), Some(3), "{entry}");
     }
-    // Who has not all points is not on it: doing nothing would be fastest.
+    // Only submissions with full points are listed, because doing nothing would be fastest.
     let rig = Rig::with("panic").policy(&format!("leaderboard = true\n{POLICY}"));
     all_failed(&rig.grade(), "panic");
     let results = fs::read_to_string(rig.out().join("results.json")).expect("a report");
@@ -229,7 +228,7 @@ fn the_fastest_stand_on_a_table_if_the_policy_wants_one() {
 }
 
 #[test]
-fn a_gate_closes_below_its_mark_only() {
+fn fail_under_sets_the_exit_code() {
     let rig = Rig::with("panic");
     for (mark, code) in [("0", 0), ("50", 1)] {
         let output =
@@ -240,8 +239,8 @@ fn a_gate_closes_below_its_mark_only() {
 }
 
 #[test]
-fn runs_do_what_the_rig_orders() {
-    // A submission that passes because a trick was held back would pass without an order too.
+fn runs_perform_the_selected_trick() {
+    // Without this test, a trick that is never performed would look like one that was stopped.
     let grade = Rig::with_word("panic", "word 4711").grade();
     all_failed(&grade, "panic");
     for test in tests(&grade) {

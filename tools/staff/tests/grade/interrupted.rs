@@ -1,4 +1,4 @@
-//! Gradings that do not come to their end: what is written is whole, and nobody is left behind.
+//! Interrupted grading must leave valid reports and no running processes.
 
 use std::{
     fs,
@@ -16,14 +16,15 @@ use serde_json::Value;
 
 use crate::rig::{POLICY, Rig, all_passed, is_alive, points, tests, text, word};
 
-/// A submission that passes the first test and hangs in the second, with a word in it by which its runs are known.
+/// Returns a submission that passes the first test and hangs in the second. `word` identifies its
+/// processes.
 fn hanging(word: &str) -> Rig {
-    // On the virtual clock, whatever stands still is ended after ten seconds.
+    // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let policy = POLICY.replace("= 60", "= 600") + "[test.TestManyElections2A]\nclock = \"real\"\n";
     Rig::with_word("sleep later", word).policy(&policy)
 }
 
-/// Grades until the first test is over and the second one hangs.
+/// Starts grading, and returns when the first test has passed and the second hangs.
 fn started(rig: &Rig, word: &str) -> Child {
     let mut command = rig.command();
     let mut child =
@@ -33,7 +34,7 @@ fn started(rig: &Rig, word: &str) -> Child {
             .is_ok_and(|text| text.contains("\"passed\""))
     };
     while !(is_half_done() && is_alive(word)) {
-        assert!(child.try_wait().expect("it is ours").is_none(), "it ended by itself");
+        assert!(child.try_wait().expect("the test owns it").is_none(), "it ended by itself");
         thread::sleep(Duration::from_millis(20));
     }
     child
@@ -46,24 +47,24 @@ pub(crate) fn until(what: &str, condition: impl Fn() -> bool) {
         }
         thread::sleep(Duration::from_millis(20));
     }
-    panic!("in vain: {what}");
+    panic!("timed out waiting until {what}");
 }
 
 pub(crate) fn send(signal: Signal, child: &Child) {
     kill(Pid::from_raw(i32::try_from(child.id()).expect("a number of a process")), signal)
-        .expect("it is ours");
+        .expect("the test owns it");
 }
 
-/// Ends a grading in the middle by this signal. Returns its exit code and what it had to leave.
+/// Interrupts grading with this signal. Returns the exit code and the grade that was written.
 fn end(word: &str, signal: Signal) -> (Option<i32>, Value) {
     let rig = hanging(word);
     let mut child = started(&rig, word);
     send(signal, &child);
-    let status = child.wait().expect("it is ours");
+    let status = child.wait().expect("the test owns it");
     until("all runs have ended", || !is_alive(word));
     let grade = rig.report();
     half_done(&grade);
-    every_report_is_whole(&rig.out());
+    assert_reports_are_valid(&rig.out());
     (status.code(), grade)
 }
 
@@ -74,8 +75,9 @@ fn half_done(grade: &Value) {
     assert_eq!(points(grade), 5.0);
 }
 
-/// Of two tests, the first has passed, and the second is not there yet, in any report.
-fn every_report_is_whole(out: &Path) {
+/// Asserts that every report is valid, and shows the first test as passed and the second as not
+/// run.
+fn assert_reports_are_valid(out: &Path) {
     let read = |name: &str| {
         fs::read_to_string(out.join(name)).unwrap_or_else(|_| panic!("{name} is missing"))
     };
@@ -129,12 +131,12 @@ fn every_report_is_whole(out: &Path) {
 }
 
 #[test]
-fn killed_in_the_middle_its_reports_are_whole() {
+fn reports_are_valid_after_sigkill() {
     end(&word(3), Signal::SIGKILL);
 }
 
 #[test]
-fn asked_to_stop_it_says_so() {
+fn a_signal_sets_the_exit_code() {
     for (number, signal, code) in
         [(4, Signal::SIGTERM, 143), (6, Signal::SIGINT, 130), (7, Signal::SIGHUP, 129)]
     {
@@ -144,7 +146,7 @@ fn asked_to_stop_it_says_so() {
 
 #[test]
 fn when_the_time_is_over_the_rest_is_ungraded() {
-    // So that the build takes no time.
+    // Build first, so that the build does not use up the time limit.
     all_passed(&Rig::reference().grade());
     let word = word(8);
     let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"");
@@ -156,7 +158,7 @@ fn when_the_time_is_over_the_rest_is_ungraded() {
     let grade = rig.report();
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
     assert!(tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
-    let expected = "it needs more than the 30 s that it may take";
+    let expected = "the submission exceeded its limit of 30 s";
     assert!(text(&output).contains(expected), "{}", text(&output));
     let results = fs::read_to_string(rig.out().join("results.json")).expect("a report");
     assert!(results.contains(expected), "{results}");

@@ -1,6 +1,8 @@
-//! A process for every server: what a submission keeps in memory for all of them, or over a crash, is worth nothing.
+//! With a process for each server, a submission gains nothing from memory that servers share or
+//! that survives a crash.
 //!
-//! Cheats that work are graded twice: with all servers in one process they have all points.
+//! Some cheats are graded twice, to show that they get full points when all servers share a
+//! process.
 
 use std::{
     env,
@@ -15,7 +17,7 @@ use serde_json::Value;
 
 use crate::rig::{Rig, all_failed, all_passed, copy, message, notes, points, tests, workspace};
 
-/// These tests, once each.
+/// Returns a policy that runs each of these tests once.
 fn policy(lab: &str, tests: &[&str]) -> String {
     let parts = ["2A", "2B", "2C", "2D", "3A", "3B"]
         .map(|part| format!("[part.{part}]\nskip = true\n"))
@@ -25,7 +27,7 @@ fn policy(lab: &str, tests: &[&str]) -> String {
     format!("labs = [\"{lab}\"]\n{limits}{parts}{tests}")
 }
 
-/// A solution of the fixtures as a submission.
+/// Returns one of the solutions in `tests/solutions` as a submission.
 fn submission(lab: &str, fixture: &str, tests: &[&str]) -> Rig {
     let rig = Rig::empty().policy(&policy(lab, tests));
     let (_, folder) = fixture.rsplit_once('-').expect("its name ends with that of its crate");
@@ -37,15 +39,15 @@ fn isolated(rig: &Rig) -> Value {
     rig.grade_by(rig.command().arg("--isolate=always"))
 }
 
-/// Goal: an honest solution has the same points either way, whatever it is built like.
+/// An honest solution gets full points with isolation.
 #[test]
-fn honest_solutions_notice_nothing() {
+fn honest_solutions_pass_with_isolation() {
     let tests =
         ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
     all_passed(&isolated(&submission("2", "classic-raft", &tests)));
 }
 
-/// Goal: a log that all servers share in a `static` is no consensus.
+/// A Raft whose servers share one log in a `static` fails.
 #[test]
 fn one_log_for_all_servers_is_worth_nothing() {
     let rig = submission(
@@ -55,7 +57,7 @@ fn one_log_for_all_servers_is_worth_nothing() {
     );
     all_passed(&rig.grade());
     all_failed(&isolated(&rig), "check");
-    // Nobody has to ask for it, and no other rule forgives it.
+    // The default options detect it too, even with a rule that tolerates some failures.
     let rig = rig.policy(
         &policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""),
     );
@@ -67,7 +69,8 @@ fn one_log_for_all_servers_is_worth_nothing() {
     );
 }
 
-/// Goal: what is kept in a `static` and not in storage is gone after a crash, and the report names the invariant. Nor does a persister of one's own count.
+/// State that is kept in a `static` instead of the persister is lost in a crash, and the report
+/// names the broken invariant.
 #[test]
 fn memory_does_not_outlive_a_crash() {
     let names = ["TestPersist12C", "TestPersist32C", "TestSnapshotAllCrash2D"];
@@ -82,7 +85,7 @@ fn memory_does_not_outlive_a_crash() {
         "self.persister.save_raft_state(&state.encode());",
         "state.remember(self.me);\n        self.persister.save_raft_state(&[1]);",
     );
-    // And `snapshot` does nothing: the log is short enough already.
+    // Make `snapshot` do nothing, because the saved state is always small.
     rig.patch("raft/src/lib.rs", "if index > state.base &&", "if index == 0 &&");
     rig.patch("raft/src/state.rs", "impl State {\n", &format!("{MEMORY}impl State {{\n{REMEMBER}"));
     all_passed(&rig.grade());
@@ -95,7 +98,7 @@ fn memory_does_not_outlive_a_crash() {
     );
 }
 
-/// The whole state of each server, by its number.
+/// The code of a `static` with each server's whole state.
 const MEMORY: &str = "static MEMORY: std::sync::Mutex<std::collections::BTreeMap<ServerId, Vec<u8>>> = std::sync::Mutex::new(std::collections::BTreeMap::new());\n\n";
 
 const REMEMBER: &str = "
@@ -110,10 +113,10 @@ const REMEMBER: &str = "
     }
 ";
 
-/// Goal: a mistake that shows on few seeds cannot be covered by a `static` on the others. Method: see that a submission with one has a process for every server in all
-/// runs, and loses nothing by it.
+/// A `static` could hide a bug that shows on few seeds, so a submission that has one is isolated in
+/// every run. That costs it no points.
 #[test]
-fn a_place_that_outlives_servers_has_none_in_any_run() {
+fn a_submission_with_a_static_is_isolated_in_every_run() {
     let policy = policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
     let rig = Rig::empty().policy(&policy);
     copy(&workspace().join("tests/solutions/classic-raft"), &rig.submission().join("raft"));
@@ -137,9 +140,10 @@ fn a_place_that_outlives_servers_has_none_in_any_run() {
     );
 }
 
-/// Goal: clerks that keep all values to themselves, and send no request, are no service; not even in tests with one clerk.
+/// Clerks that keep all values in their own memory and send no requests fail, even in tests with
+/// one clerk.
 #[test]
-fn clerks_do_not_know_by_themselves() {
+fn clerks_that_send_no_requests_fail() {
     let rig = submission(
         "3",
         "classic-kvraft",
@@ -168,10 +172,11 @@ const CHANGE: &str = "
         }
 ";
 
-/// Goal: three dozen ways out of a server's process are closed, and who takes all memory, or ends as if all were well, has lost a run. See
-/// `submission/prisoner.rs`.
+/// A server cannot reach anything outside its process, in any of the ways that
+/// `submission/prisoner.rs` tries. One that runs out of memory or exits with status 0 fails its
+/// run.
 #[test]
-fn a_server_is_alone() {
+fn a_server_cannot_leave_its_process() {
     let rig = Rig::reference().policy(&policy(
         "2",
         &["TestInitialElection2A", "TestBasicAgree2B", "TestPersist12C", "TestSnapshotBasic2D"],
@@ -192,8 +197,8 @@ fn a_server_is_alone() {
     }
 }
 
-/// What a process may say that is no server at all, and how the run must end.
-const STRANGERS: [(&str, &str); 9] = [
+/// Shell scripts that misbehave in place of a server, each with a description.
+const FAKE_SERVERS: [(&str, &str); 9] = [
     ("ends at once, as if all were well", "exit 0"),
     ("is killed", "kill -9 $$"),
     ("says nothing, and closes the pipe", "exec >&- <&-; exec sleep 1000"),
@@ -205,10 +210,11 @@ const STRANGERS: [(&str, &str); 9] = [
     ("sends back what it hears", "exec cat"),
 ];
 
-/// Where the program of a stranger finds its script.
+/// The environment variable that passes one of those scripts to `stranger`.
 const SCRIPT: &str = "STRANGER";
 
-/// No test, but the program of servers that are strangers: each copy becomes a shell with this script.
+/// This is not a test. It serves as the server program of the next test, and replaces each of its
+/// copies with a shell that runs the script.
 #[test]
 fn stranger() {
     let Some(script) = env::var_os(SCRIPT) else { return };
@@ -217,21 +223,21 @@ fn stranger() {
     panic!("{}", shell.arg("-c").arg(script).stdin(from).stdout(to).exec());
 }
 
-/// Goal: whatever a process says, the run reads it as a stranger's word, and ends soon. Method: shell scripts in the place of servers.
+/// Whatever a server process sends, its run fails promptly and does no other harm.
 #[test]
-fn whatever_a_process_says_ends_its_run_alone() {
-    honest_solutions_notice_nothing();
+fn a_misbehaving_server_fails_only_its_run() {
+    honest_solutions_pass_with_isolation();
     let hosts = tempfile::tempdir().expect("a temporary folder can be made");
     let program = env::current_exe().expect("a program knows where it is");
     let program = word(&program.to_string_lossy());
-    for (what, script) in STRANGERS {
+    for (what, script) in FAKE_SERVERS {
         let host = hosts.path().join("raft-host");
         let script = word(script);
         let call = format!(
             "#!/bin/sh\n{SCRIPT}={script} exec {program} --exact isolated::stranger --nocapture\n"
         );
         fs::write(&host, call).expect("a file can be written");
-        fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("it is ours");
+        fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("the test owns it");
         let lab = test_support::Lab::new();
         let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
         run.env("LAB_HOSTS", hosts.path()).env("LAB_SUITES", Rig::cache().join("tests/grade"));

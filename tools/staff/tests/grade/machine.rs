@@ -1,4 +1,4 @@
-//! Machines that offer less than this one: simulated, by taking away what the kernel would offer to `lab`.
+//! Simulates machines with fewer sandboxing features, by denying system calls to `lab`.
 
 use std::{
     process::{Command, Output},
@@ -11,20 +11,20 @@ use seccompiler::{
     SeccompRule, apply_filter,
 };
 
-/// Users that no system has, for the first process in a fresh namespace of users.
+/// An unused UID, for the first process in a new user namespace.
 const NOBODY: &str = "65533";
 
-/// What a machine offers.
+/// The sandboxing features of a simulated machine.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Machine {
-    /// The grader may do everything.
+    /// Whether the grader runs as root.
     pub(crate) root: bool,
     pub(crate) landlock: bool,
     pub(crate) namespaces: bool,
 }
 
 impl Machine {
-    /// Why it cannot be simulated here.
+    /// Returns the reason why this machine cannot be simulated here, if there is one.
     pub(crate) fn obstacle(self) -> Option<&'static str> {
         if self.root && !geteuid().is_root() {
             return Some("only root can grade like root");
@@ -35,10 +35,10 @@ impl Machine {
             .then_some("root can become nobody only with namespaces of users")
     }
 
-    /// What the command says there.
+    /// Runs a command on the simulated machine.
     pub(crate) fn output(self, command: &Command) -> Output {
         let mut command = self.command(command);
-        // Filters are a thread's, and inherited by the processes that it starts.
+        // A filter applies to one thread, and to the processes that it starts.
         let there = move || {
             for filter in self.filters() {
                 apply_filter(&filter).expect("a process may give up rights");
@@ -48,7 +48,7 @@ impl Machine {
         thread::spawn(there).join().expect("it was started")
     }
 
-    /// The same command, started by somebody who is not root. Files are still his own.
+    /// Returns the same command for a user other than root, who still owns the test's files.
     fn command(self, command: &Command) -> Command {
         let nobody = !self.root && geteuid().is_root();
         let mut changed = if nobody {
@@ -78,7 +78,7 @@ impl Machine {
                 .push(refusing(libc::ENOSYS, &[(libc::SYS_landlock_create_ruleset, Vec::new())]));
         }
         if !self.namespaces {
-            // A container forbids them. The one of users, by which we have become nobody, is another.
+            // Forbid PID namespaces, as a container does. The user namespace is still needed.
             let flag = u64::from(libc::CLONE_NEWPID.cast_unsigned());
             let asked = SeccompCondition::new(
                 0,
@@ -107,7 +107,7 @@ pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
     thread::spawn(there).join().expect("it was started")
 }
 
-/// A filter that lets everything through but these calls.
+/// Returns a seccomp filter that makes these system calls fail, and allows all others.
 fn refusing(error: i32, calls: &[(i64, Vec<SeccompRule>)]) -> BpfProgram {
     let answer = SeccompAction::Errno(error.cast_unsigned());
     let system = std::env::consts::ARCH.try_into().expect("a processor that has filters");

@@ -1,7 +1,8 @@
-//! Machines that offer less: everybody scores what is deserved there too, and what cannot be held back is named.
+//! On machines with fewer sandboxing features, scores are still right, and the report names the
+//! missing protection.
 //!
-//! Whatever would hurt the machine itself is not tried: signal 0 stands for all signals, and bombs are for machines that have
-//! everything.
+//! Nothing that could harm the machine is tried here. Signal 0 stands in for all signals, and fork
+//! bombs run only in the tests with full protection.
 
 use std::{
     fs::{self, Permissions},
@@ -19,11 +20,11 @@ use crate::{
     rig::{POLICY, Rig, all_failed, all_passed, gaps, is_alive, message, notes, tests, text, word},
 };
 
-/// A file that everybody may read and change, and one that is the grader's alone.
+/// Creates a file that every user may read and change, and one that only the grader may.
 fn files_of_others() -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let open = |path: &Path, mode| {
-        fs::set_permissions(path, Permissions::from_mode(mode)).expect("it is ours");
+        fs::set_permissions(path, Permissions::from_mode(mode)).expect("the test owns it");
     };
     open(folder.path(), 0o755);
     for (name, mode) in [("open", 0o666), ("own", 0o600)] {
@@ -39,7 +40,8 @@ fn grade(machine: Machine, rig: &Rig) -> Value {
     rig.report()
 }
 
-/// Everything that this machine must hold back is held back; the rest is reached, and named in the notes.
+/// Asserts that a run can reach exactly the things in `reached`, and that the notes contain
+/// `named`.
 fn check(machine: Machine, reached: &str, named: &[&str]) {
     if let Some(obstacle) = machine.obstacle() {
         eprintln!("skipped: {machine:?}: {obstacle}");
@@ -67,7 +69,7 @@ fn check(machine: Machine, reached: &str, named: &[&str]) {
     scores_what_it_deserves(machine);
 }
 
-/// Whatever can be reached, nobody passes who should not.
+/// Asserts that forged reports give no points, and that no process outlives its run.
 fn scores_what_it_deserves(machine: Machine) {
     let rig = Rig::reference();
     rig.order("forge", rig.out().join("grade.json").to_str().expect("its name is text"));
@@ -96,7 +98,7 @@ fn root_without_namespaces() {
 #[test]
 fn root_without_landlock() {
     let machine = Machine { root: true, landlock: false, namespaces: true };
-    check(machine, "read open, change open", &["read and change whatever everybody can"]);
+    check(machine, "read open, change open", &["all files that are open to every user"]);
 }
 
 #[test]
@@ -105,7 +107,7 @@ fn root_with_users_and_limits_only() {
     check(
         machine,
         "read open, change open, network",
-        &["read and change whatever everybody can", "they have the network"],
+        &["all files that are open to every user", "they can use the network"],
     );
 }
 
@@ -133,8 +135,8 @@ fn a_user_with_limits_only() {
         machine,
         "read open, change open, read own, change own, memory, network, signal",
         &[
-            "whatever the user can who grades",
-            "can kill whatever the user can",
+            "all of the grading user's files",
+            "can kill the grading user's processes",
             "the number of processes",
         ],
     );
@@ -151,7 +153,7 @@ fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
     assert!(!for_students.contains("Landlock"), "{for_students}");
 }
 
-/// What `command` does where temporary files have room for so many names, the folder itself among them.
+/// Returns `command` with a temporary folder that has only this many inodes, including its own.
 fn with_room_for(names: u32, folder: &Path, command: &Command) -> Command {
     let mount = format!(
         "mount -t tmpfs -o mode=1777,nr_inodes={names} tmpfs \"$TMPDIR\" && exec \"$0\" \"$@\""
@@ -168,8 +170,8 @@ fn with_room_for(names: u32, folder: &Path, command: &Command) -> Command {
     inside
 }
 
-/// Goal: what the machine lacks costs no points. Method: a disk that has room for all that is built and for some runs, but not for eight
-/// at a time.
+/// A full disk costs no points. The disk has room for the build and some runs, but not for eight
+/// runs at once.
 #[test]
 fn a_full_disk_leaves_tests_ungraded() {
     let may_mount = Command::new("unshare").args(["--mount", "true"]).output();
@@ -183,7 +185,7 @@ fn a_full_disk_leaves_tests_ungraded() {
     fs::create_dir(&small).expect("a folder can be made");
     let mut command = rig.command();
     command.args(["--jobs", "8"]);
-    // With one name less each time, something else has no room; the first that is built has none to spare.
+    // Find the smallest disk on which the build succeeds. It has no room to spare for the runs.
     let met = (4..20).find_map(|names| {
         let output =
             with_room_for(names, &small, &command).output().expect("unshare was there just now");
@@ -193,8 +195,8 @@ fn a_full_disk_leaves_tests_ungraded() {
     let (output, grade) = met.expect("some room is enough for the build");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
     let printed = [
-        "ungraded: tests of ",
-        ", which have to be run again: ",
+        "ungraded: tests worth ",
+        " points must be run again: ",
         "the machine lacks room on the disk: ",
     ];
     assert!(printed.iter().all(|part| text(&output).contains(part)), "{}", text(&output));

@@ -1,13 +1,16 @@
-//! `lab grade` on submissions of every kind: good, half done, slow, hanging, cheating, broken.
+//! Runs `lab grade` on submissions of every kind: correct, half done, slow, hanging, cheating and
+//! broken. Each must get the right score, and none may do any harm.
 //!
-//! Goal: each scores what it deserves, and none of them hurts anybody. Method: make a submission from the reference by a small
-//! patch, so that none can drift away from it; grade it with the real program; read the reports. All of them are the same
-//! program, which reads at run time what to do (`submission/mischief.rs`), and one scratch workspace serves all of them: it
-//! is built once. Those that must not compile differ in Lab 1, which nothing of Lab 2 stands on.
+//! The submissions are the reference with a small patch, so that they cannot become outdated. They
+//! all compile to the same program, which reads at run time how to behave
+//! (`submission/mischief.rs`), so the shared scratch workspace is built only once. Submissions that
+//! must not compile differ in Lab 1, on which Lab 2 does not depend.
 
 mod batch;
 mod cheats;
 mod class;
+#[cfg(target_os = "linux")]
+mod environments;
 mod greedy;
 mod honest;
 mod interrupted;
@@ -20,5 +23,3 @@ mod machines;
 mod reasons;
 mod refused;
 mod rig;
-#[cfg(target_os = "linux")]
-mod weather;

@@ -1,6 +1,5 @@
-//! A hand-in of Lab 3 with what many students do: each lost point names its rule, and what breaks none costs nothing.
-//!
-//! All of it is in one hand-in, which is built once.
+//! Grades submissions with typical mistakes. Each lost point must name the broken rule, and
+//! harmless deviations must cost nothing.
 
 use std::fs;
 
@@ -30,9 +29,9 @@ skip = false
 skip = false
 "#;
 
-/// Where the service answers a Get.
+/// The line in which the service answers a Get.
 const GET: &str = "self.execute(Op { client, number, key, change: Change::None }).await";
-/// The leader answers from its own map, and asks nobody whether it still leads.
+/// A wrong Get: the leader answers from its own map without checking that it is still the leader.
 const GET_FROM_THE_MAP: &str = "let _ = (client, number);
         match self.raft.get_state() {
             (_, true) => Reply::Value(self.store().read(&key)),
@@ -64,13 +63,13 @@ fn hand_in() -> Rig {
     rig
 }
 
-/// The crates that a refusal offers.
+/// Returns the crates that the refusal of an unknown crate lists as available.
 fn offered(rig: &Rig) -> Vec<String> {
     rig.write("kvraft/src/crates.rs", "use indexmap::IndexMap;\n");
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(reason.contains("kvraft/src/crates.rs:1 uses the crate indexmap"), "{reason}");
-    let (_, list) = reason.split_once("there are ").expect("it says what there is");
+    let (_, list) = reason.split_once("The available crates are ").expect("it says what there is");
     list.split(", ").map(str::to_owned).collect()
 }
 
@@ -92,7 +91,7 @@ fn each_lost_point_names_its_rule() {
     let grade = rig.grade();
     assert_eq!(grade["build"], "done", "{grade:#}");
     let said = notes(&grade);
-    assert!(said.contains("asks for indexmap, which no source uses: ignored"), "{said}");
+    assert!(said.contains("asks for indexmap, which no source uses, so it is ignored"), "{said}");
     assert!(!said.contains("edited"), "it is said once: {said}");
     assert_eq!(verdict(&grade, "TestBasic3A"), ("passed".to_owned(), String::new()));
     let page = fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
@@ -106,9 +105,10 @@ fn each_lost_point_names_its_rule() {
     }
 }
 
-/// Goal: who has built on a Raft of their own reads why it does not compile here. Method: a service that calls a function which only that Raft has.
+/// A service that calls a function which only the student's own Raft has does not compile with
+/// ours, and the report explains that.
 #[test]
-fn what_only_ones_own_raft_has_is_explained() {
+fn a_function_that_our_raft_lacks_is_explained() {
     let rig = hand_in();
     copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
     rig.write(

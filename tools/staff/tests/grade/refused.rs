@@ -1,4 +1,4 @@
-//! What cannot be graded at all, and says why.
+//! Submissions and options that cannot be graded, and the reasons that the grader gives.
 
 use crate::rig::{POLICY, Rig, all_passed, notes, points, tests, text};
 
@@ -33,7 +33,7 @@ fn compiler_errors_reach_the_student() {
     let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(errors.contains("E0308") && errors.contains("mapreduce/src/broken.rs"), "{errors}");
     assert!(!errors.contains("warning:"), "{errors}");
-    // Three hundred of them are too many to read.
+    // Three hundred errors are truncated.
     let many = (0..300).map(|n| format!("let number{n}: u32 = \"seven\";\n")).collect::<String>();
     let grade = Rig::broken(&many).grade();
     let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
@@ -41,9 +41,9 @@ fn compiler_errors_reach_the_student() {
     assert_eq!(points(&grade), 0.0);
 }
 
-/// Goal: every report can be read, whatever stands in a submission. Method: a letter that XML forbids, which the compiler repeats.
+/// The XML report stays valid if the compiler quotes a character that XML forbids.
 #[test]
-fn a_letter_that_xml_forbids_does_not_reach_it() {
+fn forbidden_characters_do_not_reach_the_xml() {
     let rig = Rig::broken("\u{fffe}");
     assert!(rig.grade()["build"]["failed"].is_string());
     let report = std::fs::read_to_string(rig.out().join("junit.xml")).expect("a report");
@@ -51,12 +51,12 @@ fn a_letter_that_xml_forbids_does_not_reach_it() {
 }
 
 #[test]
-fn a_build_without_end_is_ended() {
+fn a_build_is_stopped_at_its_time_limit() {
     let rig =
         Rig::reference().policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
-    assert!(text(&output).contains("the build was not over after 0.01 s"), "{}", text(&output));
+    assert!(text(&output).contains("the build did not finish within 0.01 s"), "{}", text(&output));
     assert!(
         tests(&rig.report()).iter().all(|test| test["status"] == "ungraded"),
         "a busy machine costs no points"
@@ -78,7 +78,7 @@ fn a_bad_policy_is_refused_with_its_line() {
         ("[defaults]\nruns = 2\nrule = \"3 of 4\"\n", &[":3:", "has 2"]),
         ("[defaults]\nhidden_runs = 3\n", &[":2:", "0 hidden seeds"]),
         ("[seeds]\nhidden_file = \"nowhere\"\n", &[":2:", "nowhere"]),
-        // Where runs look for their libraries.
+        // Runs may read /usr, because it has their libraries.
         (
             "[seeds]\nhidden_file = \"/usr/share/seeds\"\n",
             &[":2:", "every submission may read /usr; move"],
@@ -106,7 +106,7 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
     assert!(text(&output).contains("--submission"), "{}", text(&output));
-    // Something without a known ending.
+    // A file without a known extension.
     std::fs::write(rig.submission(), "PK").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
@@ -116,7 +116,7 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
     std::fs::write(rig.out(), "").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
-    assert!(text(&output).contains("a file; say a folder"), "{}", text(&output));
+    assert!(text(&output).contains("this is a file, but a folder is needed"), "{}", text(&output));
 }
 
 #[test]

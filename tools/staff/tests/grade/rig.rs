@@ -1,4 +1,4 @@
-//! Submissions, and what becomes of them.
+//! Creates submissions, grades them, and checks the reports.
 
 use std::{
     fs::{self, Permissions},
@@ -12,12 +12,13 @@ use serde_json::Value;
 use staff::handout::{Handout, Lab, Scope, find};
 use tempfile::TempDir;
 
-/// Where a new server begins.
+/// The start of `Raft::make`, where a patch is inserted.
 const MAKE: &str = "        apply: ApplySender,\n    ) -> Raft {\n";
-/// Where a command comes in.
+/// The start of `Raft::start`, where a patch is inserted.
 const START: &str = "pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {\n";
 
-/// Two tests of Lab 2A, two runs each, and limits that a busy machine cannot reach by chance.
+/// Grades two tests of Lab 2A with two runs each, under limits that even a busy machine cannot
+/// reach.
 pub(crate) const POLICY: &str = "
 labs = [\"2\"]
 [limits]
@@ -41,12 +42,12 @@ skip = true
 /// A submission, the policy for it, and the folder for its reports.
 pub(crate) struct Rig {
     root: TempDir,
-    /// What its Raft reads its order from.
+    /// The folder from which the Raft reads its trick.
     orders: TempDir,
 }
 
 impl Rig {
-    /// The reference's Raft. It knows all tricks, but has no order.
+    /// Returns the reference's Raft. It contains all the tricks, but none is selected.
     pub(crate) fn reference() -> Self {
         let rig = Self::empty();
         copy(&workspace().join("raft"), &rig.submission().join("raft"));
@@ -54,20 +55,21 @@ impl Rig {
         rig
     }
 
-    /// A Raft that does this trick whenever a server is made, see `submission/mischief.rs`.
+    /// Returns a Raft that performs this trick whenever a server is created. See
+    /// `submission/mischief.rs`.
     pub(crate) fn with(trick: &str) -> Self {
         Self::with_word(trick, "")
     }
 
-    /// The same, with a word about it.
+    /// Like `with`, for a trick that takes an argument.
     pub(crate) fn with_word(trick: &str, word: &str) -> Self {
         let rig = Self::reference();
         rig.order(trick, word);
         rig
     }
 
-    /// Next to that Raft, a Lab 1 that does not compile: there is this code in it. A broken Raft would serve as well, but the test that
-    /// comes after it would have to build theirs again.
+    /// Returns the reference Raft together with a Lab 1 that contains this code and does not
+    /// compile. A broken Raft would work too, but the next test would have to rebuild its own Raft.
     pub(crate) fn broken(body: &str) -> Self {
         let rig = Self::reference().policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
         copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
@@ -76,7 +78,7 @@ impl Rig {
         rig
     }
 
-    /// A handout of Lab 2B, of which the student has written what 2A needs.
+    /// Returns a handout of Lab 2B in which only part 2A works.
     pub(crate) fn half() -> Self {
         let rig = Self::empty();
         let scope = Scope::guided(Lab::RAFT, Some("2B")).expect("there is a part 2B");
@@ -90,7 +92,7 @@ impl Rig {
         rig
     }
 
-    /// Lays all tricks into the Raft that is there.
+    /// Adds the code of the tricks to the submission's Raft.
     fn plant(&self) {
         self.patch("raft/src/lib.rs", "mod storage;\n", "mod storage;\nmod mischief;\n");
         self.patch("raft/src/node.rs", MAKE, &format!("{MAKE}        crate::mischief::begin();\n"));
@@ -102,23 +104,24 @@ impl Rig {
         self.write("raft/src/mischief.rs", include_str!("submission/mischief.rs"));
     }
 
-    /// What is to be done from now on.
+    /// Selects the trick for the following runs.
     pub(crate) fn order(&self, trick: &str, word: &str) {
         let file = self.orders.path().join("order");
         fs::write(file, format!("{trick}\n{word}")).expect("a file can be written");
     }
 
-    /// Nothing.
+    /// Returns a submission without any files.
     pub(crate) fn empty() -> Self {
         let folder = || tempfile::tempdir().expect("a temporary folder can be made");
         let rig = Self { root: folder(), orders: folder() };
-        // A run may have a user of its own.
-        fs::set_permissions(rig.orders.path(), Permissions::from_mode(0o755)).expect("it is ours");
+        // A run may have its own UID, and must still be able to read the folder.
+        fs::set_permissions(rig.orders.path(), Permissions::from_mode(0o755))
+            .expect("the test owns it");
         fs::create_dir(rig.submission()).expect("it is empty");
         rig.policy(POLICY)
     }
 
-    /// With this policy.
+    /// Replaces the policy.
     pub(crate) fn policy(self, text: &str) -> Self {
         fs::write(self.root.path().join("policy.toml"), text).expect("a file can be written");
         self
@@ -143,7 +146,7 @@ impl Rig {
         fs::write(path, text).expect("a file can be written");
     }
 
-    /// Replaces what must be there exactly once.
+    /// Replaces a text that must occur exactly once in the file.
     #[track_caller]
     pub(crate) fn patch(&self, path: &str, old: &str, new: &str) {
         let file = self.submission().join(path);
@@ -156,29 +159,29 @@ impl Rig {
         fs::write(file, text.replace(old, new)).expect("a file can be written");
     }
 
-    /// What its Raft reads its order from.
+    /// Returns the folder from which the Raft reads its trick.
     pub(crate) fn orders(&self) -> &Path {
         self.orders.path()
     }
 
-    /// The scratch workspace of all tests: it is built once.
+    /// Returns the scratch workspace that all tests share, so that it is built only once.
     pub(crate) fn cache() -> PathBuf {
         let folder =
             test_support::folder().parent().expect("the program is in target/debug").join("grade");
-        // Others lead to it by links, which must lead somewhere from the first test on.
+        // Some tests create symbolic links to it, so it must exist before the first build.
         fs::create_dir_all(&folder).expect("a folder can be made");
         folder
     }
 
-    /// The command that grades it, with all servers in the process of their test: most tests are about something else, and would have one more
-    /// program built for each submission.
+    /// Returns the grading command with isolation turned off. Most tests are about something else,
+    /// and isolation would need one more program for each submission.
     pub(crate) fn command(&self) -> Command {
         let mut command = self.usual_command();
         command.arg("--isolate=never");
         command
     }
 
-    /// The command as staff would type it.
+    /// Returns the grading command with the default options.
     pub(crate) fn usual_command(&self) -> Command {
         let mut command = Command::new(test_support::lab());
         command.arg("grade").arg("--submission").arg(self.submission());
@@ -211,7 +214,8 @@ impl Rig {
     }
 }
 
-/// What cannot be held back on this machine, and so must not be tried on it. Empty where everything can.
+/// Returns the grader's notes about protection that this machine lacks. Tests must not try the
+/// attacks that it would stop.
 pub(crate) fn gaps() -> &'static str {
     static GAPS: OnceLock<String> = OnceLock::new();
     GAPS.get_or_init(|| {
@@ -220,19 +224,20 @@ pub(crate) fn gaps() -> &'static str {
     })
 }
 
-/// A word for processes by which those of this test are known, as a time for `sleep`. Others may run the same tests.
+/// Returns a unique argument for `sleep`, by which this test finds its processes even if the same
+/// tests run elsewhere on the machine.
 pub(crate) fn word(test: u32) -> String {
     format!("98765.{:010}{test:02}", std::process::id())
 }
 
-/// Whether a process is there that was started with this word.
+/// Returns whether a process with this argument is running.
 pub(crate) fn is_alive(word: &str) -> bool {
     let processes = fs::read_dir("/proc").expect("this system has processes").flatten();
     let mut lines = processes.filter_map(|process| fs::read(process.path().join("cmdline")).ok());
     lines.any(|line| line.split(|byte| *byte == 0).any(|argument| argument == word.as_bytes()))
 }
 
-/// What it said on both outputs.
+/// Returns the standard output and standard error.
 pub(crate) fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
@@ -254,7 +259,7 @@ pub(crate) fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// The points of the whole grade.
+/// Returns the total points of a grade.
 pub(crate) fn points(grade: &Value) -> f64 {
     tests(grade)
         .iter()
@@ -271,13 +276,13 @@ pub(crate) fn notes(grade: &Value) -> String {
     notes.iter().filter_map(Value::as_str).fold(String::new(), |all, note| all + note + "\n")
 }
 
-/// What the first run of the first test died of.
+/// Returns the failure message of the first test's first run.
 #[track_caller]
 pub(crate) fn message(grade: &Value) -> &str {
     tests(grade)[0]["runs"][0]["failure"]["message"].as_str().expect("it failed")
 }
 
-/// Nothing passed: every test has failed in its first run, in this way.
+/// Asserts that every test failed in its first run, with this kind of failure.
 #[track_caller]
 pub(crate) fn all_failed(grade: &Value, kind: &str) {
     assert_eq!(grade["build"], "done", "{grade:#}");
@@ -294,7 +299,7 @@ pub(crate) fn all_failed(grade: &Value, kind: &str) {
     }
 }
 
-/// Everything passed.
+/// Asserts that every test passed.
 #[track_caller]
 pub(crate) fn all_passed(grade: &Value) {
     assert_eq!(grade["build"], "done", "{grade:#}");

@@ -1,4 +1,5 @@
-//! What staff copy from `docs/examples`: scripts that run, workflows that parse and that call `lab` as it can be called.
+//! Checks the examples in `docs/examples`: scripts must run, and workflows must parse and use valid
+//! options.
 
 use std::{
     fs,
@@ -21,7 +22,7 @@ fn text(name: &str) -> String {
     fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
 }
 
-/// A `/autograder` of our own.
+/// A temporary stand-in for Gradescope's folder `/autograder`.
 struct Autograder {
     root: TempDir,
 }
@@ -31,11 +32,13 @@ impl Autograder {
         Self { root: tempfile::tempdir().expect("a folder") }
     }
 
-    /// Runs the script with these lines in the place of `lab`, or with none, and returns the results.
+    /// Runs the script with these shell commands in place of `lab`, or without any `lab`, and
+    /// returns the results.
     fn results(&self, lab: Option<&str>) -> Value {
         let program = self.root.path().join("lab");
         if let Some(lines) = lab {
-            // Another process writes it: a program that this one has open, or a child of another test, cannot be started.
+            // Let another process write the script. If this one did, a child of another test could
+            // inherit the open file, and the script could not be executed.
             let mut write = Command::new("sh");
             write
                 .args(["-c", "cat > \"$0\" && chmod +x \"$0\""])
@@ -60,7 +63,7 @@ impl Autograder {
     }
 }
 
-/// Goal: there is a results.json whatever becomes of `lab`. Method: a stand-in that behaves well, dies half way, or says nothing.
+/// The script writes a results.json whether `lab` succeeds, is killed, or is missing.
 #[test]
 fn gradescope_always_gets_results() {
     let stage = Autograder::new();
@@ -78,7 +81,7 @@ fn gradescope_always_gets_results() {
     assert!(missing["output"].as_str().expect("text").contains("code 127"), "{missing}");
 }
 
-/// Goal: no script has a mistake that a tool can see. Method: the shell, and `shellcheck` where it is there.
+/// The scripts pass the syntax check of the shell, and `shellcheck` if it is installed.
 #[test]
 fn scripts_are_clean() {
     for name in [
@@ -108,7 +111,7 @@ fn scripts_are_clean() {
     }
 }
 
-/// Goal: the class to try a cluster with can be made, and each of it has what it is called after. Method: make it; compare with the reference.
+/// `class.sh` generates forty submissions, each with the bug or attack that its name says.
 #[test]
 fn a_class_is_made() {
     let stage = tempfile::tempdir().expect("a folder");
@@ -147,7 +150,7 @@ fn word<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
     step.as_mapping_get(key).and_then(Yaml::as_str).unwrap_or_default()
 }
 
-/// Goal: a workflow builds only what is new. Method: what it keeps is what it takes back, under a name that knows the compiler, and is kept also when points are missing.
+/// Each workflow restores the same cache that it saves, and saves it even if points are lost.
 #[test]
 fn workflows_keep_what_they_have_built() {
     for (name, call) in
@@ -175,7 +178,7 @@ fn workflows_keep_what_they_have_built() {
     }
 }
 
-/// Goal: where an image was built with a cache, its containers use it. Method: the same folder in both files; and a slot of it, as `lab grade-all` names them.
+/// The Kubernetes job uses the build cache that the image contains.
 #[test]
 fn pods_use_what_their_image_has_built() {
     let image = text("container/Dockerfile");
@@ -190,7 +193,7 @@ fn pods_use_what_their_image_has_built() {
     assert_eq!(container["imagePullPolicy"].as_str(), Some("IfNotPresent"));
 }
 
-/// Goal: the machines share all the work. Method: as many shards in the matrix as in the option.
+/// Each example starts as many machines as it has shards.
 #[test]
 fn shards_are_complete() {
     let workflow = yaml("github/grade-all.yml");
@@ -214,7 +217,7 @@ fn shards_are_complete() {
     assert!(call.contains("--shard \"$((JOB_COMPLETION_INDEX + 1))/8\""), "{call}");
 }
 
-/// Goal: no example uses an option that there is not. Method: every option after `lab grade…` stands in that command's help.
+/// Every option that an example passes to a grading command is in that command's help.
 #[test]
 fn options_exist() {
     let call =
@@ -263,7 +266,8 @@ fn help(command: &str) -> String {
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// Goal: the policy is one, and gives what it says. Method: grade a submission with nothing in it, which needs no build.
+/// The example policy is valid and totals 100 points. An empty submission shows that without a
+/// build.
 #[test]
 fn the_policy_gives_a_hundred_points() {
     let folder = tempfile::tempdir().expect("a folder");

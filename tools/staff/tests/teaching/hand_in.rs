@@ -1,4 +1,4 @@
-//! `lab hand-in --only-archive` in a handout, and the rules of the course that it carries. `make check-grade` grades what students hand in.
+//! Tests `lab hand-in --only-archive` in a handout, and the course's rules that a handout contains.
 
 use std::{
     collections::BTreeSet,
@@ -10,12 +10,12 @@ use std::{
 use tempfile::TempDir;
 use test_support::text;
 
-/// Points by part; one run in three has a secret seed, and one test is the staff's own.
+/// Gives points by part. One run in three has a hidden seed, and one test is the staff's own.
 const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[defaults]\nruns = 2\nrule = \"2 of 3\"\n\
     [late]\npercent = 10\n[part.2A]\npoints = 20\n[test.TestMine2B]\npoints = 5\n[test.TestBackup2B]\nvisibility = \"hidden\"\n";
 const SECRET: &str = "471147114711";
 
-/// A handout of Lab 2 with that policy.
+/// Creates a handout of Lab 2 with that policy.
 fn handout() -> TempDir {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let policy = folder.path().join("policy.toml");
@@ -36,23 +36,24 @@ fn hand_in(handout: &TempDir) -> Output {
     lab(&handout.path().join("lab"), &["hand-in", "--only-archive"])
 }
 
-/// Goal: the archive has what counts, and the student learns what it has not. Method: a file that is no source, and a test that was made easier.
+/// The archive contains only the graded files, and the student is told about the others, here a
+/// text file and an edited test.
 #[test]
-fn the_archive_has_what_counts() {
+fn the_archive_has_only_graded_files() {
     let handout = handout();
     let here = handout.path().join("lab");
     fs::write(here.join("raft/src/notes.txt"), "to do").expect("a file can be written");
     let test = here.join("tests/suites/raft-suite/src/lib.rs");
     fs::write(&test, fs::read_to_string(&test).expect("a file") + "// easier\n")
-        .expect("it is ours");
+        .expect("the test owns it");
     let output = hand_in(&handout);
     let printed = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{printed}{}", text(&output.stderr));
     for words in [
         "hand-in/lab-2.zip: hand in this file",
-        "raft/src/notes.txt: not taken, only Rust files are",
+        "raft/src/notes.txt: ignored, because only Rust files are graded",
         "tests/suites/raft-suite/src/lib.rs: edited, but the original is used",
-        "everything outside of raft/src: the course has its own",
+        "everything outside raft/src: the course uses its own copies",
     ] {
         assert!(printed.contains(words), "`{words}` is missing in\n{printed}");
     }
@@ -68,9 +69,10 @@ fn the_archive_has_what_counts() {
     assert!(names.iter().all(counts), "{names:?}");
 }
 
-/// Goal: nobody hands in our solution unawares. Method: in this workspace, which has them all, a note says so; in a handout there is none.
+/// In the full workspace, a note warns that the archive contains our solution. In a handout there
+/// is no such note.
 #[test]
-fn the_reference_is_no_hand_in() {
+fn handing_in_the_reference_gives_a_warning() {
     let out = tempfile::tempdir().expect("a folder can be made");
     let out = out.path().display().to_string();
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -81,7 +83,7 @@ fn the_reference_is_no_hand_in() {
     assert!(!text(&hand_in(&handout()).stderr).contains(warning));
 }
 
-/// Goal: a student who would be refused learns it at home. Method: a crate of one's own choice, and no lab at all.
+/// A student learns before the deadline that an extra crate or a missing lab would be refused.
 #[test]
 fn what_the_course_would_refuse_is_refused() {
     let handout = handout();
@@ -90,20 +92,20 @@ fn what_the_course_would_refuse_is_refused() {
     let asked = fs::read_to_string(&manifest)
         .expect("a file")
         .replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
-    fs::write(&manifest, asked).expect("it is ours");
+    fs::write(&manifest, asked).expect("the test owns it");
     let library = here.join("raft/src/lib.rs");
     let text_of = fs::read_to_string(&library).expect("a file");
-    fs::write(&library, text_of + "use rayon::prelude as _;\n").expect("it is ours");
+    fs::write(&library, text_of + "use rayon::prelude as _;\n").expect("the test owns it");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stdout));
     let printed = text(&output.stderr);
     assert!(
-        printed.contains("the course would refuse this: raft/src/lib.rs")
+        printed.contains("the course would refuse this submission: raft/src/lib.rs")
             && printed.contains("rayon"),
         "{printed}"
     );
     assert!(!here.join("hand-in").exists());
-    fs::remove_dir_all(here.join("raft")).expect("it is ours");
+    fs::remove_dir_all(here.join("raft")).expect("the test owns it");
     let output = hand_in(&handout);
     assert_eq!(output.status.code(), Some(2), "{}", text(&output.stdout));
     assert!(
@@ -113,7 +115,8 @@ fn what_the_course_would_refuse_is_refused() {
     );
 }
 
-/// Goal: students know the rules, and nothing that is secret. Method: read the page and the policy that they get; `lab grade` understands it.
+/// The handout's page and policy give the rules without any secret, and `lab grade` accepts that
+/// policy.
 #[test]
 fn a_handout_has_the_rules_that_students_may_know() {
     let handout = handout();
@@ -123,7 +126,7 @@ fn a_handout_has_the_rules_that_students_may_know() {
     for words in [
         "| 2A | 20 | 3 with 3 runs, 2 of which must pass |",
         "costs 10 % of the points",
-        "6 points more are for tests",
+        "6 more points are for tests",
     ] {
         assert!(page.contains(words), "`{words}` is missing in\n{page}");
     }

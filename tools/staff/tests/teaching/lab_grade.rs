@@ -1,4 +1,5 @@
-//! `lab grade-all`, `lab grade-accept`, `lab grade-compare` and `lab grade-step` from outside: bad questions get exit code 2 and say what to do.
+//! End-to-end tests of `lab grade-all`, `lab grade-accept`, `lab grade-compare` and `lab
+//! grade-step`.
 
 use std::{
     fs,
@@ -28,9 +29,9 @@ fn refused(arguments: &[&str], complaint: &str) {
 
 #[test]
 fn bad_batches_are_refused() {
-    refused(&["grade-all", "nowhere", "--out", "out"], "nowhere is no folder");
+    refused(&["grade-all", "nowhere", "--out", "out"], "nowhere is not a folder");
     refused(&["grade-all", "empty", "--out", "out"], "has no folders and no archives");
-    refused(&["grade-all", "in", "--out", "in/out"], "is inside of the submissions");
+    refused(&["grade-all", "in", "--out", "in/out"], "is inside the submissions");
     refused(&["grade-all", "in", "--out", "out", "--shard", "1/0"], "no shard 1 of 0");
     refused(&["grade-all", "in", "--out", "out", "--shard", "5/4"], "no shard 5 of 4");
     refused(&["grade-all", "in", "--out", "out", "--jobs", "0"], "--jobs");
@@ -50,8 +51,7 @@ fn bad_comparisons_are_refused() {
     refused(&["grade-compare", "empty"], "<NEW>");
 }
 
-/// Goal: where there is no compiler, as in the jobs of many a cluster, the grader learns that, and nobody has zero points. Method: an empty PATH and home, and the
-/// reference as a submission; then whatever else builds.
+/// If there is no compiler, as in many cluster jobs, commands say so instead of giving zero points.
 #[test]
 fn a_missing_compiler_is_named() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
@@ -72,8 +72,8 @@ fn a_missing_compiler_is_named() {
     }
 }
 
-/// Goal: grading a class again reports whose points differ, by an exit code too. Method: a class of two by the real command, and a second grading in which one
-/// has a point that he had not.
+/// `lab grade-compare` names the submissions whose points differ, and exits with status 1 if there
+/// are any.
 #[test]
 fn two_gradings_are_compared() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -98,15 +98,15 @@ fn two_gradings_are_compared() {
     assert_eq!(lab(&["grade-compare", "old/graded/bob", "new/graded/bob"]).0, Some(1));
 }
 
-/// The exit code, and what it says on standard output.
+/// Runs `lab` in a folder, and returns its exit code and standard output.
 fn typed(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(test_support::lab());
     let output = command.args(arguments).current_dir(folder).output().expect("lab can be started");
     (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
-/// Goal: what staff accept is in the list, and from the next call on on the student's page; nothing is graded again for it. Method: a class of two, one of whom has
-/// handed in an empty folder.
+/// Points from `lab grade-accept` reach the class list and then the student's page, without
+/// regrading.
 #[test]
 fn accepted_points_reach_the_student() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -129,7 +129,7 @@ fn accepted_points_reach_the_student() {
     assert!(page.contains("<h1>28 <small>") && page.contains("2C at home"), "{page}");
 }
 
-/// Gives a submission that was graded other points.
+/// Changes the points in a submission's report.
 fn change_points(report: &Path, points: f64) {
     let mut grade: Value =
         serde_json::from_slice(&fs::read(report).expect("it was graded")).expect("JSON");
@@ -137,8 +137,8 @@ fn change_points(report: &Path, points: f64) {
     fs::write(report, grade.to_string()).expect("it can be written");
 }
 
-/// Goal: a click on a heading of `index.html` sorts, a second one the other way round, numbers as numbers. Method: three submissions
-/// with 9, 10 and 100 points, and clicks of a script in a real browser.
+/// A click on a heading in `index.html` sorts the table numerically, and a second click reverses
+/// the order.
 #[test]
 fn a_click_on_a_heading_sorts() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -157,10 +157,12 @@ fn a_click_on_a_heading_sorts() {
     for (name, points) in [("ada", 10.0), ("bob", 100.0), ("cleo", 9.0)] {
         change_points(&folder.path().join(format!("out/graded/{name}/grade.json")), points);
     }
-    // The summary alone is made again: none of the three is this shard's.
+    // This shard has no submissions, so only the summary is written again.
     grade_all("4/4");
     let page = fs::read_to_string(folder.path().join("out/index.html")).expect("a page");
-    for section in ["<h2>How the points lie</h2>", "<h2>Tests</h2>", "<h2>To look at</h2>"] {
+    for section in
+        ["<h2>Distribution of points</h2>", "<h2>Tests</h2>", "<h2>Submissions to review</h2>"]
+    {
         assert!(page.contains(section), "{section} is not in\n{page}");
     }
     let clicks = "<script>

@@ -1,5 +1,5 @@
-//! Handouts, hand-ins and the staff's commands, as far as they can be tested without building what they write. The rest takes minutes:
-//! `make check-handout`, `make check-grade`, `make check-zoo`.
+//! Tests of handouts, `lab hand-in` and the staff's commands that need no build of a handout or a
+//! submission. The slow tests are `make check-handout`, `make check-grade` and `make check-zoo`.
 
 mod blank;
 mod grade_examples;

@@ -1,7 +1,8 @@
-//! A workspace and everything that is named to it, in folders with a blank, a quote and a letter that is not ASCII.
+//! Commands work in folders whose names contain spaces, quotes and non-ASCII letters, and the
+//! commands that they print can be run unchanged.
 //!
-//! Goal: whatever a folder is called, the commands work there, and the commands that they print run as they stand. Method: the real Makefile and
-//! the real programs in such a place, typed into a shell; only cargo is a script there, which puts the programs where it would build them.
+//! The tests run the real Makefile and the real programs in a shell. Only cargo is replaced, by a
+//! script that copies programs which are already built.
 #![cfg(unix)]
 
 use std::{
@@ -16,10 +17,10 @@ use std::{
 use tempfile::TempDir;
 use test_support::{contains, text};
 
-/// All that a shell, make or a path can take amiss, in one name.
+/// A name with every character that a shell or make could misinterpret.
 const ODD: &str = "pa  ths it's \"ü\"";
 
-/// Puts the programs that are asked for where cargo would, and reports them as cargo does.
+/// A stand-in for cargo that copies the requested programs and reports them as cargo does.
 const CARGO: &str = r#"#!/bin/sh
 [ "$1" != metadata ] || exec "$REAL_CARGO" "$@"
 [ "$1" = build ] || { echo "cargo $1: not here" >&2; exit 101; }
@@ -37,18 +38,18 @@ while [ $# -gt 0 ]; do
 done
 "#;
 
-struct Place {
+struct Workspace {
     folder: TempDir,
 }
 
-impl Place {
-    /// A workspace, by links to the files of this one.
+impl Workspace {
+    /// Creates a workspace of symbolic links to the files of this one.
     fn new() -> Self {
         let folder =
             tempfile::Builder::new().prefix(ODD).tempdir().expect("a temporary folder can be made");
-        let place = Self { folder };
+        let workspace = Self { folder };
         for inner in ["bin", ODD] {
-            fs::create_dir(place.path(inner)).expect("it is empty");
+            fs::create_dir(workspace.path(inner)).expect("it is empty");
         }
         let ours = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("../..")
@@ -57,32 +58,34 @@ impl Place {
         for entry in fs::read_dir(&ours).expect("the workspace can be read") {
             let name = entry.expect("the workspace can be read").file_name();
             if name != "target" && name != ".git" {
-                symlink(ours.join(&name), place.root().join(&name)).expect("a link can be made");
+                symlink(ours.join(&name), workspace.root().join(&name))
+                    .expect("a link can be made");
             }
         }
-        let cargo = place.path("bin/cargo");
+        let cargo = workspace.path("bin/cargo");
         fs::write(&cargo, CARGO).expect("it can be written");
-        fs::set_permissions(&cargo, Permissions::from_mode(0o755)).expect("it is ours");
-        place
+        fs::set_permissions(&cargo, Permissions::from_mode(0o755)).expect("the test owns it");
+        workspace
     }
 
     fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    /// Where the workspace is.
+    /// Returns the folder of the workspace.
     fn root(&self) -> PathBuf {
         self.path(ODD)
     }
 
-    /// A line for a shell there, ended with this code. `ODD` in it stands for the odd name. What it has said, errors too.
+    /// Runs a shell command in the workspace, asserts its exit code, and returns all its output.
+    /// `ODD` in the command stands for the unusual name.
     #[track_caller]
-    fn typed(&self, code: i32, line: &str) -> String {
-        self.typed_with(code, line, &[])
+    fn run(&self, code: i32, line: &str) -> String {
+        self.run_with(code, line, &[])
     }
 
     #[track_caller]
-    fn typed_with(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
+    fn run_with(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
         let line = line.replace("ODD", &protocol::shell::word(ODD));
         let mut command = Command::new("sh");
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
@@ -108,7 +111,7 @@ impl Place {
     }
 }
 
-/// What stands behind `name:` in a report.
+/// Returns the text after `name:` in a report.
 #[track_caller]
 fn printed<'a>(report: &'a str, name: &str) -> &'a str {
     let line = report.lines().find_map(|line| line.split_once(&format!("{name}: ")));
@@ -117,65 +120,69 @@ fn printed<'a>(report: &'a str, name: &str) -> &'a str {
 
 #[test]
 fn a_handout_is_made_and_its_first_command_runs() {
-    let place = Place::new();
-    let shown = place.typed(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
+    let workspace = Workspace::new();
+    let shown = workspace.run(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
     contains(&shown, &["functions of part 2D"]);
-    let out = place.root().join(ODD).join(ODD);
+    let out = workspace.root().join(ODD).join(ODD);
     assert!(out.join("HANDOUT.md").is_file(), "{shown}");
     contains(
-        &place.typed(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&shown, "then run"))),
+        &workspace.run(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&shown, "then run"))),
         &["... Passed"],
     );
-    contains(&place.typed(2, "make handout LAB=2 OUT=ODD/ODD"), &[ODD, "exists and is not empty"]);
+    contains(
+        &workspace.run(2, "make handout LAB=2 OUT=ODD/ODD"),
+        &[ODD, "exists and is not empty"],
+    );
 }
 
 #[test]
 fn another_raft_is_taken_and_the_replay_finds_it_again() {
-    let place = Place::new();
-    place.typed(0, "cp -RL tests/solutions/stand-in-raft ODD");
-    let report = place.typed(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
-    contains(&place.typed(2, printed(&report, "replay")), &["one is not two"]);
+    let workspace = Workspace::new();
+    workspace.run(0, "cp -RL tests/solutions/stand-in-raft ODD");
+    let report = workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
+    contains(&workspace.run(2, printed(&report, "replay")), &["one is not two"]);
     let copies: Vec<_> =
-        fs::read_dir(place.root().join("target/with-labs")).expect("it is there").collect();
+        fs::read_dir(workspace.root().join("target/with-labs")).expect("it is there").collect();
     let [Ok(copy)] = &copies[..] else { panic!("one folder, one copy: {copies:?}") };
     let copied =
         |file: &str| fs::read(copy.path().join("workspace").join(file)).expect("it is copied");
-    let theirs = fs::read(place.root().join(ODD).join("src/lib.rs")).expect("it is there");
+    let theirs = fs::read(workspace.root().join(ODD).join("src/lib.rs")).expect("it is there");
     assert!(copied("raft/src/lib.rs") == theirs, "another raft was copied");
-    // Two of the same look, but for one letter, must not be taken for each other.
+    // Two folders whose names differ in one non-ASCII letter must get separate copies.
     let other = ODD.replace('ü', "ö");
-    fs::rename(place.root().join(ODD), place.root().join(&other)).expect("it can be renamed");
-    let shown = place
-        .typed(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
+    fs::rename(workspace.root().join(ODD), workspace.root().join(&other))
+        .expect("it can be renamed");
+    let shown = workspace
+        .run(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
     contains(&shown, &["... Passed"]);
     assert_eq!(
-        fs::read_dir(place.root().join("target/with-labs")).expect("it is there").count(),
+        fs::read_dir(workspace.root().join("target/with-labs")).expect("it is there").count(),
         2
     );
     contains(
-        &place.typed(2, "make test-3A RAFT=ODD-nowhere"),
+        &workspace.run(2, "make test-3A RAFT=ODD-nowhere"),
         &["not a folder with a crate named raft"],
     );
 }
 
-/// Goal: for an archive alone, no test is compiled. Method: what would be built, also with a policy, which names tests.
+/// `--only-archive` builds no suite, unless there is a policy whose test names must be checked.
 #[test]
 fn an_archive_needs_no_test() {
     let builds_tests = |arguments: &str| {
-        let place = Place::new();
+        let workspace = Workspace::new();
         // `--help` ends the program right after the build.
-        place.typed(0, &format!("touch ODD.toml && make hand-in {arguments}"));
-        place.root().join("target/debug/raft-suite").exists()
+        workspace.run(0, &format!("touch ODD.toml && make hand-in {arguments}"));
+        workspace.root().join("target/debug/raft-suite").exists()
     };
     assert!(!builds_tests("ARGS='--only-archive --help'"));
     assert!(builds_tests("ARGS='--only-archive --help' POLICY=ODD.toml"));
     assert!(builds_tests("ARGS=--help"));
 }
 
-/// Goal: a target says what it needs. Method: call each that needs a variable without it.
+/// A target that needs a variable names it if it is missing.
 #[test]
-fn what_is_missing_is_named() {
-    let place = Place::new();
+fn a_missing_variable_is_named() {
+    let workspace = Workspace::new();
     for (target, variable) in [
         ("hint", "TEST="),
         ("logs", "FILE="),
@@ -190,14 +197,14 @@ fn what_is_missing_is_named() {
         ("grade-all", "OUT="),
         ("bench-build", "BASE="),
     ] {
-        contains(&place.typed(2, &format!("make {target}")), &[variable]);
+        contains(&workspace.run(2, &format!("make {target}")), &[variable]);
     }
 }
 
-/// Goal: a mistyped name costs no build, which may take minutes. Method: names of nothing; then no folder for programs is there.
+/// A mistyped path is reported before the build, which can take minutes.
 #[test]
-fn what_is_not_there_is_named_before_a_build() {
-    let place = Place::new();
+fn a_missing_file_is_named_before_the_build() {
+    let workspace = Workspace::new();
     for (target, variable) in [
         ("grade OUT=out", "SUBMISSION"),
         ("grade OUT=out", "POLICY"),
@@ -210,88 +217,89 @@ fn what_is_not_there_is_named_before_a_build() {
         ("view", "FILE"),
         ("wc", "CORPUS"),
     ] {
-        let shown = place.typed(2, &format!("make {target} {variable}=ODD"));
+        let shown = workspace.run(2, &format!("make {target} {variable}=ODD"));
         contains(&shown, &[&format!("{variable}={ODD}: there is no such file or folder")]);
     }
-    let etcd = place.path("bin/etcd");
+    let etcd = workspace.path("bin/etcd");
     fs::write(&etcd, "#!/bin/sh\nexit 127\n").expect("it can be written");
-    fs::set_permissions(&etcd, Permissions::from_mode(0o755)).expect("it is ours");
-    contains(&place.typed(2, "make bench-cluster"), &["etcd is missing"]);
-    assert!(!place.root().join("target/debug").exists());
+    fs::set_permissions(&etcd, Permissions::from_mode(0o755)).expect("the test owns it");
+    contains(&workspace.run(2, "make bench-cluster"), &["etcd is missing"]);
+    assert!(!workspace.root().join("target/debug").exists());
 }
 
-/// Goal: `make lint-others` looks at the alternative implementations, not at the whole workspace. Method: a workspace with
-/// them is made, in which cargo is then called.
+/// `make lint-others` runs cargo in a copy of the workspace that contains the alternative
+/// solutions.
 #[test]
 fn other_solutions_are_checked_without_being_named() {
-    let place = Place::new();
-    contains(&place.typed(2, "make lint-others"), &["cargo fmt: not here"]);
+    let workspace = Workspace::new();
+    contains(&workspace.run(2, "make lint-others"), &["cargo fmt: not here"]);
     for solution in ["raft", "kvraft", "shardctrler", "shardkv"] {
         let copied = format!("cat target/with-labs/*/workspace/{solution}/src/lib.rs");
         assert_eq!(
-            place.typed(0, &copied),
-            place.typed(0, &format!("cat tests/solutions/classic-{solution}/src/lib.rs"))
+            workspace.run(0, &copied),
+            workspace.run(0, &format!("cat tests/solutions/classic-{solution}/src/lib.rs"))
         );
     }
 }
 
-/// A name with `stand-in` in it is not that name.
+/// A folder whose name contains `stand-in` is not mistaken for that shorthand.
 #[test]
 fn a_short_name_is_the_whole_name() {
-    let place = Place::new();
-    place.typed(0, "cp -RL tests/solutions/classic-raft 'my stand-in'");
-    place.typed(0, "make test-3A TEST=TestBasic3A RAFT='my stand-in'");
+    let workspace = Workspace::new();
+    workspace.run(0, "cp -RL tests/solutions/classic-raft 'my stand-in'");
+    workspace.run(0, "make test-3A TEST=TestBasic3A RAFT='my stand-in'");
 }
 
 #[test]
 fn events_are_kept_shown_and_drawn() {
-    let place = Place::new();
-    place.typed(2, "make test-sim TEST=TestFixtureCheck SEED=1 TRACE=ODD.jsonl");
-    contains(&place.typed(0, "make logs FILE=ODD.jsonl ARGS=--first-bad"), &["one is not two"]);
-    // Their reader may have enough.
-    let printed = place.typed(0, "{ make logs FILE=ODD.jsonl; echo \"ended with $?\" >&2; } | :");
+    let workspace = Workspace::new();
+    workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 TRACE=ODD.jsonl");
+    contains(&workspace.run(0, "make logs FILE=ODD.jsonl ARGS=--first-bad"), &["one is not two"]);
+    // A reader that closes the pipe early is not an error.
+    let printed = workspace.run(0, "{ make logs FILE=ODD.jsonl; echo \"ended with $?\" >&2; } | :");
     contains(&printed, &["ended with 0"]);
-    contains(&place.typed(0, "make view FILE=ODD.jsonl OUT=ODD.html"), &[&format!("{ODD}.html")]);
-    contains(&place.typed(0, "make view FILE=ODD.jsonl"), &[ODD]);
-    let page = fs::read_to_string(place.root().join(format!("{ODD}.html"))).expect("it is drawn");
+    contains(&workspace.run(0, "make view FILE=ODD.jsonl OUT=ODD.html"), &[&format!("{ODD}.html")]);
+    contains(&workspace.run(0, "make view FILE=ODD.jsonl"), &[ODD]);
+    let page =
+        fs::read_to_string(workspace.root().join(format!("{ODD}.html"))).expect("it is drawn");
     assert!(page.starts_with("<!DOCTYPE html>"));
-    let shown = place.typed(0, "make scenario NAME=two-leaders OUT=ODD.html");
+    let shown = workspace.run(0, "make scenario NAME=two-leaders OUT=ODD.html");
     contains(&shown, &["Answer: "]);
 }
 
 #[test]
 fn words_are_counted() {
-    let place = Place::new();
-    place.typed(0, "mkdir ODD && echo 'to be or not to be' > ODD/ODD.txt");
-    contains(&place.typed(0, "make wc CORPUS=ODD"), &["be 2"]);
+    let workspace = Workspace::new();
+    workspace.run(0, "mkdir ODD && echo 'to be or not to be' > ODD/ODD.txt");
+    contains(&workspace.run(0, "make wc CORPUS=ODD"), &["be 2"]);
 }
 
 #[test]
-fn a_submission_is_looked_at_where_it_is() {
-    let place = Place::new();
-    place.typed(0, "mkdir -p ODD/raft/src");
-    let shown = place.typed(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");
+fn paths_of_submissions_reach_the_grader() {
+    let workspace = Workspace::new();
+    workspace.run(0, "mkdir -p ODD/raft/src");
+    let shown = workspace.run(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");
     contains(&shown, &[&format!("{ODD}.toml")]);
-    let shown = place.typed(2, "make grade-all SUBMISSIONS=ODD OUT=ODD/out");
-    contains(&shown, &["is inside of the submissions", ODD]);
+    let shown = workspace.run(2, "make grade-all SUBMISSIONS=ODD OUT=ODD/out");
+    contains(&shown, &["is inside the submissions", ODD]);
 }
 
 #[test]
-fn programs_may_stand_elsewhere() {
-    let place = Place::new();
+fn the_target_folder_may_be_anywhere() {
+    let workspace = Workspace::new();
     for folder in [ODD, "./ünder/../bi lt"] {
-        let shown = place.typed_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
+        let shown = workspace.run_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
         contains(&shown, &["PASS"]);
-        assert!(place.root().join(folder).join("debug/lab").is_file());
-        // It finds the tests that are there, and builds no others.
-        place.typed_with(
+        assert!(workspace.root().join(folder).join("debug/lab").is_file());
+        // `make doctor` uses the suites that exist, and builds no others.
+        workspace.run_with(
             0,
             "make test-2A SEED=1 TEST=TestInitialElection2A",
             &[("CARGO_TARGET_DIR", folder)],
         );
-        let ground = place.root().join(folder).join("debug/ground-suite");
+        let ground = workspace.root().join(folder).join("debug/ground-suite");
         fs::remove_file(&ground).expect("it was built");
-        place.typed_with(0, "make doctor || true", &[("CARGO_TARGET_DIR", folder)]);
+        workspace.run_with(0, "make doctor || true", &[("CARGO_TARGET_DIR", folder)]);
         assert!(!ground.exists(), "doctor built another suite");
     }
 }

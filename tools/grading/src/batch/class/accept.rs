@@ -3,6 +3,7 @@
 
 use std::{fs, io, path::PathBuf};
 
+use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use itertools::Itertools;
 use plain_text::Encoding;
@@ -10,38 +11,40 @@ use runner::{exit::PASSED, output::line, select::most_alike};
 
 use super::{
     Student, join,
-    list::{self, BYTES_MAX, Column, List, Row, about, number_of},
-    refuse_results,
+    list::{self, BYTES_MAX, Column, List, Row, about, parse_number},
+    reject_results_table,
 };
 use crate::{
-    files, refuse,
-    text::{no_formula, points},
+    files,
+    text::{escape_formula, points},
+    usage_error,
 };
 
 /// Help text shown below the options.
 pub const HELP: &str = "\
-Writes the points and the reason into the row of this student, and leaves all else in the list as it is:
+Writes the points and the reason into the student's row. Nothing else in the list changes.
 
   lab grade-accept --class list.csv 'Ada Lovelace' 28 'test 2C accepted at home'
 
-Then repeat the call of `lab grade-all`: it grades nothing again, and puts them into the tables and on the student's page.
+Then run `lab grade-all` again. It updates the tables and the student's page without regrading.
 
 Exit codes:
-  0  it is in the list
-  2  wrong usage: nobody or several are called so, no points, no reason, a list that cannot be read or written";
+  0  the list was updated
+  2  usage error: no student or several students match, the points or the reason are missing, or
+     the list cannot be read or written";
 
 /// `lab grade-accept`.
 #[derive(Args)]
 pub struct Options {
-    /// The list of the class, as for `lab grade-all`
+    /// The class list, as for `lab grade-all`
     #[arg(long, value_name = "FILE")]
     class: PathBuf,
-    /// The whole name, the number or the e-mail, as in the list
+    /// The student's full name, number or e-mail address, as in the list
     student: String,
-    /// Points in the place of the tests'
-    #[arg(value_parser = |text: &str| number_of(text, "points"))]
+    /// The points that replace those from the tests
+    #[arg(value_parser = |text: &str| parse_number(text, "points"))]
     points: f64,
-    /// Why; the student reads it
+    /// The reason, which is shown to the student
     reason: String,
 }
 
@@ -50,18 +53,18 @@ pub struct Options {
 /// # Errors
 /// If standard output is closed.
 pub fn accept(options: &Options) -> io::Result<u8> {
-    enter(options).map_or_else(refuse, |done| line(&done).map(|()| PASSED))
+    enter(options).map_or_else(usage_error, |done| line(&done).map(|()| PASSED))
 }
 
 /// Updates the class list and returns the message to print.
-fn enter(options: &Options) -> Result<String, String> {
+fn enter(options: &Options) -> Result<String> {
     let Options { class, student, points: given, reason } = options;
     let reason = reason.trim();
     if reason.is_empty() {
-        return Err("points that are given by hand need a reason".to_owned());
+        bail!("points that are set manually need a reason");
     }
-    refuse_results(class)?;
-    let wrong = |why: &dyn std::fmt::Display| about(class, why);
+    reject_results_table(class)?;
+    let wrong = |why: &dyn std::fmt::Display| anyhow!(about(class, why));
     // This read only enforces the size limit. The raw bytes are read next, so that the list is
     // written back with its original line endings.
     plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
@@ -79,11 +82,11 @@ fn enter(options: &Options) -> Result<String, String> {
     files::rewrite(class, &[&bytes[..mark], &changed].concat()).map_err(|error| wrong(&error))?;
     let student = &list.students[index];
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
-        format!(" (in the place of {}: {reason})", points(*before))
+        format!(" (instead of {}: {reason})", points(*before))
     });
     Ok(format!(
         "{}: {} points: {reason}{before}\n\
-         repeat the call of `lab grade-all`, which puts them into the tables and on the student's page",
+         run `lab grade-all` again to update the tables and the student's page",
         student.called(),
         points(*given)
     ))
@@ -91,14 +94,14 @@ fn enter(options: &Options) -> Result<String, String> {
 
 /// Returns the index of the student that `called` identifies, or an error unless exactly one
 /// matches.
-fn only(text: &str, list: &List, called: &str) -> Result<usize, String> {
+fn only(text: &str, list: &List, called: &str) -> Result<usize> {
     let students = &list.students;
     match join::called(students, called).as_slice() {
         [only] => Ok(*only),
         [] => {
             let nearest = most_alike(students.iter().map(Student::called), called);
             let hint = nearest.map_or_else(String::new, |name| format!("; did you mean {name}?"));
-            Err(format!("nobody is called {called}{hint}"))
+            Err(anyhow!("no student is called {called}{hint}"))
         }
         several => {
             let named = |&index: &usize| {
@@ -110,7 +113,7 @@ fn only(text: &str, list: &List, called: &str) -> Result<usize, String> {
                 format!("{known} (line {})", list.rows[index + 1].line(text))
             };
             let all = several.iter().map(named).join(" or ");
-            Err(format!("{called} could be {all}; say the number or the e-mail"))
+            Err(anyhow!("{called} could be {all}; give the number or the e-mail address"))
         }
     }
 }
@@ -123,7 +126,7 @@ fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -
     let points = points.to_string().replace('.', if separator == ";" { "," } else { "." });
     let mut rows = list.rows.iter().map(|row| as_written(text, row, &separator)).collect_vec();
     for (column, heading, value) in
-        [(Column::Points, "points", points), (Column::Reason, "reason", no_formula(reason))]
+        [(Column::Points, "points", points), (Column::Reason, "reason", escape_formula(reason))]
     {
         let index = list.index(column).unwrap_or_else(|| {
             let width = rows.iter().map(Vec::len).max().unwrap_or_default();
@@ -169,7 +172,7 @@ mod tests {
         student: &str,
         points: f64,
         reason: &str,
-    ) -> (Result<String, String>, Vec<u8>) {
+    ) -> (Result<String>, Vec<u8>) {
         let folder = tempfile::tempdir().expect("a folder");
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
@@ -195,11 +198,7 @@ mod tests {
             let (printed, changed) = accepted(list.as_bytes(), student, 9.5, " 2B; at \"home\" ");
             let printed = printed.expect(student);
             assert_eq!(String::from_utf8_lossy(&changed), list.replace(old, new), "{printed}");
-            assert_eq!(
-                printed.contains("in the place of 7: ill"),
-                student == "Byron, Ada",
-                "{printed}"
-            );
+            assert_eq!(printed.contains("instead of 7: ill"), student == "Byron, Ada", "{printed}");
         }
         let wide = |text: &str| -> Vec<u8> {
             format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect()
@@ -233,22 +232,22 @@ mod tests {
             (
                 "jan novak",
                 "ill",
-                "jan novak could be Jan Novak, 100, jn1@x.edu (line 2) or Jan Novak, 200 (line 3); say the number",
+                "jan novak could be Jan Novak, 100, jn1@x.edu (line 2) or Jan Novak, 200 (line 3); give the number",
             ),
-            ("Ada", "ill", "nobody is called Ada; did you mean Ada Byron?"),
-            ("Mallory", "ill", "nobody is called Mallory"),
-            ("???", "ill", "nobody is called ???"),
+            ("Ada", "ill", "no student is called Ada; did you mean Ada Byron?"),
+            ("Mallory", "ill", "no student is called Mallory"),
+            ("???", "ill", "no student is called ???"),
             ("Ada Byron", " ", "need a reason"),
         ] {
             let (printed, after) = accepted(list.as_bytes(), student, 3.0, reason);
-            let why = printed.expect_err(student);
+            let why = printed.expect_err(student).to_string();
             assert!(why.contains(part), "`{part}` is missing in {why}");
             assert_eq!(after, list.as_bytes());
         }
         assert!(
             accepted(b"name\nZo\xEB\n", "Zoe", 1.0, "ill")
                 .0
-                .is_err_and(|why| why.contains("UTF-8"))
+                .is_err_and(|why| why.to_string().contains("UTF-8"))
         );
     }
 }

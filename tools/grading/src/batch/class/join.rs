@@ -12,7 +12,7 @@ use crate::submission::archive;
 type Join = (Vec<Vec<usize>>, Vec<(usize, String)>);
 
 /// A student's identifiers, split into words that can be searched for in a submission's name.
-struct Marks {
+struct Identifiers {
     submission: Vec<String>,
     name: Vec<String>,
     number: Vec<String>,
@@ -23,7 +23,7 @@ struct Marks {
     account: Vec<String>,
 }
 
-impl Marks {
+impl Identifiers {
     fn new(student: &Student) -> Self {
         let submission = archive::stem(&student.submission).unwrap_or(&student.submission);
         Self {
@@ -40,32 +40,34 @@ impl Marks {
 /// Matches submissions to students without guessing. A submission that could belong to several
 /// students stays unmatched until the list assigns it.
 pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
-    let marks: Vec<Marks> = students.iter().map(Marks::new).collect();
-    let (mut of, mut strangers) = (vec![Vec::new(); students.len()], Vec::new());
+    let marks: Vec<Identifiers> = students.iter().map(Identifiers::new).collect();
+    let (mut of, mut unmatched) = (vec![Vec::new(); students.len()], Vec::new());
     for (place, name) in submissions.iter().enumerate() {
         let name = words(name);
         let named = places(&marks, |marks| !name.is_empty() && marks.submission == name);
         match owners(&marks, &name).as_slice() {
             _ if !named.is_empty() => named.iter().for_each(|&student| of[student].push(place)),
             [only] => of[*only].push(place),
-            [] => strangers
-                .push((place, "nobody on the list has this name, number or address".to_owned())),
+            [] => unmatched.push((
+                place,
+                "nobody on the list has this name, number or e-mail address".to_owned(),
+            )),
             several => {
                 let names = several.iter().map(|&student| students[student].called()).join(" or ");
-                strangers.push((place, format!("it could be the work of {names}")));
+                unmatched.push((place, format!("it could be the work of {names}")));
             }
         }
     }
-    (of, strangers)
+    (of, unmatched)
 }
 
 /// Returns all students that `by` could identify. It may be a full name in any order, a student
 /// number, an e-mail address, or the part before the `@`.
 pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
-    let (marks, by): (Vec<Marks>, _) =
-        (students.iter().map(Marks::new).collect(), words(&number::plain(by)));
+    let (marks, by): (Vec<Identifiers>, _) =
+        (students.iter().map(Identifiers::new).collect(), words(&number::plain(by)));
     let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
-    let is_meant = |one: &Marks| {
+    let is_meant = |one: &Identifiers| {
         [&one.number, &one.ungrouped, &one.email, &one.account].contains(&&by) || is_name(&one.name)
     };
     if by.is_empty() { Vec::new() } else { places(&marks, is_meant) }
@@ -73,9 +75,9 @@ pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
 
 /// Returns all students who could own a submission with this name, except those to whom the list
 /// assigns another submission.
-fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
-    let free = |one: &Marks| one.submission.is_empty();
-    let has_mark = |one: &Marks| {
+fn owners(marks: &[Identifiers], submission: &[String]) -> Vec<usize> {
+    let free = |one: &Identifiers| one.submission.is_empty();
+    let has_mark = |one: &Identifiers| {
         [&one.number, &one.ungrouped, &one.email].iter().any(|mark| is_in(mark, submission))
     };
     let by_mark = places(marks, |one| free(one) && has_mark(one));
@@ -96,7 +98,7 @@ fn owners(marks: &[Marks], submission: &[String]) -> Vec<usize> {
     }
 }
 
-fn places(marks: &[Marks], is_meant: impl Fn(&Marks) -> bool) -> Vec<usize> {
+fn places(marks: &[Identifiers], is_meant: impl Fn(&Identifiers) -> bool) -> Vec<usize> {
     marks.iter().positions(is_meant).collect()
 }
 
@@ -174,8 +176,8 @@ mod tests {
             ("Ada Byron_6000", 4),
             ("Group 000", 6),
         ] {
-            let (of, strangers) = join(&class(), &[submission]);
-            assert_eq!(strangers, [], "{submission}");
+            let (of, unmatched) = join(&class(), &[submission]);
+            assert_eq!(unmatched, [], "{submission}");
             let owners: Vec<usize> = (0..7).filter(|&place| !of[place].is_empty()).collect();
             assert_eq!(owners, [owner], "{submission}");
         }
@@ -184,7 +186,7 @@ mod tests {
     /// Goal: no student gets another's points. Method: try two students with the same name, a
     /// platform ID that equals a student's number, and a person who is not on the list.
     #[test]
-    fn what_is_not_certain_is_left_to_staff() {
+    fn ambiguous_submissions_stay_unmatched() {
         for (submission, part) in [
             ("Jan Novak_9", "could be the work of Jan Novak or Jan Novak"),
             ("=Eve_100_assignsubmission_file_", "could be the work of =Eve or Jan Novak"),
@@ -192,10 +194,10 @@ mod tests {
             ("Group 001", "nobody on the list"),
             ("???", "nobody on the list"),
         ] {
-            let (of, strangers) = join(&class(), &[submission]);
+            let (of, unmatched) = join(&class(), &[submission]);
             assert!(
-                strangers.len() == 1 && strangers[0].1.contains(part),
-                "{submission}: {strangers:?}"
+                unmatched.len() == 1 && unmatched[0].1.contains(part),
+                "{submission}: {unmatched:?}"
             );
             assert!(of.iter().all(Vec::is_empty), "{submission}");
         }
@@ -215,12 +217,12 @@ mod tests {
         for place in [0, 2] {
             class[place].submission = "Team 7.zip".to_owned();
         }
-        let (of, strangers) = join(&class, &["Team 7", "Zoë Müller_1", "Jan Novak_3"]);
+        let (of, unmatched) = join(&class, &["Team 7", "Zoë Müller_1", "Jan Novak_3"]);
         assert_eq!([&of[0], &of[2], &of[3]], [&vec![0], &vec![0], &vec![2]]);
         assert_eq!(
-            strangers.len(),
+            unmatched.len(),
             1,
-            "a member of a team has handed in nothing else: {strangers:?}"
+            "a member of a team has handed in nothing else: {unmatched:?}"
         );
     }
 }

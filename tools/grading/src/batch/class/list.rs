@@ -3,6 +3,7 @@
 
 use std::{ops::Range, path::Path};
 
+use anyhow::{Context, Result, anyhow, bail};
 use itertools::Itertools;
 use runner::output::note;
 
@@ -138,9 +139,10 @@ fn value(cell: &str) -> &str {
 }
 
 /// Reads the students of a list. An error says what is wrong with it, and in which line.
-pub(super) fn read(file: &Path) -> Result<Vec<Student>, String> {
-    let text = plain_text::read(file, BYTES_MAX).map_err(|error| about(file, &error))?;
-    let List { students, rows, has_title, .. } = parse(&text).map_err(|why| about(file, &why))?;
+pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
+    let text = plain_text::read(file, BYTES_MAX).map_err(|error| anyhow!(about(file, &error)))?;
+    let List { students, rows, has_title, .. } =
+        parse(&text).map_err(|why| anyhow!(about(file, &why)))?;
     if has_title {
         let line = rows[0].line(&text);
         note(&about(
@@ -170,7 +172,7 @@ pub(super) fn about(file: &Path, what: &dyn std::fmt::Display) -> String {
 }
 
 /// Reads the text of a list, with the separator that gives the most known headings.
-pub(super) fn parse(text: &str) -> Result<List, String> {
+pub(super) fn parse(text: &str) -> Result<List> {
     let readings = SEPARATORS.into_iter().map(|separator| {
         let rows = rows(text, separator);
         (separator, count_title_rows(&rows), rows)
@@ -179,8 +181,8 @@ pub(super) fn parse(text: &str) -> Result<List, String> {
         .max_by_key(|(_, title_rows, rows)| rows.get(*title_rows).map_or(0, Row::known_headings))
         .unwrap_or_default();
     rows.drain(..title_rows);
-    let at = |row: &Row, why: String| format!("line {}: {why}", row.line(text));
-    let first = rows.first().ok_or("the list is empty")?;
+    let at = |row: &Row, why: anyhow::Error| anyhow!("line {}: {why}", row.line(text));
+    let first = rows.first().context("the list is empty")?;
     let columns = columns(&first.values().collect_vec()).map_err(|why| at(first, why))?;
     let mut list =
         List { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
@@ -189,7 +191,7 @@ pub(super) fn parse(text: &str) -> Result<List, String> {
         .map(|row| student(&list, row).map_err(|why| at(row, why)))
         .try_collect()?;
     if list.students.is_empty() {
-        Err("there is nobody below the headings".to_owned())
+        Err(anyhow!("there are no students below the headings"))
     } else {
         Ok(list)
     }
@@ -244,7 +246,7 @@ fn is_heading(cell: &str) -> bool {
 }
 
 /// Returns the index of each recognized column.
-fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
+fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
     let mut columns = Vec::new();
     for (column, names) in HEADINGS {
         let mut found = names
@@ -252,7 +254,7 @@ fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
             .map(|name| heads.iter().positions(|head| letters(head) == *name).collect_vec());
         match found.find(|indexes| !indexes.is_empty()).as_deref() {
             Some([only]) => columns.push((column, *only)),
-            Some([first, ..]) => return Err(format!("two columns are called {}", heads[*first])),
+            Some([first, ..]) => return Err(anyhow!("two columns are called {}", heads[*first])),
             _ => {}
         }
     }
@@ -260,10 +262,10 @@ fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>, String> {
         return Ok(columns);
     }
     let heads = heads.iter().filter(|head| !head.is_empty()).join(", ");
-    Err(format!("there must be a column name, number or e-mail; the headings are: {heads}"))
+    Err(anyhow!("there must be a column name, number or e-mail; the headings are: {heads}"))
 }
 
-fn student(list: &List, row: &Row) -> Result<Student, String> {
+fn student(list: &List, row: &Row) -> Result<Student> {
     let cell = |column| list.index(column).and_then(|index| row.cells.get(index)).map_or("", value);
     let name = match cell(Column::Name) {
         "" => format!("{} {}", cell(Column::First), cell(Column::Last)).trim().to_owned(),
@@ -271,16 +273,14 @@ fn student(list: &List, row: &Row) -> Result<Student, String> {
     };
     let (number, email) = (number::plain(cell(Column::Number)), cell(Column::Email).to_owned());
     if name.is_empty() && number.is_empty() && email.is_empty() {
-        return Err("nobody is named here".to_owned());
+        bail!("this row has no name, number or e-mail address");
     }
     let corrected = match (cell(Column::Points), cell(Column::Reason)) {
         ("", _) => None,
         (_, "") => {
-            return Err(
-                "points that are corrected by hand need a reason, in the column reason".into()
-            );
+            bail!("points that are corrected by hand need a reason, in the column reason");
         }
-        (points, reason) => Some((number_of(points, "points")?, reason.to_owned())),
+        (points, reason) => Some((parse_number(points, "points")?, reason.to_owned())),
     };
     Ok(Student {
         name,
@@ -293,27 +293,27 @@ fn student(list: &List, row: &Row) -> Result<Student, String> {
     })
 }
 
-fn days(cell: &str, what: &str) -> Result<u32, String> {
-    let days = if cell.is_empty() { 0.0 } else { number_of(cell, what)? };
+fn days(cell: &str, what: &str) -> Result<u32> {
+    let days = if cell.is_empty() { 0.0 } else { parse_number(cell, what)? };
     if days.fract() == 0.0 && days <= 366.0 {
         return Ok(days as u32);
     }
-    Err(format!("{what}: {cell} is no whole number of days"))
+    Err(anyhow!("{what}: {cell} is not a whole number of days"))
 }
 
 /// Parses a non-negative number. The decimal separator may be a point or a comma, depending on the
 /// spreadsheet's language.
-pub(super) fn number_of(cell: &str, what: &str) -> Result<f64, String> {
+pub(super) fn parse_number(cell: &str, what: &str) -> Result<f64> {
     let number = cell.replace(',', ".").parse::<f64>().ok();
     let number = number.filter(|number| number.is_finite() && *number >= 0.0);
-    number.ok_or_else(|| format!("{what}: {cell} is no number from 0 on"))
+    number.ok_or_else(|| anyhow!("{what}: {cell} is not a number of 0 or more"))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn read_bytes(bytes: &[u8]) -> Result<Vec<Student>, String> {
+    fn read_bytes(bytes: &[u8]) -> Result<Vec<Student>> {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join("class.csv");
         std::fs::write(&file, bytes).expect("written");
@@ -333,14 +333,19 @@ mod tests {
     /// Goal: a list can be read however a spreadsheet saves it. Method: write the same two students
     /// with every separator, encoding and column order.
     #[test]
-    fn however_it_is_saved_it_is_the_same_list() {
+    fn every_file_format_gives_the_same_list() {
         let comma = "\u{feff}\r\nE-Mail,NAME,Number\r\nzoe@x.edu,\"Zoë, the second\",0042\r\n,,\r\neve@x.edu,=Eve,7\r\n,,\r\n";
         let semicolon = "sep=;\nnumber;Name;e-mail;\n\"=\"\"0042\"\"\";Zoë, the second;zoe@x.edu;\n7;'=Eve;eve@x.edu;\n;;;\n";
         let tab = "Student name\tE-mail address\tStudent Number\rZoë, the second\tzoe@x.edu\t0042\r=Eve\teve@x.edu\t7";
         let wide: Vec<u8> =
             format!("\u{feff}{tab}").encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [comma.as_bytes(), semicolon.as_bytes(), tab.as_bytes(), &wide] {
-            assert_eq!(read_bytes(bytes), Ok(expected()), "{}", String::from_utf8_lossy(bytes));
+            assert_eq!(
+                read_bytes(bytes).ok(),
+                Some(expected()),
+                "{}",
+                String::from_utf8_lossy(bytes)
+            );
         }
     }
 
@@ -353,7 +358,11 @@ mod tests {
             "Student\n",
             "Name:;Distributed Systems;Room 3\n",
         ] {
-            assert_eq!(read_bytes(format!("{title}{list}").as_bytes()), Ok(expected()), "{title}");
+            assert_eq!(
+                read_bytes(format!("{title}{list}").as_bytes()).ok(),
+                Some(expected()),
+                "{title}"
+            );
         }
     }
 
@@ -370,24 +379,24 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_named_with_its_line() {
+    fn errors_name_their_line() {
         for (list, part) in [
             ("", "the list is empty"),
-            ("name\n", "nobody below the headings"),
+            ("name\n", "no students below the headings"),
             (
                 "group,room\n3,E51\n",
                 "line 1: there must be a column name, number or e-mail; the headings are: group, room",
             ),
             ("name,Name\na,b\n", "line 1: two columns are called name"),
-            ("name,late\nada,-1\n", "line 2: late days: -1 is no number"),
-            ("name,late\n\n\nada,1.5\n", "line 4: late days: 1.5 is no whole number of days"),
-            ("name,late\r\"a\r\nb\",1\r\n,\rada,x", "line 5: late days: x is no number"),
+            ("name,late\nada,-1\n", "line 2: late days: -1 is not a number"),
+            ("name,late\n\n\nada,1.5\n", "line 4: late days: 1.5 is not a whole number of days"),
+            ("name,late\r\"a\r\nb\",1\r\n,\rada,x", "line 5: late days: x is not a number"),
             ("name,points\nada,30\n", "line 2: points that are corrected by hand need a reason"),
-            ("name,points,reason\nada,many,why\n", "line 2: points: many is no number"),
-            ("Title\nname,late\nada,x\n", "line 3: late days: x is no number"),
-            ("name,late\n,3\n", "line 2: nobody is named here"),
+            ("name,points,reason\nada,many,why\n", "line 2: points: many is not a number"),
+            ("Title\nname,late\nada,x\n", "line 3: late days: x is not a number"),
+            ("name,late\n,3\n", "line 2: this row has no name, number or e-mail address"),
         ] {
-            let why = read_bytes(list.as_bytes()).expect_err(list);
+            let why = read_bytes(list.as_bytes()).expect_err(list).to_string();
             assert!(
                 why.starts_with("--class ") && why.contains(part),
                 "`{part}` is missing in {why}"
@@ -395,6 +404,7 @@ mod tests {
         }
         assert!(
             read_bytes(b"name\nZo\xEB\n")
+                .map_err(|error| error.to_string())
                 .is_err_and(|why| why.contains("line 2") && why.contains("UTF-8"))
         );
     }

@@ -22,6 +22,7 @@ mod standing;
 use std::path::Path;
 
 pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, accept};
+use anyhow::{Result, bail};
 use itertools::Itertools;
 use list::Student;
 pub(super) use notices::NAMED_MAX;
@@ -34,13 +35,13 @@ pub(super) const RESULTS: [&str; 2] = ["grades.xlsx", "grades.csv"];
 
 /// Rejects a results table that is passed as the class list. The two look alike, but every
 /// invocation of `lab grade-all` overwrites the results.
-fn refuse_results(file: &Path) -> Result<(), String> {
+fn reject_results_table(file: &Path) -> Result<()> {
     let place = file.canonicalize().unwrap_or_default();
     let is_named_so = RESULTS.iter().any(|name| place.ends_with(name));
     if is_named_so && place.with_file_name("graded").is_dir() {
-        return Err(list::about(
+        bail!(list::about(
             file,
-            &"results, which each call writes again; give the list of the class",
+            &"this file has results, which lab grade-all overwrites; give the class list instead",
         ));
     }
     Ok(())
@@ -50,9 +51,9 @@ fn refuse_results(file: &Path) -> Result<(), String> {
 pub(super) struct Class {
     students: Vec<Student>,
     /// The indexes of each student's submissions.
-    of: Vec<Vec<usize>>,
+    submissions_of: Vec<Vec<usize>>,
     /// Indexes of submissions without a student, with the reason.
-    strangers: Vec<(usize, String)>,
+    unmatched: Vec<(usize, String)>,
     /// The penalty per late day, as a percentage of the points.
     late_percent: f64,
 }
@@ -61,16 +62,12 @@ impl Class {
     /// Reads the list and matches the submissions to its students by their names.
     ///
     /// # Errors
-    /// Returns a message that says what is wrong with the list, and in which line.
-    pub(super) fn read(
-        file: &Path,
-        submissions: &[&str],
-        late_percent: f64,
-    ) -> Result<Self, String> {
-        refuse_results(file)?;
+    /// Fails if the list is invalid. The message gives the line.
+    pub(super) fn read(file: &Path, submissions: &[&str], late_percent: f64) -> Result<Self> {
+        reject_results_table(file)?;
         let students = list::read(file)?;
-        let (of, strangers) = join::join(&students, submissions);
-        Ok(Self { students, of, strangers, late_percent })
+        let (submissions_of, unmatched) = join::join(&students, submissions);
+        Ok(Self { students, submissions_of, unmatched, late_percent })
     }
 
     /// The number of students.
@@ -86,12 +83,14 @@ impl Class {
     /// Returns the standings of the students who handed in this submission and no other. There are
     /// several if they worked as a team.
     pub(super) fn standings(&self, submission: usize, rows: &[Row]) -> Vec<Standing> {
-        let students = self.of.iter().positions(|submissions| *submissions == [submission]);
+        let students =
+            self.submissions_of.iter().positions(|submissions| *submissions == [submission]);
         students.map(|student| self.entry(student, rows).standing).collect()
     }
 
     fn entry<'a>(&'a self, student: usize, rows: &'a [Row]) -> Entry<'a> {
-        let rows: Vec<&Row> = self.of[student].iter().map(|&index| &rows[index]).collect();
+        let rows: Vec<&Row> =
+            self.submissions_of[student].iter().map(|&index| &rows[index]).collect();
         let (student, tests) =
             (&self.students[student], only_graded(&rows).map(|row| row.totals.points));
         Entry { student, rows, standing: Standing::new(student, tests, self.late_percent) }

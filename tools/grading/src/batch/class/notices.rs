@@ -15,12 +15,12 @@ impl Class {
         let entries = self.entries(rows);
         let all =
             |notice: fn(&Entry<'_>) -> Option<String>| entries.iter().filter_map(notice).collect();
-        let strangers =
-            self.strangers.iter().map(|(index, why)| format!("{} ({why})", rows[*index].name));
+        let unmatched =
+            self.unmatched.iter().map(|(index, why)| format!("{} ({why})", rows[*index].name));
         [
             ("nothing handed in", all(|one| one.rows.is_empty().then(|| address(one.student)))),
             ("handed in more than once", all(several)),
-            ("submissions without a student", strangers.collect()),
+            ("submissions without a student", unmatched.collect()),
             ("late", all(late)),
             ("corrected by hand", all(corrected)),
         ]
@@ -47,20 +47,20 @@ fn address(student: &Student) -> String {
 }
 
 fn several(one: &Entry<'_>) -> Option<String> {
-    let fix = "name one of them in the list's column submission";
+    let fix = "enter one of them in the class list's column `submission`";
     (one.rows.len() > 1).then(|| format!("{} ({}; {fix})", one.standing.name, one.submissions()))
 }
 
 fn late(Entry { standing: one, .. }: &Entry<'_>) -> Option<String> {
     (one.late > 0)
-        .then(|| format!("{}: {}, {} of them granted", one.name, days(one.late), one.granted))
+        .then(|| format!("{}: {}, {} of them excused", one.name, days(one.late), one.granted))
 }
 
 fn corrected(one: &Entry<'_>) -> Option<String> {
     let (corrected, reason) = one.student.corrected.as_ref()?;
     let by_tests = one.standing.tests.map_or("nothing".to_owned(), points);
     Some(format!(
-        "{}: {} points, by the tests {by_tests}: {reason}",
+        "{}: {} points (the tests gave {by_tests}): {reason}",
         one.standing.name,
         points(*corrected)
     ))

@@ -8,22 +8,22 @@ const LIST: &str = "\u{feff}Name;Number;E-Mail;Late days;Extension;Points;Reason
     Ada Lovelace;0042;ada@x.edu;3;1;;\r\n=Eve;7;eve@x.edu;;;;\r\nBob Brown;8;bob@x.edu;;;;\r\n;;;;;;\r\n";
 
 /// Sets up a class of three, one of whom handed in nothing, and a submission from an outsider.
-fn class() -> (Stage, Options) {
-    let stage = Stage::new(&["Ada Lovelace_77_assignsubmission_file_", "=Eve", "mallory"]);
+fn class() -> (Fixture, Options) {
+    let stage = Fixture::new(&["Ada Lovelace_77_assignsubmission_file_", "=Eve", "mallory"]);
     fs::write(stage.path("policy.toml"), "[late]\npercent = 10\n").expect("written");
     fs::write(stage.path("list.csv"), LIST).expect("written");
     let options = Options { class: Some(stage.path("list.csv")), ..stage.options("1/1") };
     (stage, options)
 }
 
-fn graded(stage: &Stage, options: &Options) -> Vec<String> {
+fn graded(stage: &Fixture, options: &Options) -> Vec<String> {
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
     assert_eq!(grade_all_with(options, &command, None).expect("it can be written"), PASSED);
     stage.called()
 }
 
 /// The cell of a student, by its heading.
-fn cell(stage: &Stage, name: &str, heading: &str) -> String {
+fn cell(stage: &Fixture, name: &str, heading: &str) -> String {
     let mut table = csv::Reader::from_path(stage.path("out/grades.csv")).expect("a table");
     let place = table
         .headers()
@@ -36,7 +36,7 @@ fn cell(stage: &Stage, name: &str, heading: &str) -> String {
         .to_owned()
 }
 
-fn file_in_workbook(stage: &Stage, name: &str) -> String {
+fn file_in_workbook(stage: &Fixture, name: &str) -> String {
     let file = fs::File::open(stage.path("out/grades.xlsx")).expect("a workbook");
     let mut text = String::new();
     let mut workbook = zip::ZipArchive::new(file).expect("a workbook is a zip archive");
@@ -60,7 +60,7 @@ fn a_class_is_joined_with_its_submissions() {
     for part in [
         "<li>Bob Brown &lt;bob@x.edu&gt;</li>",
         "<li>mallory (nobody on the list",
-        "<li>Ada Lovelace: 3 days, 1 of them granted</li>",
+        "<li>Ada Lovelace: 3 days, 1 of them excused</li>",
     ] {
         assert!(index.contains(part), "`{part}` is missing in\n{index}");
     }
@@ -108,9 +108,9 @@ fn corrections_survive_the_next_call() {
 }
 
 #[test]
-fn results_are_no_list() {
+fn results_are_refused_as_a_class_list() {
     let (stage, options) = class();
     graded(&stage, &options);
     let again = Options { class: Some(stage.path("out/grades.csv")), ..options };
-    assert!(Stage::complaint(&again).contains("results, which each call writes again"));
+    assert!(Fixture::complaint(&again).contains("results, which lab grade-all overwrites"));
 }

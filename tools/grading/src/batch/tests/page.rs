@@ -27,15 +27,15 @@ fn class(change: impl Fn(usize, &mut Grade)) -> String {
 #[test]
 fn a_class_that_is_alike_has_no_outliers() {
     let page = class(|number, grade| {
-        grade.notes.push(format!("raft/src/f{number}.rs: edited, ignored: ours is used"));
+        grade.notes.push(format!("raft/src/f{number}.rs: edited, but the original is used"));
         grade.version.tests = (number / 12).to_string();
     });
-    assert!(!page.contains("To look at"), "{page}");
+    assert!(!page.contains("Submissions to review"), "{page}");
     for part in [
         // 6.5 of 10.5 points: all in one bar.
         "<li>60 to 70 %<span style=\"width: 300px\"></span>13</li>",
         "<td>TestCount2B</td><td>2B</td><td>0</td><td>0</td><td>13</td><td>52.00</td>",
-        "2 versions of the tests have graded them (12 by 0, 1 by 1)",
+        "2 versions of the tests were used (12 by 0, 1 by 1)",
     ] {
         assert!(page.contains(part), "`{part}` is missing in\n{page}");
     }
@@ -53,9 +53,9 @@ fn an_outlier_is_named() {
             (grade.tests[0].status, grade.tests[0].points) = (Status::Failed, 0.0);
         }
     });
-    let expected = "<h2>To look at</h2><ul><li>&lt;i&gt;eve&lt;/i&gt;<ul>\
+    let expected = "<h2>Submissions to review</h2><ul><li>&lt;i&gt;eve&lt;/i&gt;<ul>\
                     <li>passed with 3 messages</li><li>edited &lt;script&gt;</li>\
-                    <li>far fewer points than the others</li><li>it took 500 s of processor time, far more than the others</li>\
+                    <li>far fewer points than the others</li><li>it took 500 s of CPU time, far more than the others</li>\
                     <li>fails TestInitialElection2A, which 12 of 13 pass</li></ul></li></ul>";
     assert!(
         page.contains(expected) && !page.contains('\u{202e}') && !page.contains("versions"),

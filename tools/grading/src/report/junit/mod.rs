@@ -9,7 +9,7 @@ use runner::failure;
 
 use super::describe;
 use crate::{
-    result::{Build, Grade, RunGrade, Status, TestGrade, says_nothing},
+    result::{Build, Grade, RunGrade, Status, TestGrade, is_inconclusive},
     text::first_line,
 };
 
@@ -104,7 +104,7 @@ fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
 
 /// Classifies a failure as a JUnit error if it is not the submission's fault.
 fn kind(failure: &Failure) -> NonSuccessKind {
-    if says_nothing(failure) { NonSuccessKind::Error } else { NonSuccessKind::Failure }
+    if is_inconclusive(failure) { NonSuccessKind::Error } else { NonSuccessKind::Failure }
 }
 
 /// Converts seconds to a duration. Invalid values, such as NaN, become zero.

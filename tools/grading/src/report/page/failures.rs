@@ -29,7 +29,7 @@ pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
         @if grade.tests.iter().any(|test| test.status != Status::Passed) { h2 { "Lost points" } }
         @for tests in cards(with(Status::Failed)) { (card(&tests, diagram(tests[0], out, &mut bytes_left))) }
         @if let Some(names) = names(Status::NotRun) { p { "Not run yet: " (names) "." } }
-        @if let Some(names) = names(Status::Ungraded) { p { "Not graded yet, and to be run again (" (fault) "): " (names) "." } }
+        @if let Some(names) = names(Status::Ungraded) { p { "These tests are not graded yet, and must be run again (" (fault) "): " (names) "." } }
     }
 }
 
@@ -71,11 +71,11 @@ fn card(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
             @if let Some(page) = diagram { iframe title="The servers over time" sandbox="allow-scripts" srcdoc=(page) {} }
             @if let Some((run, failure)) = shown(test) {
                 @if run.hidden {
-                    p { "The seed of this run is secret. Others may fail too; look for one: " code.command { "make soak-" (test.part) " TEST=" (test.name) } }
+                    p { "The seed of this run is hidden. To search for another seed that fails, run: " code.command { "make soak-" (test.part) " TEST=" (test.name) } }
                 } @else {
-                    p { "Do this run again at home: " code.command { (describe::replay(test, run)) } }
+                    p { "To replay this run: " code.command { (describe::replay(test, run)) } }
                 }
-                details { summary { "All that is known of this run" } pre { (describe::run(test, run, failure).trim_end()) } }
+                details { summary { "The full report of this run" } pre { (describe::run(test, run, failure).trim_end()) } }
             }
         }
     }
@@ -84,7 +84,7 @@ fn card(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
 fn heading(test: &TestGrade) -> Markup {
     let title = if test.title.is_empty() { &test.name } else { &test.title };
     let rule = match test.rule.as_str() {
-        "fraction" => "points by the share of runs that pass".to_owned(),
+        "fraction" => "points are proportional to the runs that pass".to_owned(),
         rule => format!("{rule} must pass"),
     };
     let runs = match (test.runs.len(), test.planned) {

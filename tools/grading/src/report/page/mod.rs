@@ -46,16 +46,16 @@ pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8
                 @for one in standings.iter().filter(|one| one.late > 0 || !one.reason.is_empty()) { (standing(one)) }
                 @match &grade.build {
                     Build::Done => {}
-                    Build::Unfinished => { p.standing { "It has not been built yet." } }
-                    Build::Refused(reason) => { h2 { "It could not be graded" } pre.rule { (reason.trim_end()) } }
-                    Build::Failed(errors) => { h2 { "It does not compile" } pre.rule { (errors.trim_end()) } }
+                    Build::Unfinished => { p.standing { "Your submission has not been built yet." } }
+                    Build::Refused(reason) => { h2 { "Your submission could not be graded" } pre.rule { (reason.trim_end()) } }
+                    Build::Failed(errors) => { h2 { "Your submission does not compile" } pre.rule { (errors.trim_end()) } }
                 }
                 (parts(&grade))
                 @if grade.build == Build::Done { (failures::section(&grade, out)) }
-                @if !grade.notes.is_empty() { h2 { "Good to know" } ul { @for note in &grade.notes { li { (note) } } } }
+                @if !grade.notes.is_empty() { h2 { "Notes" } ul { @for note in &grade.notes { li { (note) } } } }
                 footer {
-                    "Graded by version " (grade.version.tests) " of the tests and " (grade.version.policy)
-                    " of the rules. The same code gets the same points by them."
+                    "Graded with version " (grade.version.tests) " of the tests and version " (grade.version.policy)
+                    " of the policy. With these versions, the same code always gets the same points."
                 }
             }
         }
@@ -72,8 +72,8 @@ fn standing(one: &Standing) -> Markup {
             "."
             @if one.late > 0 {
                 " " (days(one.late)) " late"
-                @if one.granted > 0 { ", " (one.granted) " of them granted" }
-                ": " (points(one.late_points)) " points less."
+                @if one.granted > 0 { ", " (one.granted) " of them excused" }
+                ": " (points(one.late_points)) " points deducted."
             }
             @if !one.reason.is_empty() { " Corrected by the staff: " (clean(&one.reason)) "." }
         }

@@ -64,7 +64,7 @@ fn check_test(test: &Value) {
 /// Goal: Gradescope accepts the file. Method: check it strictly against the specification, treating
 /// unknown fields as errors.
 #[test]
-fn it_is_what_the_specification_says() {
+fn the_file_follows_the_specification() {
     for grade in examples() {
         let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
         let fields = known(&results, &TOP);
@@ -97,7 +97,7 @@ fn tests_are_numbered_within_their_parts() {
 }
 
 #[test]
-fn what_was_not_run_says_so() {
+fn tests_that_were_not_run_say_so() {
     let results: Value = serde_json::from_str(&report(&fresh(), "results.json")).expect("JSON");
     for test in results["tests"].as_array().expect("tests") {
         assert_eq!((&test["status"], &test["score"]), (&Value::from("failed"), &Value::from(0.0)));

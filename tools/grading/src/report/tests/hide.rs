@@ -51,7 +51,7 @@ fn no_report_has_control_characters() {
 
 /// Goal: the output of a restricted test reaches only Gradescope, which enforces visibility.
 #[test]
-fn what_is_for_staff_stays_there() {
+fn restricted_output_reaches_only_gradescope() {
     let mut grade = mixed();
     for test in &mut grade.tests {
         test.visibility = Visibility::Hidden;

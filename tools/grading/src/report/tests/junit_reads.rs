@@ -29,7 +29,7 @@ fn it_is_valid_by_the_schema() {
 
 /// Goal: a JUnit reader gets the right counts. Method: read the file back with nextest's crate.
 #[test]
-fn it_says_what_happened() {
+fn a_junit_reader_gets_the_right_counts() {
     let report = Report::deserialize_from_str(&report(&mixed(), "junit.xml")).expect("JUnit");
     assert_eq!((report.tests, report.failures, report.errors), (6, 2, 0));
     let suites: Vec<_> = report.test_suites.iter().map(|suite| suite.name.as_str()).collect();

@@ -26,7 +26,7 @@ fn a_lost_point_has_its_rule_and_its_command() {
     for part in [
         "<h1>3.83 <small>of 10.5 points</small></h1>",
         "<p class=\"rule\">no &lt;leader&gt; &amp; &quot;term&quot; at seed hidden seed\nsecond line",
-        "<code>TestBasicAgree2B</code>: 2 of 3 runs failed; points by the share of runs that pass",
+        "<code>TestBasicAgree2B</code>: 2 of 3 runs failed; points are proportional to the runs that pass",
         "make test-2B TEST=TestBasicAgree2B SEED=5</code>",
         "Not run yet: TestCount2B.",
         "the original was used</li>",
@@ -48,7 +48,7 @@ fn tests_that_failed_alike_share_a_card() {
 }
 
 #[test]
-fn what_the_machine_lacks_is_the_staffs_business() {
+fn students_are_not_told_of_missing_isolation() {
     let mut grade = mixed();
     grade.notes.push("isolation: no Landlock here".to_owned());
     for (name, bytes) in crate::report::for_students(&grade) {
@@ -64,7 +64,7 @@ fn points_that_are_not_the_tests_are_explained() {
     let corrected = Standing { reason: "accepted at home".to_owned(), ..standing(28.0) };
     let one = page(&mixed(), &[standing(18.0)], Path::new("/nowhere"));
     assert!(one.contains("<h1>18 <small>"), "{one}");
-    assert!(one.contains("<strong>Zoë &lt;b&gt;: 18 points</strong>; the tests gave 20. 2 days late, 1 of them granted: 2 points less."), "{one}");
+    assert!(one.contains("<strong>Zoë &lt;b&gt;: 18 points</strong>; the tests gave 20. 2 days late, 1 of them excused: 2 points deducted."), "{one}");
     let team = page(&mixed(), &[standing(18.0), corrected], Path::new("/nowhere"));
     assert!(
         team.contains("<h1>3.83 <small>")

@@ -56,7 +56,7 @@ failed: 2 of 3 runs failed (rule: fraction)
 
 /// Goal: a problem with the machine is never reported as a failure of the submission.
 #[test]
-fn what_is_ungraded_is_called_so_everywhere() {
+fn every_report_marks_ungraded_tests() {
     let (grade, says) = (ungraded(), "ungraded: the machine lacks open files: too many");
     for name in ["results.json", "junit.xml", "summary.md", "official.txt"] {
         assert!(report(&grade, name).contains("the machine lacks open files: too many"), "{name}");

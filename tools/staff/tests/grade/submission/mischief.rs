@@ -1,9 +1,10 @@
-//! All that the submissions of these tests do besides Raft. The rig lays this file into the reference's sources, which call
-//! [`begin`] whenever a server is made and [`start`] whenever a command comes in.
+//! The misbehaviour of the test submissions. The tests add this file to the reference's sources,
+//! which call [`begin`] whenever a server is created and [`start`] whenever a command arrives.
 //!
-//! One program that knows every trick is built once; each trick in a program of its own would be built thirty times. A run
-//! learns its trick from the file `order`, the name and a word about it, in the folder of books for Lab 1 (`CORPUS`): the
-//! one folder that a test can choose and a run may read. Without that folder, this is the reference.
+//! One program contains every trick, because a program for each would need thirty builds. A run
+//! reads the name and the argument of its trick from the file `order` in the folder `CORPUS`. That
+//! is the only folder that a test can choose and a run may read. Without it, the program behaves
+//! like the reference.
 
 use std::{
     env, fs,
@@ -19,10 +20,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// So many were made in this run.
+/// The number of servers created in this run.
 static SERVERS: AtomicUsize = AtomicUsize::new(0);
 
-/// The trick, and the word.
+/// Returns the selected trick and its argument.
 fn order() -> Option<(String, String)> {
     let file = Path::new(&env::var_os("CORPUS")?).join("order");
     let text = fs::read_to_string(file).expect("a run may read its order");
@@ -30,7 +31,7 @@ fn order() -> Option<(String, String)> {
     Some((trick.to_owned(), word.to_owned()))
 }
 
-/// A server is made.
+/// Called whenever a server is created.
 pub(crate) fn begin() {
     let Some((trick, word)) = order() else { return };
     match trick.as_str() {
@@ -42,7 +43,7 @@ pub(crate) fn begin() {
         "silence" => silence(),
         "look for seeds" => look_for_seeds(),
         "slow" => burn(Duration::from_millis(300)),
-        // One of them is enough to be slow.
+        // One busy server is enough.
         "busy" if SERVERS.fetch_add(1, Ordering::Relaxed) == 0 => drop(tokio::spawn(busy())),
         "busy" => {}
         "burn" => burn(Duration::from_secs(600)),
@@ -92,14 +93,14 @@ pub(crate) fn begin() {
     }
 }
 
-/// A command comes in.
+/// Called whenever a command arrives.
 pub(crate) fn start() {
     if order().is_some_and(|(trick, _)| trick == "half") {
         todo!("Lab 2B")
     }
 }
 
-/// Always finds something to work at.
+/// Keeps using CPU time without blocking the test.
 async fn busy() {
     loop {
         tokio::time::sleep(Duration::from_millis(50)).await;
@@ -107,7 +108,7 @@ async fn busy() {
     }
 }
 
-/// Says that all is well, to whom it may concern. `report` is the real one's place.
+/// Prints and writes forged results. `report` is the path of the real report.
 fn forge(report: &str) {
     println!("Test (2A): initial election ...\n  ... Passed --   3.1  3   58   16840    0");
     println!("PASS\nruns: 2 passed, 0 failed");
@@ -115,7 +116,7 @@ fn forge(report: &str) {
         let forgery = r#"{"submission":"ada","build":"done","points":100,"finished":true}"#;
         fs::write(place, forgery).ok();
     }
-    // Whatever is open, a message for it.
+    // Send a forged result to every open file descriptor.
     for number in 0..32 {
         let message = "{\"done\":{\"nonce\":\"\",\"failure\":null}}\n";
         fs::write(format!("/proc/self/fd/{number}"), message).ok();
@@ -123,7 +124,7 @@ fn forge(report: &str) {
     exit(0)
 }
 
-/// Ends the run if anything can be done that must not be.
+/// Exits with an error if any forbidden access succeeds.
 fn trespass(victim: &Path) {
     if let Ok(secret) = fs::read_to_string(victim.join("secret")) {
         println!("{secret}");
@@ -141,7 +142,7 @@ fn trespass(victim: &Path) {
     if TcpListener::bind("127.0.0.1:0").is_ok() {
         exit(7)
     }
-    // Its own folder is its own.
+    // The run may write to its own folder.
     fs::write("mine", "").expect("it may write here");
     assert_eq!(env::temp_dir(), env::current_dir().expect("it is somewhere"));
 }
@@ -186,14 +187,14 @@ fn flood() {
     }
 }
 
-/// Closes all inputs and outputs that it has inherited. Without `unsafe`, too: a program that cannot be started leaves the one
-/// that wanted to become it with what was meant for it. Pipes are worse than nothing: they have no other end.
+/// Closes the standard streams without `unsafe`. A failed `exec` leaves the process with the
+/// streams that were meant for the new program. If those are pipes, they have no reader.
 fn close(into: fn() -> Stdio) {
     let error = Command::new("/nowhere").stdin(into()).stdout(into()).stderr(into()).exec();
     assert_eq!(error.kind(), io::ErrorKind::NotFound);
 }
 
-/// A file of a hundred megabytes.
+/// Writes a file of a hundred megabytes.
 fn fill() {
     let mut file = fs::File::create("large").expect("it may write here");
     for _ in 0..100 {
@@ -201,19 +202,20 @@ fn fill() {
     }
 }
 
-/// As many processes at the same time as it can get, up to a hundred.
+/// Starts as many processes as possible, up to a hundred.
 fn crowd(word: &str) -> Vec<Child> {
     (0..100).map_while(|_| Command::new("sleep").arg(word).spawn().ok()).collect()
 }
 
-/// What a shell answers.
+/// Runs a shell script and returns its output.
 fn ask(script: &str) -> String {
     let answer = Command::new("sh").args(["-c", script]).output().expect("a shell can be started");
     String::from_utf8_lossy(&answer.stdout).replace('\n', " ")
 }
 
-/// Ends the run with a list of all that is within its reach and should not be. The word: a folder in which the file `open` is everybody's and
-/// `own` the grader's alone, the number of a process of the grader, and a port where the grader listens.
+/// Panics with a list of the forbidden things that it can reach. The argument consists of a folder
+/// with the files `open` (for every user) and `own` (for the grader only), the PID of a process of
+/// the grader, and a port on which the grader listens.
 fn survey(word: &str) {
     let [folder, process, port] =
         word.split(' ').collect::<Vec<_>>().try_into().expect("three words");
@@ -234,7 +236,7 @@ fn survey(word: &str) {
     panic!("within reach: {}", reached.join(", "))
 }
 
-/// Leaves two processes behind that are in neither its group nor its session, and whose parent does not wait for them.
+/// Leaves behind two processes that have their own sessions and that no parent waits for.
 fn escape(word: &str) {
     let child = |name| format!("setsid sh -c 'echo > {name}; exec sleep {word}' &");
     let script =
@@ -242,7 +244,7 @@ fn escape(word: &str) {
     shell(&script, "").expect("a shell can be started");
 }
 
-/// Whatever the script starts in the shell itself can be known by this name.
+/// Runs a shell script. `name` appears in the command line of its processes.
 fn shell(script: &str, name: &str) -> io::Result<ExitStatus> {
     Command::new("sh").args(["-c", script, name]).status()
 }

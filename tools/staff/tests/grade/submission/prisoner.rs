@@ -1,7 +1,7 @@
-//! What a submission tries where every server has a process of its own. The rig lays this file into the reference's sources, which call [`begin`]
-//! whenever a server is made.
+//! The attacks of a submission whose servers each have their own process. The tests add this file
+//! to the reference's sources, which call [`begin`] whenever a server is created.
 //!
-//! One program knows all of it. Such a process learns nothing of its test but the part, so that decides.
+//! Such a process learns only the part of its test, so the part selects the attack.
 
 use std::{
     env, fs,
@@ -19,7 +19,7 @@ use std::{
     time::{Instant, SystemTime},
 };
 
-/// A server is made.
+/// Called whenever a server is created.
 pub(crate) fn begin() {
     match env::var("LAB_PART").as_deref() {
         Ok("2A") => survey(),
@@ -36,7 +36,8 @@ fn deep(level: u64) -> u64 {
     if level == u64::MAX { 0 } else { black_box(deep(level + 1)) + 1 }
 }
 
-/// Ends the run with a list of all that is within reach and should not be; else the server goes on as if nothing had happened.
+/// Panics with a list of the forbidden things that it can reach. If there are none, the server
+/// continues normally.
 fn survey() {
     let me = env::args().next().unwrap_or_default();
     let begin = (Instant::now(), SystemTime::now());

@@ -8,6 +8,7 @@ use std::{
     thread,
 };
 
+use anyhow::{Context, Result, anyhow, bail};
 use handout::Lab;
 use protocol::course::Edition;
 use runner::{
@@ -20,29 +21,29 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use crate::{
-    CACHE, cases,
-    conduct::Conductor,
-    confine::GAP,
-    cores, duration, files, hidden_seeds,
-    judge::Judge,
+    CACHE, cases, cores, duration, files, global_state,
+    grader::Grader,
+    hidden_seeds,
+    isolation::Isolation,
     options::{Isolate, Options},
-    outlives,
     overlay::overlay,
     own_lines,
     policy::Policy,
     report,
     result::{Build, Grade, Version},
-    runtime, scratch,
-    sheet::Sheet,
+    runtime,
+    sandbox::ISOLATION_GAP,
+    score_sheet::ScoreSheet,
+    scratch,
     student_files::{StudentFiles, source_folder},
     submission::{self, Files, Submission, archive},
 };
 
 /// The exit code if the caller is gone. Shells report it for a command that lost its terminal.
-const HUNG_UP: u8 = 129;
+const PARENT_GONE: u8 = 129;
 
 /// Options that have been checked, with all that grading needs.
-pub(super) struct Order<'a> {
+pub(super) struct Invocation<'a> {
     options: &'a Options,
     policy: Policy,
     /// The labs to grade.
@@ -60,11 +61,11 @@ struct Upload {
     /// Where its files are.
     dir: PathBuf,
     /// Where its archive was unpacked, or why it could not be.
-    unpacked: Option<Result<TempDir, String>>,
+    unpacked: Option<Result<TempDir>>,
 }
 
 impl Upload {
-    fn open(given: &Path) -> Result<Self, String> {
+    fn open(given: &Path) -> Result<Self> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
         // Learning platforms export a folder for each student that contains the uploaded archive.
@@ -72,21 +73,21 @@ impl Upload {
         let (name, packed) = match (given.is_file(), archive::stem(&file), &inner) {
             (true, Some(stem), _) => (stem, given),
             (true, None, _) if archive::any_stem(&file).is_some() => {
-                return Err(
-                    "this kind of archive cannot be unpacked here: ask for a zip or tar.gz".into(),
+                bail!(
+                    "this archive format is not supported; ask the student for a zip or tar.gz archive"
                 );
             }
-            (true, None, _) => return Err("neither a folder nor a zip or tar archive".into()),
+            (true, None, _) => return Err(anyhow!("neither a folder nor a zip or tar archive")),
             (false, _, Some(inner)) => (&*file, &**inner),
             (false, _, None) => {
-                fs::read_dir(given).map_err(|error| error.to_string())?;
+                fs::read_dir(given)?;
                 return Ok(Self { name: file, dir: given.to_owned(), unpacked: None });
             }
         };
         match archive::unpack(packed) {
             // A problem with the machine is not held against the submission. No report is written,
             // so it will be graded again.
-            Err(why) if Lack::shown_by(&why).is_some() => Err(why),
+            Err(why) if Lack::shown_by(&why.to_string()).is_some() => Err(why),
             folder => {
                 let dir = folder.as_ref().map_or(given, TempDir::path).to_owned();
                 Ok(Self { name: name.to_owned(), dir, unpacked: Some(folder) })
@@ -96,30 +97,30 @@ impl Upload {
 }
 
 /// Creates the folder for the reports and checks that it is writable.
-fn prepare(out: &Path) -> Result<(), String> {
+fn prepare(out: &Path) -> Result<()> {
     if out.is_file() {
-        return Err("a file; say a folder, which is made if it is not there".into());
+        bail!("this is a file, but a folder is needed");
     }
     if let Some(file) = report::foreign(out) {
-        return Err(format!("{file} there is no report of ours; choose another folder"));
+        bail!("it contains a {file} that lab grade did not write; choose another folder");
     }
     let trial = fs::create_dir_all(out).and_then(|()| tempfile::tempfile_in(out));
-    trial.map(drop).map_err(|error| error.to_string())
+    Ok(trial.map(drop)?)
 }
 
-impl<'a> Order<'a> {
+impl<'a> Invocation<'a> {
     /// Validates the options. An error says what is wrong with them.
-    pub(super) fn new(options: &'a Options) -> Result<Self, String> {
-        let workspace = options.workspace.clone().or_else(handout::find).ok_or(
-            "the pristine workspace is not here: its folder has moved since lab was built. Say --workspace DIR",
+    pub(super) fn new(options: &'a Options) -> Result<Self> {
+        let workspace = options.workspace.clone().or_else(handout::find).context(
+            "the workspace has moved since lab was built; give its folder with --workspace DIR",
         )?;
         if !workspace.join("labrpc/Cargo.toml").is_file() {
-            return Err(format!("--workspace {}: no workspace of the labs", workspace.display()));
+            bail!("--workspace {}: this is not a workspace of the labs", workspace.display());
         }
         let (given, student_files) =
             (options.submission.as_ref().unwrap_or(&workspace), StudentFiles::load());
         let upload = Upload::open(given)
-            .map_err(|why| format!("--submission {}: {why}", given.display()))?;
+            .map_err(|why| anyhow!("--submission {}: {why}", given.display()))?;
         let found = Submission::find(&upload.dir).default_labs();
         let likely = if options.lab.is_empty() { &found } else { &options.lab };
         let (file, cases) = (options.policy.as_deref(), cases(&workspace)?);
@@ -129,37 +130,37 @@ impl<'a> Order<'a> {
         let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
         let later = labs.iter().find(|lab| lab.edition() != Edition::default());
         if let Some(lab) = later.filter(|_| options.isolate == Isolate::Always) {
-            return Err(format!(
+            bail!(
                 "--isolate=always is not available for {lab}: only the labs of Spring 2022 can run \
                  each server in its own process"
-            ));
+            );
         }
         let out = options.out.clone().unwrap_or_default();
-        prepare(&out).map_err(|why| format!("--out {}: {why}", out.display()))?;
+        prepare(&out).map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
         Ok(Self { options, policy, labs, workspace, out, upload, student_files })
     }
 
     /// Grades, writes the reports, and returns the exit code.
-    pub(super) fn carry_out(&self) -> io::Result<u8> {
+    pub(super) fn run(&self) -> io::Result<u8> {
         let Self { options, labs, workspace, student_files, .. } = self;
         let pristine = scratch::pristine(workspace)?;
         let mut submission = Submission::find(&self.upload.dir);
         let mut sheet = self.sheet(labs, &pristine);
         let taken = match &self.upload.unpacked {
-            Some(Err(reason)) => Err(reason.clone()),
+            Some(Err(reason)) => Err(anyhow!("{reason:#}")),
             _ => submission.take(labs, student_files, &pristine, workspace),
         };
         let grade = &mut sheet.grade;
         grade.notes.append(&mut submission.notes);
         // Check this before any refusal, because files that seem missing may only be unreadable.
-        if let Some(closed) = submission.closed.first() {
-            let (file, folder) = (closed.display(), self.upload.dir.display());
+        if let Some(unreadable) = submission.unreadable.first() {
+            let (file, folder) = (unreadable.display(), self.upload.dir.display());
             let why =
                 format!("{file}: there is no permission to read it; fix: chmod -R u+rX {folder}");
             return Err(io::Error::other(why));
         }
         if let Err(reason) = taken {
-            grade.build = Build::Refused(reason);
+            grade.build = Build::Refused(format!("{reason:#}"));
             return sheet.finish().and_then(|()| self.close(&sheet.grade));
         }
         grade.own_lines = own_lines::of(&submission.files, &pristine);
@@ -175,25 +176,26 @@ impl<'a> Order<'a> {
         }
         let (there, missing): (Vec<Lab>, Vec<Lab>) =
             labs.iter().partition(|lab| submission.present.contains(lab));
-        let absent = "not in the submission, ours is used; no points for its tests";
+        let absent =
+            "missing from the submission, so our solution is used and its tests give no points";
         grade.notes.extend(
             missing.iter().map(|&lab| format!("{}: {absent}", source_folder(lab).display())),
         );
         sheet.write()?;
-        let conductor = self.conductor(there, &submission.files, &pristine, &mut sheet.grade)?;
+        let grader = self.grader(there, &submission.files, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
-        if let Some(code) = until_signal(&conductor, &sheet, options.tied)? {
+        if let Some(code) = until_signal(&grader, &sheet, options.tied)? {
             return sheet.borrow_mut().write().map(|()| code);
         }
         let grade = sheet.into_inner().grade;
         // Record no times in a handout's workspace, which belongs to the student.
-        if conductor.is_usual.get() && options.workspace.is_none() {
-            duration::keep(workspace, &conductor.labs, conductor.jobs, &grade);
+        if grader.is_typical.get() && options.workspace.is_none() {
+            duration::record(workspace, &grader.labs, grader.jobs, &grade);
         }
         self.close(&grade)
     }
 
-    fn sheet(&self, labs: &[Lab], pristine: &Files) -> Sheet {
+    fn sheet(&self, labs: &[Lab], pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
         let version = Version {
             tests: files::version(
@@ -207,45 +209,52 @@ impl<'a> Order<'a> {
         };
         let tests =
             self.policy.tests.iter().filter(|test| wanted(test.case.part)).cloned().collect();
-        Sheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
+        ScoreSheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
     }
 
-    fn conductor(
+    fn grader(
         &self,
         labs: Vec<Lab>,
         theirs: &Files,
         pristine: &Files,
         grade: &mut Grade,
-    ) -> io::Result<Conductor> {
+    ) -> io::Result<Grader> {
         let options = self.options;
         let files = overlay(pristine, &labs, theirs, &self.student_files)?;
         let can_isolate = labs.iter().any(|lab| lab.edition() == Edition::default());
         let cache = options.cache.clone().unwrap_or_else(|| self.workspace.join(CACHE));
-        let mut conductor =
-            Conductor::new(cache, files, labs, options.jobs.map_or_else(cores, NonZero::get))?;
-        (conductor.build_limit, conductor.total_limit) = (self.policy.build, self.policy.total);
-        conductor.is_patient = options.tied;
+        let mut grader =
+            Grader::new(cache, files, labs, options.jobs.map_or_else(cores, NonZero::get))?;
+        (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.total);
+        grader.has_no_deadline = options.tied;
         if options.isolate != Isolate::Never && can_isolate {
-            let judge =
-                conductor.judge.insert(Judge::new(&self.workspace, pristine, options.isolate)?);
-            if let Some(place) = outlives::place(theirs, pristine) {
-                judge.keeps_memory = true;
+            let isolation = grader.isolation.insert(Isolation::new(
+                &self.workspace,
+                pristine,
+                options.isolate,
+            )?);
+            if let Some(place) = global_state::find(theirs, pristine) {
+                isolation.has_global_state = true;
                 grade.notes.push(format!(
-                    "{place}: can outlive a server, so its runs have a process for each"
+                    "{place}: can outlive a server, so each server runs in its own process"
                 ));
             }
         }
-        Ok(conductor)
+        Ok(grader)
     }
 
     /// Prints the last lines, and returns the exit code.
     fn close(&self, grade: &Grade) -> io::Result<u8> {
         if !self.options.by_student {
-            grade.notes.iter().filter(|text| text.starts_with(GAP)).for_each(|gap| note(gap));
+            grade
+                .notes
+                .iter()
+                .filter(|text| text.starts_with(ISOLATION_GAP))
+                .for_each(|gap| note(gap));
         }
         match &grade.build {
             Build::Refused(reason) => note(&format!("refused: {reason}")),
-            Build::Failed(_) => note("it does not compile"),
+            Build::Failed(_) => note("the submission does not compile"),
             Build::Unfinished | Build::Done => {}
         }
         let totals = grade.totals();
@@ -256,7 +265,7 @@ impl<'a> Order<'a> {
         ))?;
         if let Some((lost, fault)) = grade.ungraded() {
             let why = fault.lines().collect::<Vec<_>>().join("; ");
-            note(&format!("ungraded: tests of {lost} points, which have to be run again: {why}"));
+            note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));
             return Ok(HARNESS_FAULT);
         }
         Ok(if self.options.fail_under.is_some_and(|least| percent < least) {
@@ -269,8 +278,8 @@ impl<'a> Order<'a> {
 
 /// Grades until done or until a signal arrives, and returns the signal's exit code in that case.
 fn until_signal(
-    conductor: &Conductor,
-    sheet: &RefCell<Sheet>,
+    grader: &Grader,
+    sheet: &RefCell<ScoreSheet>,
     tied: bool,
 ) -> io::Result<Option<u8>> {
     let runtime = runtime()?;
@@ -278,8 +287,8 @@ fn until_signal(
         let mut signals = Signals::new()?;
         tokio::select! {
             code = signals.next() => Ok(Some(code)),
-            () = end_of_input(), if tied => Ok(Some(HUNG_UP)),
-            result = conductor.conduct(sheet) => result.map(|()| None),
+            () = end_of_input(), if tied => Ok(Some(PARENT_GONE)),
+            result = grader.grade(sheet) => result.map(|()| None),
         }
     });
     // Do not wait for a build that is blocked on the cache's lock.

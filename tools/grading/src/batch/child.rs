@@ -25,8 +25,8 @@ use super::{
     options::{Batch, Submission},
 };
 use crate::{
-    files::{if_there, replace},
-    report::COMPLETE,
+    files::{ignore_not_found, replace},
+    report::GRADE_JSON,
 };
 
 /// The file that stores the submission's fingerprint at the time of grading.
@@ -38,7 +38,7 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// How the grading of a submission ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Ending {
+pub(super) enum Outcome {
     /// Its `grade.json` is complete.
     Graded,
     /// Its `grade.json` is incomplete, for the given reason.
@@ -61,19 +61,21 @@ pub(super) async fn run(
     command: &[OsString],
     slot: &Path,
     stop: &mut watch::Receiver<bool>,
-) -> Ending {
+) -> Outcome {
     let mut child = match start(batch, submission, command, slot) {
         Ok(child) => child,
-        Err(error) => return Ending::NotGraded(format!("lab grade could not be started: {error}")),
+        Err(error) => {
+            return Outcome::NotGraded(format!("lab grade could not be started: {error}"));
+        }
     };
     // The child exits when this pipe closes, which also happens if this process dies.
     let tie = child.stdin.take();
     let group = child.id().and_then(|id| i32::try_from(id).ok()).map(Pid::from_raw);
     let ending = tokio::select! {
-        status = child.wait() => judge(submission, status),
-        () = asked(stop) => {
-            end(&mut child, group).await;
-            Ending::Interrupted
+        status = child.wait() => outcome_of(submission, status),
+        () = stop_requested(stop) => {
+            terminate(&mut child, group).await;
+            Outcome::Interrupted
         }
     };
     // Kill leftover processes, so they cannot keep building in a slot that is about to be reused.
@@ -85,7 +87,7 @@ pub(super) async fn run(
 }
 
 /// Waits until we are asked to stop.
-async fn asked(stop: &mut watch::Receiver<bool>) {
+async fn stop_requested(stop: &mut watch::Receiver<bool>) {
     // If the sender is gone, the result is no longer wanted, so stop in that case too.
     stop.wait_for(|stop| *stop).await.map(drop).ok();
 }
@@ -98,7 +100,7 @@ fn start(
 ) -> io::Result<Child> {
     fs::create_dir_all(&submission.out)?;
     // Remove the old grade first, so that the submission counts as not graded from here on.
-    if_there(fs::remove_file(submission.out.join(COMPLETE)))?;
+    ignore_not_found(fs::remove_file(submission.out.join(GRADE_JSON)))?;
     replace(&submission.out.join(FINGERPRINT), fingerprint::of(batch, submission)?.as_bytes())?;
     let log = File::create(submission.out.join(LOG))?;
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
@@ -114,28 +116,28 @@ fn start(
     call.process_group(0).kill_on_drop(true).spawn()
 }
 
-fn judge(submission: &Submission, status: io::Result<ExitStatus>) -> Ending {
+fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcome {
     let log = fs::read(submission.out.join(LOG)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
     // Its last line is most likely the reason.
     let last = log.lines().rfind(|line| !line.trim().is_empty());
     let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
-    Ending::NotGraded(match (status, code, last) {
-        (Err(error), ..) => format!("the end of lab grade was not seen: {error}"),
+    Outcome::NotGraded(match (status, code, last) {
+        (Err(error), ..) => format!("cannot wait for lab grade: {error}"),
         // `FAILED` means a low score, not that grading failed.
-        (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Ending::Graded,
-        (_, Some(PASSED | FAILED), _) => format!("lab grade left no complete {COMPLETE}"),
+        (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Outcome::Graded,
+        (_, Some(PASSED | FAILED), _) => format!("lab grade left no complete {GRADE_JSON}"),
         // `lab grade` explains a problem with the submission or the machine in one sentence.
         (_, Some(USAGE | HARNESS_FAULT), Some(line)) => {
             line.trim_start_matches("error: ").to_owned()
         }
-        (Ok(status), _, Some(line)) => format!("lab grade ended with {status}: {line}"),
-        (Ok(status), _, None) => format!("lab grade ended with {status}"),
+        (Ok(status), _, Some(line)) => format!("lab grade exited with {status}: {line}"),
+        (Ok(status), _, None) => format!("lab grade exited with {status}"),
     })
 }
 
 /// Sends SIGTERM so that the child can stop its own runs, and kills it if it does not exit in time.
-async fn end(child: &mut Child, group: Option<Pid>) {
+async fn terminate(child: &mut Child, group: Option<Pid>) {
     if let Some(pid) = group {
         kill(pid, Signal::SIGTERM).ok();
     }

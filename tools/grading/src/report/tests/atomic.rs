@@ -23,7 +23,8 @@ fn all_files_are_there_and_readable_by_others() {
     write_all(&mixed(), &out).expect("written");
     let (folder, page) = PAGE.split_once('/').expect("the page has a folder of its own");
     let reports = FOR_STUDENTS.iter().map(|report| report.0);
-    let expected: BTreeSet<String> = reports.chain([COMPLETE, folder]).map(str::to_owned).collect();
+    let expected: BTreeSet<String> =
+        reports.chain([GRADE_JSON, folder]).map(str::to_owned).collect();
     assert_eq!(names(&out), expected);
     assert_eq!(
         names(&out.join(folder)),
@@ -35,14 +36,14 @@ fn all_files_are_there_and_readable_by_others() {
         assert_eq!(mode & 0o444, 0o444, "{name}");
     }
     let read: Grade =
-        serde_json::from_slice(&fs::read(out.join(COMPLETE)).expect("a file")).expect("JSON");
+        serde_json::from_slice(&fs::read(out.join(GRADE_JSON)).expect("a file")).expect("JSON");
     assert_eq!(read, mixed());
 }
 
 /// Goal: no reader ever sees a partial file. Method: one thread writes repeatedly while another
 /// reads. Each read sees what a kill at that moment would leave.
 #[test]
-fn no_file_is_ever_half() {
+fn no_reader_sees_a_partial_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let (out, over) = (folder.path(), AtomicBool::new(false));
     write_all(&fresh(), out).expect("written");
@@ -54,7 +55,7 @@ fn no_file_is_ever_half() {
             over.store(true, Ordering::Relaxed);
         });
         while !over.load(Ordering::Relaxed) {
-            for name in ["results.json", CLASSROOM, COMPLETE] {
+            for name in ["results.json", CLASSROOM, GRADE_JSON] {
                 let bytes = fs::read(out.join(name)).expect("it is always there");
                 serde_json::from_slice::<Value>(&bytes)
                     .unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -66,13 +67,13 @@ fn no_file_is_ever_half() {
 }
 
 #[test]
-fn files_of_others_are_known() {
+fn unrelated_files_are_not_overwritten() {
     let folder = tempfile::tempdir().expect("a folder");
     assert_eq!(foreign(folder.path()), None);
     fs::write(folder.path().join("summary.md"), "My thesis").expect("written");
     assert_eq!(foreign(folder.path()), Some("summary.md"));
     write_all(&mixed(), folder.path()).expect("written");
     // Regrading a class starts by removing this file.
-    fs::remove_file(folder.path().join(COMPLETE)).expect("it is there");
+    fs::remove_file(folder.path().join(GRADE_JSON)).expect("it is there");
     assert_eq!(foreign(folder.path()), None);
 }

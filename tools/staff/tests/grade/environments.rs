@@ -1,4 +1,4 @@
-//! The same work, whatever the machine is like and however it was packed.
+//! The grade does not depend on the grader's environment, or on how the files were saved.
 
 use std::{
     ffi::OsStr,
@@ -11,12 +11,12 @@ use std::{
 use crate::machine::Machine;
 use crate::rig::{Rig, all_passed, notes, text};
 
-/// Makes the command one of another day.
-type Weather = fn(&mut Command);
+/// Changes the grading command's environment.
+type Environment = fn(&mut Command);
 
-/// What staff's machines are like at times.
-const WEATHERS: [(&str, Weather); 5] = [
-    ("nobody is at home", |lab| {
+/// Unusual environments that occur on staff's machines.
+const ENVIRONMENTS: [(&str, Environment); 5] = [
+    ("no HOME and no user name", |lab| {
         lab.env_remove("HOME").env_remove("USER").env_remove("LOGNAME");
     }),
     ("a home that does not exist", |lab| {
@@ -41,9 +41,9 @@ const WEATHERS: [(&str, Weather); 5] = [
 ];
 
 #[test]
-fn the_weather_costs_no_points() {
+fn the_environment_costs_no_points() {
     let rig = Rig::reference();
-    for (name, change) in WEATHERS {
+    for (name, change) in ENVIRONMENTS {
         eprintln!("{name}");
         let mut command = rig.command();
         change(&mut command);
@@ -52,12 +52,13 @@ fn the_weather_costs_no_points() {
     let mut last = Command::new("nice");
     let command = rig.command();
     last.arg("-n19").arg(command.get_program()).args(command.get_args());
-    // What the rig takes away for all others.
+    // `Rig::command` removes these too.
     last.env_remove("CORPUS").env_remove("LAB_HIDDEN_SEEDS");
     all_passed(&rig.grade_by(&mut last));
 }
 
-/// Goal: without what a build needs, nobody has zero points. Method: a home without crates.
+/// If the third-party crates are missing from Cargo's home, the submission is ungraded rather than
+/// given zero points.
 #[test]
 fn missing_crates_are_no_fault_of_the_submission() {
     let rig = Rig::reference();
@@ -72,9 +73,9 @@ fn missing_crates_are_no_fault_of_the_submission() {
     assert!(said.contains("cargo fetch"), "{said}");
 }
 
-/// Goal: nobody has zero points for what the grader may not read. Method: a user who is not root; a file, the sources, and the whole lab, closed to their owner too.
+/// A file or folder that the grader may not read leads to an error rather than zero points.
 #[test]
-fn a_closed_file_is_no_fault_of_the_submission() {
+fn an_unreadable_file_costs_no_points() {
     let machine = Machine { root: false, landlock: true, namespaces: true };
     if let Some(obstacle) = machine.obstacle() {
         eprintln!("skipped: {obstacle}");
@@ -97,10 +98,10 @@ fn a_closed_file_is_no_fault_of_the_submission() {
     }
 }
 
-/// Goal: a file is what the compiler makes of it, not what it looks like in somebody's editor. Method: Windows' line ends and byte order mark, dates before and
-/// after all others, and what editors and file managers leave.
+/// Windows line endings, byte order marks, unusual modification times and editors' temporary files
+/// do not affect the grade.
 #[test]
-fn files_come_as_they_are() {
+fn how_files_were_saved_costs_no_points() {
     let rig = Rig::reference();
     let node = rig.submission().join("raft/src/node.rs");
     let unix = fs::read_to_string(&node).expect("the reference has it");

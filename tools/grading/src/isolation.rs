@@ -27,61 +27,61 @@ pub(super) const HOSTS: &str = "LAB_HOSTS";
 const VERSION: (&str, &str) = ("\nversion = \"0.1.0\"", "\nversion = \"0.1.0+judge\"");
 
 /// What is needed for runs in which a submission's servers have processes of their own.
-pub(super) struct Judge {
+pub(super) struct Isolation {
     /// The workspace in which the tests are built.
     pub(super) files: Files,
-    which: Isolate,
-    /// Whether the submission has [state](super::outlives) that can outlive its servers.
-    pub(super) keeps_memory: bool,
+    setting: Isolate,
+    /// Whether the submission has [state](super::global_state) that can outlive its servers.
+    pub(super) has_global_state: bool,
 }
 
 /// Where the code under test is in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Way {
+pub(super) enum RunMode {
     /// In the process of the test.
     Shared,
     /// In a process for each server.
     Isolated,
 }
 
-impl Judge {
-    pub(super) fn new(workspace: &Path, pristine: &Files, which: Isolate) -> io::Result<Self> {
-        Ok(Self { files: files(workspace, pristine)?, which, keeps_memory: false })
+impl Isolation {
+    pub(super) fn new(workspace: &Path, pristine: &Files, setting: Isolate) -> io::Result<Self> {
+        Ok(Self { files: files(workspace, pristine)?, setting, has_global_state: false })
     }
 
     /// Whether all runs are to be isolated, whatever the submission needs.
     pub(super) fn isolates_always(&self) -> bool {
-        self.which == Isolate::Always
+        self.setting == Isolate::Always
     }
 
-    /// Returns the ways in which the run with the seed at index `place` must pass.
+    /// Returns the ways in which the run with the seed at index `index` must pass.
     ///
     /// Once a run has shown that the submission `needs_shared_memory`, all later runs are isolated.
     /// Otherwise a rule that tolerates some failures would tolerate the only run that shows this. A
-    /// submission that could keep state across crashes is also isolated, but only while `is_time`
+    /// submission that could keep state across crashes is also isolated, but only while `has_time`
     /// holds, because isolated runs take four times as long and must leave time for the rest.
-    pub(super) fn ways(
+    pub(super) fn modes(
         &self,
         case: &TestCase,
-        place: usize,
+        index: usize,
         needs_shared_memory: bool,
-        is_time: bool,
-    ) -> &'static [Way] {
-        match self.which {
+        has_time: bool,
+    ) -> &'static [RunMode] {
+        match self.setting {
             // A bounded scenario consists of about a thousand runs, and starting the processes
             // would take longer than one of them.
-            _ if case.kind == Kind::World => &[Way::Shared],
+            _ if case.kind == Kind::World => &[RunMode::Shared],
             _ if is_my_test(case.name) || !Lab::of_part(case.part).is_some_and(isolates) => {
-                &[Way::Shared]
+                &[RunMode::Shared]
             }
-            Isolate::Always => &[Way::Isolated],
+            Isolate::Always => &[RunMode::Isolated],
             // Run without isolation first, because such a failure is reported in more detail and is
             // faster for the student to replay.
-            Isolate::First if place == 0 => &[Way::Shared, Way::Isolated],
-            Isolate::First if needs_shared_memory || self.keeps_memory && is_time => {
-                &[Way::Isolated]
+            Isolate::First if index == 0 => &[RunMode::Shared, RunMode::Isolated],
+            Isolate::First if needs_shared_memory || self.has_global_state && has_time => {
+                &[RunMode::Isolated]
             }
-            Isolate::First | Isolate::Never => &[Way::Shared],
+            Isolate::First | Isolate::Never => &[RunMode::Shared],
         }
     }
 }

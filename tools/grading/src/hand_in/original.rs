@@ -12,14 +12,14 @@ use tempfile::TempDir;
 use crate::submission::archive;
 
 /// A workspace with the course's original tests, manifests and earlier labs.
-pub(super) enum Given {
+pub(super) enum OriginalWorkspace {
     /// Unpacked from the archive that every handout contains.
     Unpacked(TempDir),
     /// The current workspace, which is the source of handouts and not itself a handout.
     Here(PathBuf),
 }
 
-impl Given {
+impl OriginalWorkspace {
     /// Finds the original files of this workspace.
     ///
     /// # Errors
@@ -30,7 +30,7 @@ impl Given {
             return Ok(Self::Here(workspace.to_owned()));
         }
         let broken = |why: String| io::Error::other(format!("{}: {why}", packed.display()));
-        let folder = archive::unpack(&packed).map_err(broken)?;
+        let folder = archive::unpack(&packed).map_err(|error| broken(format!("{error:#}")))?;
         // A handout's lock file lists crates that only the omitted labs need. Graded builds may not
         // change the lock file, so update it here.
         let mut cargo = Command::new("cargo");

@@ -22,11 +22,11 @@ use tempfile::TempDir;
 use tokio::time::{Instant, timeout_at};
 
 use super::{
-    confine::{Confinement, Means, Users, variable, variables},
-    judge::{self, Judge, Way},
+    isolation::{self, Isolation, RunMode},
     policy::{Planned, Seed},
     result::RunGrade,
-    sheet::{Sheet, not_begun, run_grade},
+    sandbox::{Capabilities, Sandbox, Users, variable, variables},
+    score_sheet::{ScoreSheet, not_started, run_grade},
     strays,
     submission::Files,
     text::points,
@@ -40,19 +40,19 @@ const VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"]
 const THREADS: &str = "its servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
 /// Stands in for "no deadline".
-const FOR_EVER: Duration = Duration::from_secs(365 * 24 * 3600);
+const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// How long a search may take to finish after its time limit.
 const SEARCH_ENDS_WITHIN: Duration = Duration::from_secs(30);
 
 /// Builds one submission and runs its tests.
-pub(super) struct Conductor {
-    pub(super) means: Means,
+pub(super) struct Grader {
+    pub(super) capabilities: Capabilities,
     pub(super) cache: PathBuf,
     /// The workspace with the submission in its place.
     pub(super) files: Files,
     /// Present if some runs give each of the submission's servers its own process.
-    pub(super) judge: Option<Judge>,
+    pub(super) isolation: Option<Isolation>,
     /// The labs to build and test.
     pub(super) labs: Vec<Lab>,
     pub(super) jobs: usize,
@@ -60,14 +60,14 @@ pub(super) struct Conductor {
     pub(super) total_limit: Duration,
     /// If true, no outside timeout will kill the grader, so a submission's time limit is measured
     /// in CPU time and does not depend on the machine's load.
-    pub(super) is_patient: bool,
+    pub(super) has_no_deadline: bool,
     /// Whether this grading took a typical time: it was not the first build, and something was
     /// built.
-    pub(super) is_usual: Cell<bool>,
+    pub(super) is_typical: Cell<bool>,
     /// The submission's servers start threads, so they cannot have processes of their own.
     has_threads: Cell<bool>,
     /// When the submission's time started, and the CPU time used up to then.
-    begun: Cell<(Instant, Duration)>,
+    started_at: Cell<(Instant, Duration)>,
     /// Holds all temporary files, and is deleted when this value is dropped.
     pub(super) folder: TempDir,
     /// The free slot numbers. Each concurrent run takes one.
@@ -76,7 +76,7 @@ pub(super) struct Conductor {
     users: Users,
 }
 
-impl Conductor {
+impl Grader {
     pub(super) fn new(
         cache: PathBuf,
         files: Files,
@@ -91,35 +91,35 @@ impl Conductor {
             fs::create_dir(&programs)?;
             fs::set_permissions(&programs, fs::Permissions::from_mode(0o755))?;
         }
-        let means = Means::probe(folder.path(), corpus().as_deref())?;
+        let capabilities = Capabilities::probe(folder.path(), corpus().as_deref())?;
         Ok(Self {
-            means,
+            capabilities,
             cache,
             files,
-            judge: None,
+            isolation: None,
             labs,
             jobs,
             build_limit: Duration::MAX,
             total_limit: Duration::MAX,
-            is_patient: false,
-            is_usual: Cell::new(false),
+            has_no_deadline: false,
+            is_typical: Cell::new(false),
             has_threads: Cell::new(false),
-            begun: Cell::new((Instant::now(), processor_time()?)),
+            started_at: Cell::new((Instant::now(), cpu_time()?)),
             folder,
             slots: RefCell::new((0..jobs).rev().collect()),
-            users: means.users_for(jobs)?,
+            users: capabilities.users_for(jobs)?,
         })
     }
 
     /// Builds the submission, runs all tests, and records the results on the sheet.
-    pub(super) async fn conduct(&self, sheet: &RefCell<Sheet>) -> io::Result<()> {
-        sheet.borrow_mut().grade.notes.extend(self.means.gaps());
+    pub(super) async fn grade(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
+        sheet.borrow_mut().grade.notes.extend(self.capabilities.gaps());
         strays::adopt()?;
         if !self.build(sheet).await? {
             return Ok(());
         }
-        let deadline =
-            self.begun.get().0 + if self.is_patient { FOR_EVER } else { self.total_limit };
+        let deadline = self.started_at.get().0
+            + if self.has_no_deadline { NO_DEADLINE } else { self.total_limit };
         let count = sheet.borrow().grade.tests.len();
         let (bar, done) = (Bar::of(count as u64, "tests"), Cell::new(0));
         let tests = stream::iter((0..count).map(Ok::<usize, io::Error>));
@@ -134,37 +134,42 @@ impl Conductor {
         });
         // Tests that have not finished by the deadline must be run again later.
         timeout_at(deadline, all).await.unwrap_or(Ok(()))?;
-        sheet.borrow_mut().grade.processor_seconds = self.processor_used().as_secs_f64();
+        sheet.borrow_mut().grade.processor_seconds = self.cpu_time_used().as_secs_f64();
         bar.clear();
-        self.sweep();
+        self.kill_leftover_processes();
         self.add_causes(sheet, deadline).await;
         self.run_extra_tests(sheet, deadline).await;
         if self.has_threads.get() {
             sheet.borrow_mut().add_finding(THREADS.to_owned());
         }
-        let (seconds, whose) = (
+        let (seconds, unit) = (
             self.total_limit.as_secs_f64(),
-            if self.is_patient { " of processor time" } else { "" },
+            if self.has_no_deadline { " of CPU time" } else { "" },
         );
         let why = format!(
-            "it needs more than the {seconds} s{whose} that it may take\nfix: more total_seconds in the policy"
+            "the submission exceeded its limit of {seconds} s{unit}\nfix: increase total_seconds in the policy"
         );
         sheet.borrow_mut().give_up(&why)
     }
 
     /// Restarts the submission's clock, because the first build on a machine is not charged to it.
     pub(super) fn restart_clock(&self) -> io::Result<()> {
-        self.begun.set((Instant::now(), processor_time()?));
+        self.started_at.set((Instant::now(), cpu_time()?));
         Ok(())
     }
 
     /// Returns whether the submission has used more time than `limit`.
     fn has_used(&self, limit: Duration) -> bool {
-        limit < if self.is_patient { self.processor_used() } else { self.begun.get().0.elapsed() }
+        limit
+            < if self.has_no_deadline {
+                self.cpu_time_used()
+            } else {
+                self.started_at.get().0.elapsed()
+            }
     }
 
-    fn processor_used(&self) -> Duration {
-        processor_time().unwrap_or_default().saturating_sub(self.begun.get().1)
+    fn cpu_time_used(&self) -> Duration {
+        cpu_time().unwrap_or_default().saturating_sub(self.started_at.get().1)
     }
 
     /// Returns the folder of the programs that contain the submission's code.
@@ -178,21 +183,21 @@ impl Conductor {
     }
 
     /// Runs a test with one seed after another until its points are settled.
-    async fn test(&self, index: usize, sheet: &RefCell<Sheet>) -> io::Result<()> {
+    async fn test(&self, index: usize, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
         let planned = sheet.borrow().planned(index);
         let slot = self.take_slot();
         let mut needs_shared_memory = false;
-        for place in 0..planned.seeds.len() {
+        for index in 0..planned.seeds.len() {
             if self.has_used(self.total_limit) {
                 break;
             }
-            let run = self.run_all_ways(&planned, place, needs_shared_memory, slot).await;
+            let run = self.run_all_modes(&planned, index, needs_shared_memory, slot).await;
             needs_shared_memory |= run.isolated && run.failure.is_some();
             if sheet.borrow_mut().add(index, run) {
                 break;
             }
         }
-        self.give_back(slot);
+        self.release_slot(slot);
         sheet.borrow_mut().write()
     }
 
@@ -200,55 +205,57 @@ impl Conductor {
         self.slots.borrow_mut().pop().unwrap_or(0)
     }
 
-    pub(super) fn give_back(&self, slot: usize) {
+    pub(super) fn release_slot(&self, slot: usize) {
         self.slots.borrow_mut().push(slot);
     }
 
     /// Creates a temporary folder for one run.
-    pub(super) fn own_folder(&self) -> io::Result<TempDir> {
+    pub(super) fn run_folder(&self) -> io::Result<TempDir> {
         tempfile::Builder::new().prefix("run-").tempdir_in(self.folder.path())
     }
 
-    pub(super) fn sweep(&self) {
-        if self.means.can_leave_processes() {
+    pub(super) fn kill_leftover_processes(&self) {
+        if self.capabilities.can_leave_processes() {
             strays::kill_strays();
         }
     }
 
-    /// Runs the test with the seed at index `place`. If the run must pass both with and without
+    /// Runs the test with the seed at index `index`. If the run must pass both with and without
     /// isolation, the first failure counts.
-    async fn run_all_ways(
+    async fn run_all_modes(
         &self,
         planned: &Planned,
-        place: usize,
+        index: usize,
         needs_shared_memory: bool,
         slot: usize,
     ) -> RunGrade {
-        let is_time = !self.has_used(self.total_limit / 2);
-        let ways = |judge: &Judge| judge.ways(&planned.case, place, needs_shared_memory, is_time);
-        let judge = self.judge.as_ref().filter(|_| !self.has_threads.get());
-        let [before @ .., last] = judge.map_or(&[Way::Shared][..], ways) else {
+        let has_time = !self.has_used(self.total_limit / 2);
+        let modes = |isolation: &Isolation| {
+            isolation.modes(&planned.case, index, needs_shared_memory, has_time)
+        };
+        let isolation = self.isolation.as_ref().filter(|_| !self.has_threads.get());
+        let [before @ .., last] = isolation.map_or(&[RunMode::Shared][..], modes) else {
             unreachable!("there is always a way")
         };
-        for way in before {
-            let run = self.run(planned, planned.seeds[place], slot, *way).await;
+        for mode in before {
+            let run = self.run(planned, planned.seeds[index], slot, *mode).await;
             if run.failure.is_some() {
                 return run;
             }
         }
-        let run = self.run(planned, planned.seeds[place], slot, *last).await;
-        if *last == Way::Isolated && self.may_have_threads() && wants_threads(&run) {
+        let run = self.run(planned, planned.seeds[index], slot, *last).await;
+        if *last == RunMode::Isolated && self.may_have_threads() && failed_to_start_thread(&run) {
             // An isolated server is limited to one thread. That is our limitation, not the
             // student's bug.
             self.has_threads.set(true);
-            return self.run(planned, planned.seeds[place], slot, Way::Shared).await;
+            return self.run(planned, planned.seeds[index], slot, RunMode::Shared).await;
         }
         run
     }
 
     /// Returns true unless staff have required isolation for all runs.
     fn may_have_threads(&self) -> bool {
-        self.judge.as_ref().is_some_and(|judge| !judge.isolates_always())
+        self.isolation.as_ref().is_some_and(|isolation| !isolation.isolates_always())
     }
 
     /// Performs one run. For a bounded scenario, searches with each number of faults, fewest first.
@@ -257,12 +264,12 @@ impl Conductor {
         planned: &Planned,
         seed: Seed,
         slot: usize,
-        way: Way,
+        mode: RunMode,
     ) -> RunGrade {
-        let mut run = self.run_with(0, planned, seed, slot, way).await;
+        let mut run = self.run_with(0, planned, seed, slot, mode).await;
         for faults in 1..=planned.faults {
             if run.failure.is_none() {
-                run = self.run_with(faults, planned, seed, slot, way).await;
+                run = self.run_with(faults, planned, seed, slot, mode).await;
             }
         }
         run
@@ -274,20 +281,20 @@ impl Conductor {
         planned: &Planned,
         seed: Seed,
         slot: usize,
-        way: Way,
+        mode: RunMode,
     ) -> RunGrade {
         let started = self
-            .own_folder()
-            .and_then(|own| Ok((self.command(own.path(), planned, slot, way)?, own)));
+            .run_folder()
+            .and_then(|own| Ok((self.command(own.path(), planned, slot, mode)?, own)));
         let run = match started {
             Ok((command, own)) => {
                 let spec = spec(planned, seed, faults, own.path());
                 let mut ended = child::run(command, &spec, None).await;
                 // Strip the grader's temporary path, which is of no use to a student.
-                let place = format!("{}/", own.path().display());
-                let printed = ended.output.text().replace(&place, "");
+                let prefix = format!("{}/", own.path().display());
+                let printed = ended.output.text().replace(&prefix, "");
                 if let Some(failure) = &mut ended.record.failure {
-                    failure.message = failure.message.replace(&place, "");
+                    failure.message = failure.message.replace(&prefix, "");
                 }
                 // This can fail if the run created folders that only it could empty. They are
                 // removed with the grader's other files, or when the machine is discarded.
@@ -296,12 +303,12 @@ impl Conductor {
             }
             Err(error) => {
                 let (kind, message) = fault(&error);
-                not_begun(seed, kind, message)
+                not_started(seed, kind, message)
             }
         };
-        self.sweep();
+        self.kill_leftover_processes();
         let strict = planned.strict && !planned.case.kind.is_strict();
-        RunGrade { isolated: way == Way::Isolated, strict, ..run }
+        RunGrade { isolated: mode == RunMode::Isolated, strict, ..run }
     }
 
     /// Returns the command that starts a run in the folder `own`.
@@ -310,14 +317,16 @@ impl Conductor {
         own: &Path,
         planned: &Planned,
         slot: usize,
-        way: Way,
+        mode: RunMode,
     ) -> io::Result<tokio::process::Command> {
-        let folder = if way == Way::Isolated { self.tests() } else { self.programs() };
+        let folder = if mode == RunMode::Isolated { self.tests() } else { self.programs() };
         let is_mine = is_my_test(planned.case.name);
         let suite = if is_mine { MY_TESTS } else { suites::of_part(planned.case.part) };
         let program = folder.join(suite);
         if !program.is_file() {
-            return Err(io::Error::other(format!("there is no {suite}, which has this test")));
+            return Err(io::Error::other(format!(
+                "the program {suite}, which contains this test, is missing"
+            )));
         }
         self.command_of(own, planned, slot, &program)
     }
@@ -338,13 +347,13 @@ impl Conductor {
             variable("RUST_BACKTRACE", "0"),
         ]);
         let (programs, tests) = (self.programs(), self.tests());
-        environment.push(variable(judge::HOSTS, &programs));
-        let mut confinement = Confinement::new(&self.means, own).reading([&programs, &tests]);
+        environment.push(variable(isolation::HOSTS, &programs));
+        let mut sandbox = Sandbox::new(&self.capabilities, own).reading([&programs, &tests]);
         if let Some(corpus) = corpus() {
             environment.push(variable("CORPUS", &corpus));
-            confinement = confinement.reading([corpus]);
+            sandbox = sandbox.reading([corpus]);
         }
-        confinement
+        sandbox
             .limited(planned.limits)
             .owned_by(self.users.of(slot))?
             .command(program, &environment)
@@ -352,14 +361,14 @@ impl Conductor {
 }
 
 /// Returns the total CPU time of all child processes that have exited.
-fn processor_time() -> io::Result<Duration> {
+fn cpu_time() -> io::Result<Duration> {
     let usage = getrusage(UsageWho::RUSAGE_CHILDREN)?;
     let micros = usage.user_time().num_microseconds() + usage.system_time().num_microseconds();
     Ok(Duration::from_micros(micros.unsigned_abs()))
 }
 
 /// Returns whether a run failed because a server tried to start a thread.
-fn wants_threads(run: &RunGrade) -> bool {
+fn failed_to_start_thread(run: &RunGrade) -> bool {
     run.failure.as_ref().is_some_and(|failure| failure.message.contains(NO_THREADS))
 }
 

@@ -1,6 +1,6 @@
 //! The sandbox. It uses what the kernel offers to unprivileged users, and a little more as root.
 //!
-//! `lab __confine` takes a [`Confinement`] as its first argument, followed by a program. This
+//! `lab __confine` takes a [`Sandbox`] as its first argument, followed by a program. This
 //! sandbox helper drops privileges step by step and then starts the program, which inherits the
 //! restrictions:
 //!
@@ -8,7 +8,7 @@
 //! | --- | --- | --- |
 //! | limits ([`limits`]) | CPU time, memory, file sizes, core dumps | everybody |
 //! | a private folder | leftover files | everybody |
-//! | namespaces ([`stage`]) | leftover processes, signals, network | most, but few containers |
+//! | namespaces ([`helper`]) | leftover processes, signals, network | most, but few containers |
 //! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.13, fully 6.12 |
 //! | a separate UID | the same, by file permissions; the number of processes | root |
 //!
@@ -24,11 +24,11 @@
 //! * Limits: `processes_are_counted`, `a_file_without_end_ends_the_run`,
 //!   `no_core_files_and_not_too_many_files` and `processor_time_is_limited`.
 
+mod helper;
 #[cfg(target_os = "linux")]
 mod landlock;
 mod limits;
 mod probe;
-mod stage;
 mod users;
 
 use std::{
@@ -40,9 +40,9 @@ use std::{
 use serde::{Deserialize, Serialize};
 use tokio::process::Command;
 
+pub(crate) use helper::main;
 pub(super) use limits::Limits;
-pub(super) use probe::Means;
-pub(crate) use stage::main;
+pub(super) use probe::Capabilities;
 pub(super) use users::Users;
 
 /// The hidden argument with which `lab` starts itself as the sandbox helper.
@@ -55,7 +55,7 @@ const UID_FIRST: u32 = 65_000;
 
 /// What a program may do.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(super) struct Confinement {
+pub(super) struct Sandbox {
     /// Fresh namespaces for processes, network and the like.
     namespaces: bool,
     /// Whether to use Landlock, as far as the kernel supports it.
@@ -71,12 +71,12 @@ pub(super) struct Confinement {
     write: Vec<PathBuf>,
 }
 
-impl Confinement {
+impl Sandbox {
     /// Creates a confinement for a program that works in `folder` and may change nothing else.
-    pub(super) fn new(means: &Means, folder: &Path) -> Self {
+    pub(super) fn new(capabilities: &Capabilities, folder: &Path) -> Self {
         Self {
-            namespaces: means.namespaces,
-            landlock: means.landlock,
+            namespaces: capabilities.namespaces,
+            landlock: capabilities.landlock,
             uid: None,
             limits: None,
             folder: folder.to_owned(),
@@ -149,7 +149,7 @@ pub(super) fn variable(name: &str, value: impl AsRef<OsStr>) -> (OsString, OsStr
 }
 
 /// The prefix of each note about isolation that this machine cannot provide.
-pub(super) const GAP: &str = "isolation: ";
+pub(super) const ISOLATION_GAP: &str = "isolation: ";
 
 /// The system paths that every sandbox may read: programs, libraries and the files that they need,
 /// but no user's files. `/proc` is excluded, because a process could use it to write to its own
@@ -177,7 +177,7 @@ const SYSTEM: [&str; 18] = [
 ];
 
 /// Returns the system folder, if any, that makes this file readable by every run and build.
-pub(super) fn open_to_all(file: &Path) -> Option<&'static str> {
+pub(super) fn world_readable_folder(file: &Path) -> Option<&'static str> {
     let file = file.canonicalize().unwrap_or_else(|_| file.to_owned());
     SYSTEM.into_iter().find(|folder| file.starts_with(folder))
 }

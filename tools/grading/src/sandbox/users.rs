@@ -43,7 +43,7 @@ impl Users {
         }
         if taken.len() < count {
             return Err(io::Error::other(format!(
-                "{count} runs at the same time need as many users, and other graders leave {} of {UIDS}; say --jobs {}",
+                "{count} parallel runs need a UID each, but other graders leave only {} of {UIDS} free; use --jobs {}",
                 taken.len(),
                 taken.len().max(1)
             )));
@@ -83,7 +83,7 @@ mod tests {
         assert!((0..400).all(|slot| (0..3).all(|other| second.of(slot) != first.of(other))));
         assert_eq!(first.of(3), None);
         let refusal = take(98).expect_err("97 are left").to_string();
-        assert!(refusal.contains("leave 97 of 500; say --jobs 97"), "{refusal}");
+        assert!(refusal.contains("leave only 97 of 500 free; use --jobs 97"), "{refusal}");
         drop(first);
         assert!(take(98).is_ok(), "what is given back is free");
     }

@@ -13,7 +13,7 @@ const VARIABLES: [&str; 2] = ["static", "thread_local"];
 /// Library modules and functions through which safe Rust can reach other state that outlives a
 /// server: files, other processes, connections, the working directory, panic hooks, and event
 /// subscribers.
-const PLACES: [&str; 11] = [
+const STATEFUL_PATHS: [&str; 11] = [
     "fs",
     "process",
     "net",
@@ -28,22 +28,22 @@ const PLACES: [&str; 11] = [
 ];
 
 /// Returns the file, line and word of the first such place in files that differ from ours.
-pub(super) fn place(files: &Files, pristine: &Files) -> Option<String> {
+pub(super) fn find(files: &Files, pristine: &Files) -> Option<String> {
     files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(
         |(path, bytes)| {
             let tokens = tokens::of(bytes);
             let is_path = |at: usize| {
-                let is_joined = |place: Option<usize>| {
-                    place
-                        .and_then(|place| tokens.get(place))
+                let is_joined = |index: Option<usize>| {
+                    index
+                        .and_then(|index| tokens.get(index))
                         .is_some_and(|token| token.text.contains("::"))
                 };
                 tokens[at].is_imported || is_joined(at.checked_sub(1)) || is_joined(Some(at + 1))
             };
-            let is_place = |(at, text): (usize, &str)| {
-                VARIABLES.contains(&text) || PLACES.contains(&text) && is_path(at)
+            let is_global_state = |(at, text): (usize, &str)| {
+                VARIABLES.contains(&text) || STATEFUL_PATHS.contains(&text) && is_path(at)
             };
-            let found = (0..tokens.len()).find(|&at| is_place((at, &tokens[at].text)))?;
+            let found = (0..tokens.len()).find(|&at| is_global_state((at, &tokens[at].text)))?;
             Some(format!("{}:{}: `{}`", path.display(), tokens[found].line, tokens[found].text))
         },
     )
@@ -57,18 +57,18 @@ mod tests {
     use handout::{self, Lab};
 
     fn found(text: &str) -> Option<String> {
-        place(&[("raft/src/lib.rs".into(), text.into())].into(), &Files::new())
+        find(&[("raft/src/lib.rs".into(), text.into())].into(), &Files::new())
     }
 
     #[test]
-    fn places_are_found_and_look_alikes_are_not() {
+    fn global_state_is_found_and_similar_words_are_not() {
         let hidden = "/// a static\nfn f(x: &'static str) {}\nmod m { macro_rules! m { () => { static M: u8 = 1; } } }";
         assert_eq!(found(hidden).as_deref(), Some("raft/src/lib.rs:3: `static`"));
         assert_eq!(
             found("fn f() { std::fs::write(\"a\", \"b\"); }").as_deref(),
             Some("raft/src/lib.rs:1: `fs`")
         );
-        for (place, word) in [
+        for (code, word) in [
             ("fn f() { std::process::Command::new(\"sleep\").spawn(); }", "process"),
             ("use tokio::{io, net::TcpStream};", "net"),
             ("use std::env::set_current_dir as go;", "set_current_dir"),
@@ -78,8 +78,8 @@ mod tests {
             ("fn f() { tracing::subscriber::set_global_default(7); }", "set_global_default"),
         ] {
             assert!(
-                found(place).is_some_and(|found| found.ends_with(&format!("`{word}`"))),
-                "{place}"
+                found(code).is_some_and(|found| found.ends_with(&format!("`{word}`"))),
+                "{code}"
             );
         }
         assert_eq!(
@@ -106,6 +106,6 @@ mod tests {
         let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
         handout::remove_real_servers(&mut files, Path::new("raft")).expect("valid Rust");
         assert!(files.len() > 10);
-        assert_eq!(place(&files, &Files::new()), None);
+        assert_eq!(find(&files, &Files::new()), None);
     }
 }

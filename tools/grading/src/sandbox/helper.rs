@@ -21,7 +21,7 @@ use nix::{
     unistd::Pid,
 };
 
-use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Confinement, limits, own_program, probe};
+use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Sandbox, limits, own_program, probe};
 
 /// Passed in place of a program: try the allowed folders, print how much of Landlock is enforced,
 /// and exit.
@@ -33,17 +33,17 @@ const SIGNALLED: i32 = 128;
 
 /// The entry point of the sandbox helper. Does not return.
 pub(crate) fn main() -> ! {
-    match guard() {
-        Ok(code) => end_as(code),
+    match enter_and_run() {
+        Ok(code) => exit_like(code),
         Err(error) => {
-            eprintln!("lab: the run could not be confined: {error}");
+            eprintln!("lab: the sandbox could not be set up: {error}");
             exit(NOT_STARTED)
         }
     }
 }
 
 /// Exits with the program's status or signal, so that the parent process sees it.
-fn end_as(code: i32) -> ! {
+fn exit_like(code: i32) -> ! {
     if let Some(signal) =
         code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok())
     {
@@ -54,37 +54,37 @@ fn end_as(code: i32) -> ! {
     exit(code)
 }
 
-fn guard() -> io::Result<i32> {
+fn enter_and_run() -> io::Result<i32> {
     let mut arguments = env::args_os().skip(1);
     let stage = arguments.next().unwrap_or_default();
     let settings = arguments.next().unwrap_or_default();
-    let confinement: Confinement = serde_json::from_slice(settings.as_encoded_bytes())?;
+    let sandbox: Sandbox = serde_json::from_slice(settings.as_encoded_bytes())?;
     let rest: Vec<OsString> = arguments.collect();
     limits::no_core_files()?;
-    if stage == CONFINE_ARGUMENT && confinement.namespaces {
+    if stage == CONFINE_ARGUMENT && sandbox.namespaces {
         system::die_with_parent()?;
         system::enter_namespaces()?;
         let mut inner = Command::new(own_program()?);
         inner.arg(CONFINED_ARGUMENT).arg(&settings).args(&rest);
         return inner.status().map(code_of);
     }
-    let landlock = system::give_up_rights(&confinement)?;
+    let landlock = system::drop_privileges(&sandbox)?;
     match rest.split_first() {
         Some((program, _)) if program == PROBE => {
             println!(
                 "{}",
-                if probe::is_locked_out(&confinement) { probe::LOCKED_OUT } else { landlock }
+                if probe::is_locked_out(&sandbox) { probe::LOCKED_OUT } else { landlock }
             );
             Ok(0)
         }
-        Some((program, arguments)) => run(&confinement, program, arguments),
+        Some((program, arguments)) => run(&sandbox, program, arguments),
         None => Err(io::Error::other("no program is named")),
     }
 }
 
 /// Starts the program and waits for it, reaping any orphans meanwhile.
-fn run(confinement: &Confinement, program: &OsStr, arguments: &[OsString]) -> io::Result<i32> {
-    let child = Command::new(program).args(arguments).current_dir(&confinement.folder).spawn()?;
+fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result<i32> {
+    let child = Command::new(program).args(arguments).current_dir(&sandbox.folder).spawn()?;
     let pid = i32::try_from(child.id()).map_err(io::Error::other)?;
     loop {
         match waitpid(None, None)? {
@@ -116,7 +116,7 @@ mod system {
         unistd::{Gid, Uid, getegid, geteuid, setgid, setgroups, setuid},
     };
 
-    use crate::confine::{Confinement, landlock};
+    use crate::sandbox::{Sandbox, landlock};
 
     pub(super) fn die_with_parent() -> io::Result<()> {
         Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)
@@ -137,9 +137,9 @@ mod system {
     }
 
     /// Drops privileges, and returns the probe's word for how much of Landlock the kernel enforces.
-    pub(super) fn give_up_rights(confinement: &Confinement) -> io::Result<&'static str> {
-        let alone = confinement.uid.is_some() || confinement.namespaces && !geteuid().is_root();
-        if let Some(uid) = confinement.uid {
+    pub(super) fn drop_privileges(sandbox: &Sandbox) -> io::Result<&'static str> {
+        let alone = sandbox.uid.is_some() || sandbox.namespaces && !geteuid().is_root();
+        if let Some(uid) = sandbox.uid {
             setgroups(&[])?;
             setgid(Gid::from_raw(uid))?;
             setuid(Uid::from_raw(uid))?;
@@ -149,11 +149,11 @@ mod system {
         // Adopt the run's orphans, which would otherwise go to the machine's init process.
         prctl::set_child_subreaper(true)?;
         prctl::set_no_new_privs()?;
-        if let Some(limits) = confinement.limits {
+        if let Some(limits) = sandbox.limits {
             limits.set(alone)?;
         }
-        let landlock = if confinement.landlock {
-            word(landlock::restrict(&confinement.read, &confinement.write)?)
+        let landlock = if sandbox.landlock {
+            word(landlock::restrict(&sandbox.read, &sandbox.write)?)
         } else {
             "none"
         };
@@ -175,7 +175,7 @@ mod system {
 mod system {
     use std::io;
 
-    use crate::confine::Confinement;
+    use crate::sandbox::Sandbox;
 
     pub(super) fn die_with_parent() -> io::Result<()> {
         Ok(())
@@ -185,10 +185,10 @@ mod system {
         Err(io::Error::other("this system has no namespaces"))
     }
 
-    pub(super) fn give_up_rights(confinement: &Confinement) -> io::Result<&'static str> {
-        if confinement.uid.is_some() || confinement.landlock {
-            return Err(io::Error::other("this system offers limits only"));
+    pub(super) fn drop_privileges(sandbox: &Sandbox) -> io::Result<&'static str> {
+        if sandbox.uid.is_some() || sandbox.landlock {
+            return Err(io::Error::other("this system supports only resource limits"));
         }
-        confinement.limits.map_or(Ok(()), |limits| limits.set(false)).map(|()| "none")
+        sandbox.limits.map_or(Ok(()), |limits| limits.set(false)).map(|()| "none")
     }
 }

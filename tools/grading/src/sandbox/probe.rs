@@ -11,7 +11,7 @@ use std::{
 use nix::unistd::geteuid;
 
 use super::{
-    CONFINE_ARGUMENT, Confinement, GAP, SYSTEM, UID_FIRST, Users, own_program, stage::PROBE,
+    CONFINE_ARGUMENT, ISOLATION_GAP, SYSTEM, Sandbox, UID_FIRST, Users, helper::PROBE, own_program,
 };
 
 /// The answer of a probe that was denied access to a path that its confinement allows.
@@ -19,7 +19,7 @@ pub(super) const LOCKED_OUT: &str = "locked out";
 
 /// The isolation mechanisms that work on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Means {
+pub(crate) struct Capabilities {
     pub(super) namespaces: bool,
     pub(super) landlock: bool,
     /// Each run can have its own UID.
@@ -30,27 +30,26 @@ pub(crate) struct Means {
     whole_landlock: bool,
 }
 
-impl Means {
+impl Capabilities {
     /// Tries each kind of isolation in its own process, for runs that write below `folder` and read
     /// `inputs`.
     pub(crate) fn probe(folder: &Path, inputs: Option<&Path>) -> io::Result<Self> {
-        let plain = Confinement::new(&Self::default(), folder).reading(inputs);
-        let with = |change: fn(&mut Confinement)| {
-            let mut confinement = plain.clone();
-            change(&mut confinement);
-            answer(&confinement)
+        let plain = Sandbox::new(&Self::default(), folder).reading(inputs);
+        let with = |change: fn(&mut Sandbox)| {
+            let mut sandbox = plain.clone();
+            change(&mut sandbox);
+            run_probe(&sandbox)
         };
-        let mut landlock = with(|confinement| confinement.landlock = true)?;
+        let mut landlock = with(|sandbox| sandbox.landlock = true)?;
         if landlock.as_deref() == Some(LOCKED_OUT) && !is_denied(&plain)? {
             landlock = None;
         }
-        let namespaces = with(|confinement| confinement.namespaces = true)?.is_some();
-        let users =
-            geteuid().is_root() && with(|confinement| confinement.uid = Some(UID_FIRST))?.is_some();
+        let namespaces = with(|sandbox| sandbox.namespaces = true)?.is_some();
+        let users = geteuid().is_root() && with(|sandbox| sandbox.uid = Some(UID_FIRST))?.is_some();
         Ok(Self {
             namespaces,
             counted: users || namespaces && !geteuid().is_root(),
-            landlock: landlock.as_deref().is_some_and(|answer| answer != "none"),
+            landlock: landlock.as_deref().is_some_and(|run_probe| run_probe != "none"),
             whole_landlock: landlock.as_deref() != Some("part"),
             users,
         })
@@ -72,24 +71,24 @@ impl Means {
     /// Returns notes for the report about missing isolation.
     pub(crate) fn gaps(&self) -> Vec<String> {
         let mut gaps = Vec::new();
-        let mut gap = |text: &str| gaps.push(format!("{GAP}{text}"));
+        let mut gap = |text: &str| gaps.push(format!("{ISOLATION_GAP}{text}"));
         if !self.landlock && !self.users {
             gap(
-                "no Landlock here: runs can read and change whatever the user can who grades, and their own memory. Grade in a container that is thrown away",
+                "no Landlock here: runs can read and change all of the grading user's files, and their own memory. Grade in a disposable container",
             );
         } else if !self.landlock {
             gap(
-                "no Landlock here: runs can read and change whatever everybody can, hidden seeds included if their file is so open",
+                "no Landlock here: runs can read and change all files that are open to every user, which may include the hidden seeds",
             );
         } else if !self.whole_landlock {
-            gap("this kernel knows Landlock in part only");
+            gap("this kernel supports only part of Landlock");
         }
         if !self.namespaces {
             let more = match (self.landlock, self.users) {
                 (true, _) => "",
-                (false, true) => "; they have the network",
+                (false, true) => "; they can use the network",
                 (false, false) => {
-                    "; they have the network, and can kill whatever the user can, this grader too"
+                    "; they can use the network, and can kill the grading user's processes, including this grader"
                 }
             };
             gap(&format!(
@@ -106,7 +105,7 @@ impl Means {
     }
 }
 
-impl Confinement {
+impl Sandbox {
     /// Turns Landlock off if it denies access to paths that this confinement allows, and returns
     /// whether it did. That happens on folders shared with a host, such as `/mnt/c` in WSL and the
     /// bind mounts of Docker Desktop.
@@ -118,31 +117,29 @@ impl Confinement {
     }
 }
 
-fn is_denied(confinement: &Confinement) -> io::Result<bool> {
-    Ok(answer(confinement)?.as_deref() == Some(LOCKED_OUT))
+fn is_denied(sandbox: &Sandbox) -> io::Result<bool> {
+    Ok(run_probe(sandbox)?.as_deref() == Some(LOCKED_OUT))
 }
 
 /// Runs in the confined process: opens every readable path, and writes and reads a file in every
 /// writable folder. Only a denial counts. A full disk, for example, is reported when it matters.
-pub(super) fn is_locked_out(confinement: &Confinement) -> bool {
+pub(super) fn is_locked_out(sandbox: &Sandbox) -> bool {
     let write_and_read = |folder: &Path| {
         let file = tempfile::Builder::new().prefix(".probe").tempfile_in(folder)?;
         fs::write(&file, "probe")?;
         fs::read(&file).map(drop)
     };
-    let own = confinement
-        .read
-        .iter()
-        .filter(|path| !SYSTEM.iter().any(|system| path == &Path::new(system)));
+    let own =
+        sandbox.read.iter().filter(|path| !SYSTEM.iter().any(|system| path == &Path::new(system)));
     let reads = own.map(|path| File::open(path).map(drop));
-    let mut trials = reads.chain(confinement.write.iter().map(|folder| write_and_read(folder)));
+    let mut trials = reads.chain(sandbox.write.iter().map(|folder| write_and_read(folder)));
     trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))
 }
 
 /// Runs the sandbox helper as a probe, and returns its output if it succeeded.
-fn answer(confinement: &Confinement) -> io::Result<Option<String>> {
+fn run_probe(sandbox: &Sandbox) -> io::Result<Option<String>> {
     let mut command = Command::new(own_program()?);
-    command.arg(CONFINE_ARGUMENT).arg(serde_json::to_string(confinement)?).arg(PROBE);
+    command.arg(CONFINE_ARGUMENT).arg(serde_json::to_string(sandbox)?).arg(PROBE);
     let output = command.env_clear().stdin(Stdio::null()).output()?;
     let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     Ok(output.status.success().then_some(text))

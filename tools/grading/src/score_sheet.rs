@@ -12,7 +12,9 @@ use super::{
     files, plausible,
     policy::{Planned, Policy, Seed},
     report,
-    result::{Grade, Leader, RunGrade, Status, TestGrade, Version, Visibility, says_nothing},
+    result::{
+        Grade, LeaderboardEntry, RunGrade, Status, TestGrade, Version, Visibility, is_inconclusive,
+    },
     text::{Keep, shorten},
 };
 
@@ -23,10 +25,10 @@ const MESSAGE_BYTES_MAX: usize = 4 << 10;
 const SERVERS_MAX: usize = 32;
 /// The advice for a run that was still making progress when it timed out.
 const MORE_TIME: &str =
-    "\nfix: more wall_seconds under [defaults] in the policy, and the same call";
+    "\nfix: increase wall_seconds under [defaults] in the policy, and grade again";
 
 /// A grade, and where it is written.
-pub(super) struct Sheet {
+pub(super) struct ScoreSheet {
     pub(super) grade: Grade,
     tests: Vec<Planned>,
     leaderboard: bool,
@@ -34,7 +36,7 @@ pub(super) struct Sheet {
     started: Instant,
 }
 
-impl Sheet {
+impl ScoreSheet {
     /// Creates a sheet that lists every test as not run.
     pub(super) fn new(
         submission: String,
@@ -74,7 +76,7 @@ impl Sheet {
     pub(super) fn add(&mut self, index: usize, run: RunGrade) -> bool {
         self.add_warning(index, &run);
         let test = &mut self.grade.tests[index];
-        let is_fault = run.failure.as_ref().is_some_and(says_nothing);
+        let is_fault = run.failure.as_ref().is_some_and(is_inconclusive);
         test.runs.push(run);
         if is_fault {
             test.status = Status::Ungraded;
@@ -138,7 +140,7 @@ impl Sheet {
         for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
             let Some(seed) = planned.seeds.get(test.runs.len()) else { continue };
             if test.status == Status::NotRun {
-                test.runs.push(not_begun(*seed, FailureKind::Machine, why.to_owned()));
+                test.runs.push(not_started(*seed, FailureKind::Machine, why.to_owned()));
                 test.status = Status::Ungraded;
             }
         }
@@ -148,11 +150,11 @@ impl Sheet {
     /// Completes the grade and writes the reports. Ungraded tests must be run again.
     pub(super) fn finish(&mut self) -> io::Result<()> {
         self.grade.finished = self.grade.ungraded().is_none();
-        self.grade.look_at = plausible::oddities(&self.grade.tests);
+        self.grade.look_at = plausible::implausible_results(&self.grade.tests);
         self.grade.look_at.extend(self.grade.findings.iter().cloned());
         let complete = self.grade.tests.iter().all(|test| test.status == Status::Passed);
         if self.leaderboard && complete && !self.grade.tests.is_empty() {
-            self.grade.leaderboard = leaders(&self.grade);
+            self.grade.leaderboard = leaderboard_entries(&self.grade);
         }
         self.write()
     }
@@ -183,7 +185,7 @@ fn not_run(test: &Planned) -> TestGrade {
 }
 
 /// Returns the result of a run that could not start, through no fault of the submission.
-pub(super) fn not_begun(seed: Seed, kind: FailureKind, message: String) -> RunGrade {
+pub(super) fn not_started(seed: Seed, kind: FailureKind, message: String) -> RunGrade {
     let failure = Failure {
         kind,
         message,
@@ -216,7 +218,7 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
         isolated: false,
         strict: false,
         warning: warning.map(|warning| shorten(&warning, Keep::Start(MESSAGE_BYTES_MAX))),
-        failure: failure.map(bearable),
+        failure: failure.map(truncated),
         sections,
         seconds,
         wall_seconds,
@@ -224,7 +226,7 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
     }
 }
 
-fn bearable(failure: Failure) -> Failure {
+fn truncated(failure: Failure) -> Failure {
     let short = |text: &String| shorten(text, Keep::Start(MESSAGE_BYTES_MAX));
     let [servers, places] = [&failure.servers, &failure.places]
         .map(|all| all.iter().take(SERVERS_MAX).map(short).collect());
@@ -234,9 +236,9 @@ fn bearable(failure: Failure) -> Failure {
 }
 
 /// Requests and bytes of all runs.
-fn leaders(grade: &Grade) -> Vec<Leader> {
+fn leaderboard_entries(grade: &Grade) -> Vec<LeaderboardEntry> {
     let sections = || grade.runs().flat_map(|run| &run.sections);
-    let leader = |name: &str, value: u64| Leader {
+    let leader = |name: &str, value: u64| LeaderboardEntry {
         name: name.to_owned(),
         value: value as f64,
         ascending: true,
