@@ -168,7 +168,7 @@ mod tests {
             checkpoint.load(&plan).unwrap_err().to_string()
         };
         assert!(error(|plan| plan.reduces = 4).contains("it has 3 reducers, and this one 4"));
-        assert!(error(|plan| plan.inputs[0].file = "b".into()).contains("different input"));
+        assert!(error(|plan| plan.inputs[0].file = "b".into()).contains("are others"));
         assert!(error(|plan| plan.inputs[0].changed = 2).contains("a.txt has been changed"));
         assert!(error(|plan| plan.split_bytes = Some(1)).contains("--split-bytes"));
         checkpoint.remove().unwrap();

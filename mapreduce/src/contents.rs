@@ -125,7 +125,7 @@ impl Text {
         };
         if self.border == Border::Whole {
             bail!(
-                "this application must see whole files, so the coordinator cannot have --split-bytes"
+                "this application must see whole files, so the coordinator must not use --split-bytes"
             );
         }
         let (start, end) = (self.next_border(start)?, self.next_border(end)?);

@@ -56,7 +56,8 @@ mod task;
 pub mod worker;
 
 // Support for real jobs: large inputs, encodings, checkpoints, sockets, and protecting unrelated
-// files. Handouts provide these modules.
+// files. A guided handout provides these modules. Grading also builds them with solutions from
+// older handouts, so the items that the modules above use must keep their names.
 mod checkpoint;
 pub mod command;
 mod contents;

@@ -247,7 +247,7 @@ impl Worker {
         let folders = [Some(Path::new("")), next_to_socket].into_iter().flatten();
         let place = folders.map(|folder| Workplace::of(folder, job)).find(Workplace::exists);
         let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
-        ensure!(!missed_twice, "this job is at work in another directory: start the worker there");
+        ensure!(!missed_twice, "this job runs in another directory: start the worker there");
         // A worker with another application leaves, so that its task goes to another worker. An I/O
         // error recurs in the task, and is reported from there.
         if let Some(Ok(Some(mismatch))) =

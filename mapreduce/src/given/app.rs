@@ -75,7 +75,9 @@ pub trait Application: Send + Sync {
 ///
 /// ```
 /// let sizes = mapreduce::Functions {
-///     map: |file: &str, contents: &[u8], emit: &mut mapreduce::Emit<'_>| emit(file, &contents.len().to_string()),
+///     map: |file: &str, contents: &[u8], emit: &mut mapreduce::Emit<'_>| {
+///         emit(file, &contents.len().to_string())
+///     },
 ///     reduce: |_file: &str, sizes: &mapreduce::Values| sizes.iter().collect(),
 /// };
 /// # fn is_application(_: impl mapreduce::Application) {}

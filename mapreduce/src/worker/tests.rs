@@ -183,7 +183,7 @@ async fn a_worker_in_another_directory_says_so_the_second_time() {
     let received = scene.hear(map_task(), 3).await;
     assert!(matches!(received[..], [Said::Ask, Said::Ask]), "{received:?}");
     let error = worker.await.expect("no panic").expect_err("it has no files").to_string();
-    assert!(error.contains("at work in another directory"), "{error}");
+    assert!(error.contains("runs in another directory"), "{error}");
 }
 
 /// Goal: a worker exits successfully if one of its threads has learned that the job is over.

@@ -118,7 +118,7 @@ pub(super) struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    /// Builds these programs and copies them to `programs`, where the next build does not replace them.
+    /// Builds these programs and copies them to `programs`, out of reach of the next build.
     pub(super) async fn build(
         &self,
         wanted: &[&str],

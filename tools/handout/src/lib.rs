@@ -86,7 +86,7 @@ impl Handout {
     /// Makes a handout from the reference in the folder `workspace`.
     ///
     /// # Errors
-    /// Fails if the folder is not the reference, or no function is marked for one of the requested parts.
+    /// Fails if the folder is not the reference, or no function is marked for a requested part.
     pub fn new(workspace: &Path, scope: &Scope) -> Result<Handout, Error> {
         let mut handout = Self::without_solution(workspace, scope, |_| true)?;
         handout.adapt(scope)?;

@@ -21,7 +21,7 @@ struct Cli {
     command: Command,
 }
 
-/// What to do.
+/// The subcommands.
 #[derive(Subcommand)]
 pub(crate) enum Command {
     /// Create a workspace in which one lab is left for a student to write
@@ -53,13 +53,13 @@ pub(crate) enum Command {
 /// `lab zoo`.
 #[derive(Args)]
 pub(crate) struct Zoo {
-    /// Mutants, or folders of them [default: all]
+    /// The mutants to run, or folders of mutants [default: all]
     #[arg(value_name = "NAME")]
     pub(crate) names: Vec<String>,
-    /// Seeds after which a mutant counts as undetected
+    /// The number of seeds after which a mutant counts as undetected
     #[arg(long, value_name = "N", default_value = "300")]
     pub(crate) seeds: NonZeroU64,
-    /// The same for the official tests alone, if an extra test has detected the mutant
+    /// The number of seeds for the official tests alone, if an extra test detected the mutant
     #[arg(long, value_name = "N", default_value = "30")]
     pub(crate) official_seeds: NonZeroU64,
     /// First seed
@@ -68,22 +68,22 @@ pub(crate) struct Zoo {
     /// The number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J")]
     pub(crate) jobs: Option<NonZeroUsize>,
-    /// Take the result of an earlier call where the mutant is still the same
+    /// Reuse the recorded result of each mutant that has not changed
     #[arg(long)]
     pub(crate) resume: bool,
-    /// The same, but try nothing: what is known, and the names of the others
+    /// Run nothing. Print the recorded results, and list the mutants that have none
     #[arg(long, conflicts_with_all = ["resume", "search"])]
     pub(crate) known: bool,
-    /// Explore bounded scenarios of each, and shrink what the tests find
+    /// Also explore the bounded scenarios of each mutant, and shrink the failures
     #[arg(long)]
     pub(crate) search: bool,
-    /// With --search, only every N-th mutant: a sample
+    /// With --search, use only every N-th mutant
     #[arg(long, value_name = "N", default_value = "1", requires = "search")]
     pub(crate) every: NonZeroUsize,
-    /// Try nothing, but write each as a submission into this new folder: a class to try a grader on
+    /// Run nothing. Write each mutant as a submission into this new folder, for trying out a grader
     #[arg(long, value_name = "FOLDER", conflicts_with_all = ["resume", "known", "search", "markdown"])]
     pub(crate) submissions: Option<PathBuf>,
-    /// Write the table as a page of the documentation, and the results next to the mutants, for --resume
+    /// Write the table as a documentation page, and record the results for --resume
     #[arg(long, value_name = "FILE")]
     pub(crate) markdown: Option<PathBuf>,
 }
@@ -91,7 +91,7 @@ pub(crate) struct Zoo {
 /// `lab statistics`.
 #[derive(Args)]
 pub(crate) struct Statistics {
-    /// Runs per test, of which the median counts
+    /// The number of runs per test. The median is compared
     #[arg(long, value_name = "N", default_value = "20")]
     pub(crate) runs: NonZeroU64,
     /// First seed
@@ -102,36 +102,37 @@ pub(crate) struct Statistics {
     pub(crate) markdown: Option<PathBuf>,
 }
 
-/// Reads the command line, or ends the process with clap's message (help: 0, bad usage: 2).
+/// Parses the command line. Exits with status 0 after `--help`, and with 2 after a usage error.
 pub(crate) fn parse() -> Command {
     usage::parse::<Cli>(Cli::command()).command
 }
 
 const STATISTICS: &str = "\
-Runs the official tests of Labs 2 to 4 on the virtual clock. What the course has published, and why we differ,
-is in tools/staff/src/statistics/course.toml.
+Runs the official tests of Labs 2 to 4 on the virtual clock. The course's published figures, and the
+reasons why ours differ, are in tools/staff/src/statistics/course.toml.
 
-  lab statistics                                    theirs / ours, one line per test
-  lab statistics --markdown docs/src/statistics.md  and the page of the documentation
+  lab statistics                                    print both figures, one line per test
+  lab statistics --markdown docs/src/statistics.md  also write the documentation page
 
 Exit codes:
-  0    every difference of more than half has its reason
-  1    one has none, or a reason explains nothing, or a test fails
-  2    wrong usage, or FILE cannot be written";
+  0    every difference of more than half has a recorded reason
+  1    such a difference has no reason, a reason is no longer needed, or a test fails
+  2    usage error, or FILE cannot be written";
 
 const ZOO: &str = "\
-Each mutant is a file below tests/mutants: one error in the reference. It is put into a copy of the
-workspace below target/zoo, built, and tested seed by seed until the first failure. What is harmless must pass.
+Each mutant is a file below tests/mutants that describes one bug. The bug is put into a copy of the
+workspace below target/zoo, which is built and tested seed by seed until the first failure. The
+mutants that are marked as harmless must pass.
 
-  lab zoo                                all of them
+  lab zoo                                run all mutants
   lab zoo raft lab-4/shards-never-deleted
-                                         a folder, or one mutant
+                                         run a folder of mutants, or a single mutant
   lab zoo --resume --markdown docs/src/mutation-tests.md
-                                         what has not been done yet; then the page of the documentation
+                                         run those without a result, then write the page
 
 Exit codes:
-  0    every mutant was detected, and nothing harmless
-  1    a mutant is undetected, or something harmless fails
-  2    wrong usage: no such mutant, or one that does not fit the reference any more
-  3    a mutant does not build
-  130  interrupted by Ctrl-C; go on with --resume";
+  0    every bug was detected, and every harmless mutant passed
+  1    a bug was not detected, or a harmless mutant failed
+  2    usage error: there is no such mutant, or it no longer matches the reference
+  3    a mutant does not compile
+  130  interrupted by Ctrl-C; continue with --resume";

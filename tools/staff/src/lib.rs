@@ -3,8 +3,7 @@
 //!
 //! | folder | command | what it does |
 //! | --- | --- | --- |
-//! | `zoo` | `lab zoo` | puts classic bugs into the reference, and finds the test that detects each
-//! |
+//! | `zoo` | `lab zoo` | puts typical bugs into the reference, and finds a test that fails |
 //! | `statistics` | `lab statistics` | compares the official tests' figures with the course's |
 //!
 //! Handouts do not include this crate. Like `lab`, this program contains no lab code and no test

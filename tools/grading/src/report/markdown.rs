@@ -24,10 +24,10 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
         Build::Done => {}
         Build::Unfinished => text += "The submission has not been built yet.\n\n",
         Build::Refused(reason) => {
-            text += &format!("The submission was refused:\n\n{}\n", fenced(reason))
+            text += &format!("The submission was refused:\n\n{}\n", fenced(reason));
         }
         Build::Failed(errors) => {
-            text += &format!("The submission does not compile:\n\n{}\n", fenced(errors))
+            text += &format!("The submission does not compile:\n\n{}\n", fenced(errors));
         }
     }
     text.extend(grade.notes.iter().map(|note| format!("* {}\n", escaped(note))));

@@ -58,8 +58,8 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
     (*failed.expect("one of each part was run")).clone()
 }
 
-/// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes no
-/// server in `TestReliableChurn2C`.
+/// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes
+/// no server in `TestReliableChurn2C`.
 fn runs(workspace: &Workspace, patterns: &[&str]) -> Vec<Value> {
     let output =
         workspace.lab(&[&["test", "--format=jsonl", "--seed=2613355788"], patterns].concat());
