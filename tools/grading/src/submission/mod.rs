@@ -122,7 +122,8 @@ impl Submission {
                 Path::new("Cargo.toml"),
                 MANIFEST_BYTES_MAX,
             );
-            let note = dependencies::check(lab, theirs.as_deref(), &self.files, pristine)?;
+            let sources = without_real_servers(&self.files, lab);
+            let note = dependencies::check(lab, theirs.as_deref(), &sources, pristine)?;
             // An older manifest may list crates that ours no longer needs.
             crates.extend(note.filter(|_| !self.is_from_older_handout()));
         }
@@ -253,6 +254,18 @@ impl Submission {
             self.files.retain(|path, _| !is_provided(path));
         }
     }
+}
+
+/// Returns the files of `lab` without the code of the real servers, which handouts omit and grading
+/// does not build.
+fn without_real_servers(files: &Files, lab: Lab) -> Files {
+    let (folder, programs) = (source_folder(lab), source_folder(lab).join("bin"));
+    let is_built = |path: &Path| !path.starts_with(&programs) || !lab.row().programs.is_empty();
+    let mut files = files.clone();
+    files.retain(|path, _| path.starts_with(&folder) && is_built(path));
+    // If a file is not valid Rust, the compiler will report that.
+    handout::remove_real_servers(&mut files, &folder).ok();
+    files
 }
 
 /// Explains why archives among the files were not used. A single supported archive would have been

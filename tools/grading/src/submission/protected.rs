@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use handout::{Handout, Lab, Scope};
 use itertools::Itertools;
 
-use super::{Files, Submission, walk};
+use super::{Files, Submission, walk, without_real_servers};
 use crate::student_files::{StudentFiles, source_folder};
 
 /// The maximum number of files that are named individually.
@@ -107,9 +107,7 @@ impl Submission {
             ours.retain(|path, _| rules.includes(lab, path));
             let has_all = |ours: &Files| ours.iter().all(|(path, ours)| self.has_same(path, ours));
             // A handout has our solution without the code of the real servers.
-            has_all(&ours)
-                || handout::remove_real_servers(&mut ours, Path::new(lab.folder()))
-                    .is_ok_and(|()| has_all(&ours))
+            has_all(&ours) || has_all(&without_real_servers(&ours, lab))
         };
         let changed = others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab));
         changed.map(|lab| format!("{}: {OURS_IS_USED}", source_folder(lab).display())).collect()

@@ -110,6 +110,17 @@ fn files_of_an_older_handout_are_not_reported_as_edits() {
     assert!(notes.len() == 1 && notes[0].contains("from an older handout"), "{notes:?}");
 }
 
+/// The real servers use optional crates, but their code is not built.
+#[test]
+fn the_reference_solutions_are_accepted_without_notes() {
+    let workspace = handout::find().expect("the tests run in the workspace");
+    let pristine = crate::scratch::pristine(&workspace).expect("the workspace is readable");
+    let mut found = Submission::find(&workspace);
+    let taken = found.take(&Lab::ALL, &StudentFiles::load(), &pristine, &workspace);
+    taken.expect("the reference can be graded");
+    assert_eq!(found.notes, [""; 0]);
+}
+
 #[test]
 fn the_folders_or_the_manifest_decide_the_edition() {
     let default_labs = |folders: &[&str], manifest: &str| {

@@ -116,7 +116,7 @@ const REMEMBER: &str = "
 /// A `static` could hide a bug that shows on few seeds, so a submission that has one is isolated in
 /// every run. That costs it no points.
 #[test]
-fn a_submission_with_a_static_is_isolated_in_every_run() {
+fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let policy = policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
     let rig = Rig::empty().policy(&policy);
     copy(&workspace().join("tests/solutions/classic-raft"), &rig.submission().join("raft"));
@@ -143,7 +143,7 @@ fn a_submission_with_a_static_is_isolated_in_every_run() {
 /// Clerks that keep all values in their own memory and send no requests fail, even in tests with
 /// one clerk.
 #[test]
-fn clerks_that_send_no_requests_fail() {
+fn unconnected_clerks_fail() {
     let rig = submission(
         "3",
         "classic-kvraft",
@@ -225,7 +225,7 @@ fn stranger() {
 
 /// Whatever a server process sends, its run fails promptly and does no other harm.
 #[test]
-fn a_misbehaving_server_fails_only_its_run() {
+fn hostile_servers_fail_only_their_run() {
     honest_solutions_pass_with_isolation();
     let hosts = tempfile::tempdir().expect("a temporary folder can be made");
     let program = env::current_exe().expect("a program knows where it is");

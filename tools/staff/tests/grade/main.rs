@@ -5,6 +5,10 @@
 //! all compile to the same program, which reads at run time how to behave
 //! (`submission/mischief.rs`), so the shared scratch workspace is built only once. Submissions that
 //! must not compile differ in Lab 1, on which Lab 2 does not depend.
+//!
+//! The tests in `class`, `isolated` and `reasons` grade other solutions, and run one at a time in
+//! alphabetical order. Their names keep tests with the same solution or the same lab next to each
+//! other, which saves rebuilding it.
 
 mod batch;
 mod cheats;

@@ -4,8 +4,9 @@
 use std::fs;
 
 use serde_json::Value;
+use staff::handout::{Handout, Lab, Scope};
 
-use crate::rig::{Rig, copy, notes, tests, workspace};
+use crate::rig::{Rig, all_passed, copy, notes, tests, workspace};
 
 const POLICY: &str = r#"
 labs = ["3"]
@@ -108,7 +109,7 @@ fn each_lost_point_names_its_rule() {
 /// A service that calls a function which only the student's own Raft has does not compile with
 /// ours, and the report explains that.
 #[test]
-fn a_function_that_our_raft_lacks_is_explained() {
+fn items_that_our_raft_lacks_are_explained() {
     let rig = hand_in();
     copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
     rig.write(
@@ -125,9 +126,26 @@ fn a_function_that_our_raft_lacks_is_explained() {
     assert!(errors.starts_with("error[E0599]: no method named `lead_by_all_means`"), "{said}");
 }
 
+/// A solved handout of Spring 2026 gets all points of its own lab, although no lab is named.
+#[test]
+fn spring_2026_is_recognised_and_graded() {
+    let rig = Rig::empty()
+        .policy("[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n");
+    let lab = Lab::named("kvsrv1").expect("the lab exists");
+    let handout = Handout::new(&workspace(), &Scope::blank(lab)).expect("a handout");
+    handout.write(&rig.submission()).expect("the folder is empty");
+    let sources = format!("{}/src", lab.folder());
+    copy(&workspace().join(&sources), &rig.submission().join(&sources));
+    let grade = rig.grade_by(&mut rig.usual_command());
+    all_passed(&grade);
+    let parts: Vec<_> = tests(&grade).iter().map(|test| &test["part"]).collect();
+    assert_eq!(parts, [&["kvsrv1"; 4][..], &["lock1"; 6]].concat());
+    assert!(!notes(&grade).contains("edited"), "{}", notes(&grade));
+}
+
 /// The course's `TestBasicAgree2B` does not notice that the leader commits without a majority.
 #[test]
-fn a_warning_costs_points_only_under_a_strict_policy() {
+fn warnings_cost_points_only_under_a_strict_policy() {
     for (strict, status) in [(false, "passed"), (true, "failed")] {
         let policy = format!(
             "labs = [\"2\"]\n[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[threaded]\nskip = true\n\

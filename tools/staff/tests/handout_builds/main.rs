@@ -93,12 +93,16 @@ impl Stopwatch {
     }
 }
 
-/// Returns every handout with its name. A lab's guided handouts come last, because the next lab
-/// has the least to rebuild after them. Labs that share a solution are neighbours for the same
-/// reason.
+/// Returns every handout with its name, in the order that needs the least rebuilding.
+///
+/// A lab's guided handouts come last, because they differ least from its finished solution. Labs
+/// that share a solution are neighbours. The labs that are new in Spring 2026 follow in reverse
+/// order, so that no crate is removed and then needed again.
 fn all() -> Vec<(String, Scope)> {
-    let mut labs = Lab::ALL;
+    let (mut labs, newer): (Vec<Lab>, Vec<Lab>) =
+        Lab::ALL.into_iter().partition(|lab| lab.original().has_guided_style());
     labs.sort_by_key(|lab| (lab.original(), lab.original() == *lab));
+    labs.extend(newer.into_iter().rev());
     let mut all = Vec::new();
     for lab in labs {
         let blank = Scope::blank(lab);

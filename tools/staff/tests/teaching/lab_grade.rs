@@ -40,6 +40,12 @@ fn bad_batches_are_refused() {
 }
 
 #[test]
+fn isolation_is_refused_for_spring_2026() {
+    let arguments = ["grade", "--submission=empty", "--out=out", "--lab=raft1", "--isolate=always"];
+    refused(&arguments, "--isolate=always is not available for Lab 3 of Spring 2026");
+}
+
+#[test]
 fn bad_steps_are_refused() {
     refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
     refused(&["grade-step", "--part", "2A"], "--out");
