@@ -11,7 +11,7 @@ use std::{
     process::Command,
 };
 
-use messages::copies::{Beginning, copied};
+use messages::fork::{Setup, serve_forks};
 use protocol::shell::word;
 use serde_json::Value;
 
@@ -218,7 +218,7 @@ const SCRIPT: &str = "STRANGER";
 #[test]
 fn stranger() {
     let Some(script) = env::var_os(SCRIPT) else { return };
-    let Beginning { from, to, .. } = copied().expect("a run has started it");
+    let Setup { from, to, .. } = serve_forks().expect("a run has started it");
     let mut shell = Command::new("sh");
     panic!("{}", shell.arg("-c").arg(script).stdin(from).stdout(to).exec());
 }

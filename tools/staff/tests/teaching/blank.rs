@@ -92,7 +92,7 @@ fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
 /// the course provides is exempt.
 #[test]
 fn a_blank_handout_has_nothing_of_the_solution() {
-    const PROVIDED: [&str; 5] = [
+    const PROVIDED: [&str; 7] = [
         // The crates that replace a lab in isolated runs repeat its interface.
         "tests/isolation/stand-ins/",
         // The example tests, which the documentation shows too.
@@ -101,6 +101,9 @@ fn a_blank_handout_has_nothing_of_the_solution() {
         "shardkv/src/place.rs",
         // The types of the course's `common.go`.
         "shardctrler/src/config.rs",
+        // The types and the configuration that Spring 2026 provides.
+        "spring-2026/kvsrv1/src/api.rs",
+        "spring-2026/shardkv1/src/shardcfg.rs",
     ];
     let root = find().expect("the tests run in the workspace");
     let mut tokens = Tokens::default();
