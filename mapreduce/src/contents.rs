@@ -199,13 +199,11 @@ mod tests {
 
     const TEXT: &str = "zwei Wörter\r\nund 日本 🦀\n\n";
 
-    fn wide(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
-        "\u{FEFF}".encode_utf16().chain(text.encode_utf16()).flat_map(bytes).collect()
-    }
-
     fn ways_to_save(text: &str) -> [Vec<u8>; 4] {
-        let marked = format!("\u{FEFF}{text}").into_bytes();
-        [text.into(), marked, wide(text, u16::to_le_bytes), wide(text, u16::to_be_bytes)]
+        let marked = format!("\u{FEFF}{text}");
+        let little_endian = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        let big_endian = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
+        [text.into(), marked.into_bytes(), little_endian, big_endian]
     }
 
     fn read_all(bytes: &[u8], step: Option<u64>, border: Border) -> Vec<Contents> {
@@ -294,7 +292,7 @@ mod tests {
             text == packed && note.ends_with("input is compressed; unpack it first, with gunzip"),
             "{note}"
         );
-        let mut half = wide("ab", u16::to_le_bytes);
+        let [_, _, mut half, _] = ways_to_save("ab");
         half.extend([0x00, 0xD8, b'c', 0, b'd']);
         let (text, note) = read_one(&half, None);
         assert_eq!(str::from_utf8(&text), Ok("ab\u{FFFD}c"));

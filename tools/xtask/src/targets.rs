@@ -130,6 +130,7 @@ const DO_A_LAB: &[Target] = &[
         .with(&[("TARGET=test-2A", "the target to explain")]),
     Target::new("doctor", "Check this machine, and show how to install what is missing"),
     Target::new("wc", "Count words with a MapReduce coordinator and two workers")
+        .needs("mapreduce")
         .with(&[("CORPUS=folder", "count your own *.txt files (default: sample texts)")]),
     Target::new("cluster", "Start real servers on this machine, for redis-cli and kvctl")
         .needs(REAL_SERVERS)

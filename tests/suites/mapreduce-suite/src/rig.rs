@@ -395,7 +395,7 @@ pub(super) fn first_difference(merged: &[String], correct: &[String]) -> String 
 }
 
 fn other_file_system() -> Option<TempDir> {
-    let device = |folder: &Path| fs::metadata(folder).map(|found| found.dev()).ok();
+    let device = |folder: &Path| fs::metadata(folder).map(|metadata| metadata.dev()).ok();
     // Some programs look up the temporary directory, and others assume `/tmp`.
     let temporary = [env::temp_dir(), "/tmp".into()].map(|folder| device(&folder));
     let folders = [PathBuf::from("/dev/shm"), programs()];

@@ -11,6 +11,11 @@ use super::handout::handout_of;
 
 /// Two files that share this many consecutive tokens were not written independently.
 const TOKENS: usize = 30;
+/// The same limit for the labs of Spring 2026, whose prescribed signatures are longer than `TOKENS`.
+const TOKENS_2026: usize = 50;
+/// The stubs that declare a whole trait which our solutions declare too.
+const STUBS_WITH_TRAITS: [&str; 2] =
+    ["spring-2026/kvraft1/src/rsm.rs", "spring-2026/kvsrv1/src/server.rs"];
 
 /// Maps tokens to numbers. Files are cached, because most of them are in several handouts.
 #[derive(Default)]
@@ -107,8 +112,8 @@ fn a_blank_handout_has_nothing_of_the_solution() {
     ];
     let root = find().expect("the tests run in the workspace");
     let mut tokens = Tokens::default();
-    // Every `Display` implementation begins with the same tokens.
-    let formatter = tokens.number("Formatter");
+    // All `Display` implementations begin alike, and so do all functions that lock a mutex.
+    let common = ["Formatter", "PoisonError"].map(|name| tokens.number(name));
     for lab in Lab::ALL {
         let scope = Scope::blank(lab);
         let mut solved = scope.folders();
@@ -129,9 +134,11 @@ fn a_blank_handout_has_nothing_of_the_solution() {
             ours.iter().map(|(_, tokens)| tokens.len()).sum::<usize>() > 1000,
             "there is no solution"
         );
-        let windows = ours
-            .iter()
-            .flat_map(|(path, tokens)| tokens.windows(TOKENS).map(move |run| (run, path)));
+        let is_2026 = |path: &str| path.starts_with("spring-2026/");
+        let windows = ours.iter().flat_map(|(path, tokens)| {
+            let length = if is_2026(lab.folder()) || is_2026(path) { TOKENS_2026 } else { TOKENS };
+            tokens.windows(length).map(move |run| (run, path))
+        });
         let windows: HashMap<&[u32], &String> = windows.collect();
         let handout = handout_of(scope);
         let page = handout.files().find_map(|(path, bytes)| {
@@ -148,13 +155,15 @@ fn a_blank_handout_has_nothing_of_the_solution() {
             let is_earlier = earlier.chain(["labgob", "labrpc"]).any(|f| path.starts_with(f));
             if !is_rust
                 || is_earlier
+                || STUBS_WITH_TRAITS.iter().any(|stub| path == Path::new(stub))
                 || PROVIDED.iter().any(|provided| path.to_string_lossy().contains(provided))
             {
                 continue;
             }
             let theirs = tokens.of(&String::from_utf8_lossy(bytes));
-            for run in theirs.windows(TOKENS) {
-                let found = windows.get(run).filter(|_| !run.contains(&formatter));
+            for run in theirs.windows(TOKENS).chain(theirs.windows(TOKENS_2026)) {
+                let is_common = || common.iter().any(|token| run.contains(token));
+                let found = windows.get(run).filter(|_| !is_common());
                 assert!(
                     found.is_none(),
                     "{}: `{}` is also in {}",

@@ -315,11 +315,12 @@ fn the_real_servers_are_omitted() {
     for (part, _, handout) in all() {
         for (path, text) in texts(handout).iter().filter(|(path, _)| is_rust(path)) {
             let name = path.to_string_lossy();
-            let is_server = ["/real_server", "labrpc/src/tcp", "raft-storage/src/disk"]
-                .iter()
-                .any(|folder| name.contains(folder))
-                || name.contains("src/bin/")
-                    && (name.starts_with("kvraft") || name.starts_with("shard"));
+            let is_server =
+                ["/real_server/", "/real_server.rs", "labrpc/src/tcp", "raft-storage/src/disk"]
+                    .iter()
+                    .any(|folder| name.contains(folder))
+                    || name.contains("src/bin/")
+                        && (name.starts_with("kvraft") || name.starts_with("shard"));
             assert!(!is_server, "{part}: {name} is handed out");
             let mut code = text.lines().filter(|line| is_code(line));
             assert_eq!(code.find(|line| gate.is_match(line)), None, "{part}: {name}");
@@ -327,12 +328,14 @@ fn the_real_servers_are_omitted() {
     }
 }
 
-/// Returns the names of the dependencies in one table of a manifest, except for optional ones.
+/// Returns the names of the workspace dependencies in one table of a manifest, except for optional
+/// ones.
 fn dependencies(manifest: &str, table: &str) -> Vec<String> {
     let manifest: DocumentMut = manifest.parse().expect("a valid manifest");
     let all = manifest.get(table).and_then(Item::as_table_like).into_iter();
     let all = all.flat_map(TableLike::iter).filter(|(_, item)| item.get("optional").is_none());
-    all.filter(|(_, item)| item.get("path").is_none()).map(|(name, _)| name.to_owned()).collect()
+    let inherited = all.filter(|(_, item)| item.get("workspace").is_some());
+    inherited.map(|(name, _)| name.to_owned()).collect()
 }
 
 /// No crate of a handout depends on an omitted crate.
