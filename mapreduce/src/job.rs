@@ -86,10 +86,10 @@ impl Job {
         for task in done {
             match *task {
                 Task::Map(map) => {
-                    (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?
+                    (0..self.plan.reduces).try_for_each(|reduce| adopt(map, reduce))?;
                 }
                 Task::Reduce(reduce) => {
-                    ownership::mark(&place.result(reduce), &place.result(reduce))
+                    ownership::mark(&place.result(reduce), &place.result(reduce));
                 }
             }
         }
