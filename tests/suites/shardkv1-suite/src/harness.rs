@@ -101,7 +101,13 @@ impl Harness {
         let groups = Arc::downgrade(&harness.groups);
         sim.report_servers_by(move || {
             let groups = groups.upgrade().and_then(|groups| Some(groups.try_lock()?.clone()));
-            groups.iter().flatten().flat_map(|(_, group)| group.cluster.status()).collect()
+            let mut lines = Vec::new();
+            for (gid, group) in groups.unwrap_or_default() {
+                lines.extend(
+                    group.cluster.status().iter().map(|line| format!("group {gid}, {line}")),
+                );
+            }
+            lines
         });
         harness
     }
