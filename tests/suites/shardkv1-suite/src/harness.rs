@@ -207,13 +207,17 @@ impl Harness {
 
     /// Checks that some keys are unavailable while a group is down, and then restarts the group.
     #[track_caller]
-    pub(crate) fn check_group_is_needed(&self, gid: Gid, data: &Data) -> impl Future<Output = ()> {
+    pub(crate) fn check_group_is_needed(
+        &self,
+        gid: Gid,
+        entries: &[(String, String)],
+    ) -> impl Future<Output = ()> {
         let caller = Location::caller();
         async move {
             let fail = |message| self.tester.sim().fail_at(FailureKind::Check, message, caller);
             self.group(gid).shutdown();
             let (sender, mut answers) = mpsc::unbounded_channel();
-            for (key, expected) in data.entries.clone() {
+            for (key, expected) in entries.iter().cloned() {
                 let (mut client, sender) = (self.client(), sender.clone());
                 tokio::spawn(async move {
                     let value = client.get(&key).await.map(|(value, _)| value).unwrap_or_default();

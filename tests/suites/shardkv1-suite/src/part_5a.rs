@@ -65,7 +65,7 @@ async fn join_basic_5a(sim: Sim) {
         format_args!("TestJoinBasic5A: 2 isn't a member of {}", config.to_json()),
     );
     for gid in [1, 2] {
-        harness.check_group_is_needed(gid, &data).await;
+        harness.check_group_is_needed(gid, &data.entries).await;
         data.check().await;
     }
     harness.tester.end();
@@ -107,7 +107,7 @@ async fn join_leave_basic_5a(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
     let mut data = harness.fill().await;
     sim.check(controller.join_groups([2]).await, "TestJoinLeaveBasic5A: joinGroups failed");
-    harness.check_group_is_needed(1, &data).await;
+    harness.check_group_is_needed(1, &data.entries).await;
     data.check().await;
 
     controller.leave(1).await;
@@ -118,7 +118,7 @@ async fn join_leave_basic_5a(sim: Sim) {
     harness.start_group(1).await;
     controller.join(1).await;
     data.check().await;
-    harness.check_group_is_needed(2, &data).await;
+    harness.check_group_is_needed(2, &data.entries).await;
     harness.tester.end();
 }
 
@@ -134,7 +134,7 @@ async fn many_join_leave(sim: Sim, setup: Setup) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut data = harness.fill().await;
     sim.check(controller.join_groups(2..=9).await, "joinGroups failed");
-    harness.check_group_is_needed(2, &data).await;
+    harness.check_group_is_needed(2, &data.entries).await;
     data.check().await;
     controller.leave_groups(2..=9).await;
     data.check().await;
@@ -145,7 +145,7 @@ async fn shutdown_5a(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
     let mut data = harness.fill().await;
     sim.check(controller.join_groups(2..=3).await, "joinGroups failed");
-    harness.check_group_is_needed(2, &data).await;
+    harness.check_group_is_needed(2, &data.entries).await;
     data.check().await;
     (1..=3).for_each(|gid| harness.group(gid).shutdown());
     for gid in 1..=3 {
