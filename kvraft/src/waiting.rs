@@ -16,7 +16,7 @@ use tokio::sync::oneshot;
 /// stopped being the leader before the command was applied. **The command may already have been
 /// executed, or may be executed later.** Try another server. The [`session`](crate::session) layer
 /// ensures that the command is not executed twice.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct NotLeader;
 
 impl std::fmt::Display for NotLeader {

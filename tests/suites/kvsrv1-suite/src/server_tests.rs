@@ -104,9 +104,10 @@ async fn unreliable_net(sim: Sim) {
     let tester = Tester::with_server(&sim, Unreliable, Latency::Jitter);
     let mut client = tester.client();
 
-    let mut has_seen_maybe = false;
+    // A schedule may lose no replies at all, so the demand applies only to random faults.
+    let mut needs_maybe = !sim.is_steered();
     for version in 0..ROUNDS_MAX {
-        if version >= ROUNDS && has_seen_maybe {
+        if version >= ROUNDS && !needs_maybe {
             break;
         }
         for attempt in 0u64.. {
@@ -121,13 +122,13 @@ async fn unreliable_net(sim: Sim) {
                 );
                 break;
             }
-            has_seen_maybe = true;
+            needs_maybe = false;
         }
         let ((value, found), expected): ((u64, _), _) = (client.get_json("k").await, version + 1);
         sim.check(found == expected, format_args!("Wrong version {found} expect {expected}"));
         sim.check(value == 0, format_args!("Wrong value {value} expect 0"));
     }
-    sim.check(has_seen_maybe, "Clerk.Put never returned ErrMaybe");
+    sim.check(!needs_maybe, "Clerk.Put never returned ErrMaybe");
     tester.check_linearizable();
     tester.end();
 }
