@@ -57,8 +57,16 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
     // One call for all packages, because every other set of features recompiles the dependencies.
     let tests = || {
         let mut cargo = build.cargo("test");
-        let packages =
-            ["labrpc", "raft-storage", "raft", "redis-front-end", "kvraft", "shardctrler", "shardkv", "torture"];
+        let packages = [
+            "labrpc",
+            "raft-storage",
+            "raft",
+            "redis-front-end",
+            "kvraft",
+            "shardctrler",
+            "shardkv",
+            "torture",
+        ];
         cargo
             .args(packages.map(|name| option("package", name)))
             .arg(option("features", REAL_FEATURES));
