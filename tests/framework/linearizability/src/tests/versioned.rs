@@ -39,8 +39,8 @@ fn each_request_has_exactly_the_specified_answers() {
         Maybe,
     ];
     let legal = |before: &[Call], request: &dyn Fn(Output) -> Call| -> Vec<Output> {
-        let fits = |answer: &Output| is_legal(&[before, &[request(answer.clone())]].concat());
-        answers.iter().cloned().filter(fits).collect()
+        let fits = |&answer: &&Output| is_legal(&[before, &[request(answer.clone())]].concat());
+        answers.iter().filter(fits).cloned().collect()
     };
     let created = [put("a", 0, Written, (1, 2))];
     let put_at = |version| move |answer| put("b", version, answer, (3, 4));
