@@ -100,7 +100,7 @@ mod tests {
     #[test]
     fn the_reference_of_lab_2_has_none() {
         let root = handout::find().expect("the tests run in the workspace");
-        let student_files = super::super::student_files::StudentFiles::shipped();
+        let student_files = super::super::student_files::StudentFiles::load();
         let pristine = super::super::scratch::pristine(&root).expect("it can be read");
         let is_students = |path: &Path| student_files.includes(Lab::RAFT, path);
         let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();

@@ -16,7 +16,7 @@ fn it_is_valid_by_the_schema() {
         match Command::new("xmllint").args(["--noout", "--schema"]).args([&schema, &file]).output()
         {
             Ok(output) => {
-                assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr))
+                assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
             }
             Err(_) => {
                 return runner::output::note(
