@@ -63,7 +63,9 @@ impl<'ast> Visit<'ast> for GatedItems<'_> {
 /// Returns the module that `item` declares, if its code is in another file.
 pub(crate) fn module_of(item: &Item) -> Option<Module> {
     let Item::Mod(module) = item else { return None };
-    module.content.is_none().then(|| Module { name: module.ident.to_string() })
+    // Older submissions use `#[path]`, which moves the code away from the module's usual files.
+    let is_moved = module.attrs.iter().any(|attribute| attribute.path().is_ident("path"));
+    (module.content.is_none() && !is_moved).then(|| Module { name: module.ident.to_string() })
 }
 
 fn attributes_of(item: &Item) -> &[Attribute] {
