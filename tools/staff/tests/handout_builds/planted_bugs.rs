@@ -89,7 +89,7 @@ pub(super) fn check(workspace: &Workspace) {
         };
         let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
         let file = report.lines().find_map(|line| line.trim().strip_prefix("full report: "));
-        let report = read(&place.workspace.join(file.expect("the report names its file")));
+        let report = read(&workspace.folder.join(file.expect("the report names its file")));
         let named = |tool: &str| {
             let line =
                 report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));
