@@ -62,7 +62,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     let whole = report_of(job.case.name, failure) + &notes;
     let mut evidence = trace
         .as_ref()
-        .map_or_else(String::new, |(_, trace)| last_events::first_wrong(trace, &whole));
+        .map_or_else(String::new, |(_, trace)| last_events::first_violation(trace, &whole));
     evidence += &diagnosis.as_ref().map_or_else(String::new, diagnosis_text);
     let why =
         trace.as_ref().and_then(|(file, trace)| last_events::why_no_leader(trace, file, &whole));
@@ -84,7 +84,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
         + &notes
         + &evidence;
     if let (Some((_, trace)), None) = (&trace, &diagnosis) {
-        screen += &last_events::of_servers(
+        screen += &last_events::last_server_events(
             trace,
             SCREEN_LINES.saturating_sub(lines(&screen) + lines(&ending)),
         );
@@ -94,7 +94,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     // An apply error has its message in the heading, as in the course.
     let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
     let mut message = message.map_or_else(String::new, |line| cut(line, 2 * WIDTH) + "\n");
-    let verdicts = failure.message.lines().skip(1).filter(|line| is_of_the_script(line));
+    let verdicts = failure.message.lines().skip(1).filter(|line| is_in_test_script(line));
     message.extend(verdicts.map(|line| indented(line, 8)));
     let cause = diagnosis.and_then(|diagnosis| diagnosis.cause).map(|cause| cause_text(&cause));
     Report { screen: screen + &ending, heading, message, cause }
@@ -184,7 +184,8 @@ fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> F
 }
 
 /// Returns whether a line such as `server 1 waits at kvraft/src/server.rs:7` shows where one of the
-/// `blocked` servers waits in the student's code. A line at which many servers wait is an idle loop.
+/// `blocked` servers waits in the student's code. A line at which many servers wait is an idle
+/// loop.
 fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
     let Some((owners, place)) =
         line.split_once(" waits at ").or_else(|| line.split_once(" wait at "))
@@ -204,7 +205,7 @@ fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
 
 /// Returns whether a line is one that the course's script for Lab 1 prints, such as
 /// `--- wc test: FAIL`.
-fn is_of_the_script(line: &str) -> bool {
+fn is_in_test_script(line: &str) -> bool {
     line.trim_start().starts_with("--- ")
 }
 
@@ -228,7 +229,7 @@ fn shortened_message(message: &str) -> String {
         }
     }
     // Lab 1 has no trace, so its message is its evidence, and it ends with the course's own lines.
-    if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_of_the_script(line)) {
+    if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_in_test_script(line)) {
         let hidden = lines.len() - (MESSAGE_LINES_MAX - 1);
         lines.truncate(MESSAGE_LINES_MAX - 1);
         lines.push(format!("({hidden} more lines are in the full report)"));
@@ -271,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn the_largest_failure_fits_its_room() {
+    fn the_largest_failure_fits_on_the_screen() {
         let many = |count| vec!["x".repeat(5000); count];
         let failure = Failure::new(FailureKind::TimeLimit, many(40).join("\n"), 1.0);
         let failure =

@@ -23,11 +23,11 @@ const WIDTH: usize = 120;
 /// Returns the details for a full report: the history of the failure's key, if there are shards,
 /// and the last events of every server.
 pub(super) fn details(trace: &Trace) -> String {
-    of_key(trace).unwrap_or_default() + &of_servers(trace, usize::MAX)
+    key_history(trace).unwrap_or_default() + &last_server_events(trace, usize::MAX)
 }
 
 /// Returns the last events of every server, in at most `room` lines.
-pub(super) fn of_servers(trace: &Trace, room: usize) -> String {
+pub(super) fn last_server_events(trace: &Trace, room: usize) -> String {
     let servers = trace.servers();
     let each = (room / servers.len().max(1)).saturating_sub(1).min(PER_SERVER_MAX);
     servers.iter().map(|server| last(trace, server, each)).collect()
@@ -53,7 +53,7 @@ pub(super) fn why_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<
 }
 
 /// Returns the history of the failure's key, in a run with shards.
-fn of_key(trace: &Trace) -> Option<String> {
+fn key_history(trace: &Trace) -> Option<String> {
     let way = trace::history::way(trace, HISTORY_LINES)?;
     let cut = |line: &Line| {
         format!("      {}", line.printed().trim_end())
@@ -67,7 +67,7 @@ fn of_key(trace: &Trace) -> Option<String> {
 }
 
 /// Describes the first event that violates an invariant. The test may have failed much later.
-pub(super) fn first_wrong(trace: &Trace, report: &str) -> String {
+pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
     let found =
         suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
     // The failure message already describes an answer that is not linearizable.

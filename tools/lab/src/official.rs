@@ -21,7 +21,8 @@ const LINES_MAX: usize = 120;
 const CLOSING_LINES: usize = 24;
 
 /// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
-/// written as it progresses, and later runs are buffered. Only the first failure gets a whole report.
+/// written as it progresses, and later runs are buffered. Only the first failure gets a whole
+/// report.
 pub(super) struct Official<W> {
     out: W,
     slots: Vec<Slot>,

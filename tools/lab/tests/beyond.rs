@@ -1,4 +1,5 @@
-//! What comes after a green part: the extra tests that take next to no time, reported and not counted.
+//! Tests for the quick extra tests that run after a part has passed. Their results are reported but
+//! do not count.
 
 use std::{fs, os::unix::fs::PermissionsExt};
 
@@ -6,8 +7,9 @@ use test_support::{Lab, contains, expect, text};
 
 const EXTRA: &str = "TestNewerTermInAppendReply2A";
 
-/// Goal: a student whose tests pass learns what the official tests cannot see, and scripts see the line they know. Method: a part, a single test, and a part
-/// with many runs.
+/// Checks that a student whose tests pass sees the results of the extra tests, and that scripts
+/// still find the usual summary line. The test runs a part, a single test, and a part with many
+/// runs.
 #[test]
 fn a_green_part_is_followed_by_the_extra_tests() {
     let printed = expect(0, &["test", "2A", "--seed", "1"]);
@@ -23,7 +25,8 @@ fn a_green_part_is_followed_by_the_extra_tests() {
     }
 }
 
-/// What `lab test PART` says, and its exit code, where the suite offers tests that it does not have: those of these names are called otherwise.
+/// Returns the output and the exit status of `lab test PART` for a suite whose list of tests is
+/// altered. The named tests are listed under other names, so the suite cannot run them.
 fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
     let renamed: String = names
         .iter()
@@ -50,8 +53,8 @@ fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
     (output.status.code(), text(&output.stdout))
 }
 
-/// Goal: an extra test that fails is named with its failure and its replay, and costs no official point. Method: a suite that offers one
-/// it does not have.
+/// Checks that a failed extra test is reported with its message and replay command, and does not
+/// affect the official result. The suite lists a test that it cannot run.
 #[test]
 fn an_extra_test_that_fails_is_reported_and_not_counted() {
     let (code, printed) = without(&[EXTRA], "2A");
@@ -68,8 +71,8 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
 }
 
-/// Goal: nobody takes an extra test for passed that was skipped, or not run. Method: a fixture that is skipped is listed as an extra test, with and without
-/// another one that fails.
+/// Checks that an extra test that was skipped or not run is never reported as passed. A skipped
+/// fixture is listed as an extra test, with and without a second extra test that fails.
 #[test]
 fn extra_tests_that_were_not_played_are_named() {
     let extra =
@@ -83,8 +86,9 @@ fn extra_tests_that_were_not_played_are_named() {
     contains(&listed_by(&slow, "2A").1, &[" slow; ARGS=--extra runs all\n"]);
 }
 
-/// Goal: a student who fails the course's tests learns which extra ones fail too, for they may name the cause. Method: a part with tests on threads, during which
-/// all extra ones end; with and without one of those.
+/// Checks that failed extra tests are also reported when official tests fail, because they may show
+/// the cause. The part has tests on threads, which last long enough for all extra tests to finish.
+/// It runs with and without a failing extra test.
 #[test]
 fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
     let (code, printed) = without(&["TestBasicAgree2B"], "2B");

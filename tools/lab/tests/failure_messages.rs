@@ -6,8 +6,8 @@ fn report(test: &str) -> String {
     expect(1, &["test", test, "--seed", "1"])
 }
 
-/// Goal: servers are called by their numbers, not by sums that are meant modulo something. Method: three servers, asked for by their
-/// distance from the leader.
+/// Checks that reports print a server's ID reduced modulo the number of servers. The fixture
+/// selects three servers by their offset from the leader.
 #[test]
 fn servers_are_called_by_their_numbers() {
     let report = report("TestFixtureLeader2B");
@@ -24,8 +24,8 @@ fn servers_are_called_by_their_numbers() {
     assert!(!report.contains("(mod"), "{report}");
 }
 
-/// Goal: a command that does not get through is reported with the server that has accepted it, its index, and the servers that have delivered it. Method: a
-/// leader that nobody hears.
+/// Checks that an uncommitted command is reported with the server that accepted it, its index, and
+/// the servers that delivered it. The fixture's leader cannot reach its followers.
 #[test]
 fn a_command_that_does_not_get_through_is_reported_with_its_whereabouts() {
     contains(
@@ -37,7 +37,8 @@ fn a_command_that_does_not_get_through_is_reported_with_its_whereabouts() {
     );
 }
 
-/// Goal: a wrong index is reported with what is at which index. Method: a first command that is taken for the fifth.
+/// Checks that the report of a wrong index shows which command is at which index. The fixture
+/// expects its first command at index 5.
 #[test]
 fn a_wrong_index_is_reported_with_what_is_at_which_index() {
     contains(
@@ -48,7 +49,8 @@ fn a_wrong_index_is_reported_with_what_is_at_which_index() {
     );
 }
 
-/// Goal: a report begins with what is wrong, and not with a place in the framework. Method: an append that is sent again as a new request.
+/// Checks that a report begins with the problem, not with a source location in the framework. The
+/// fixture sends an append again as a new request.
 #[test]
 fn a_broken_invariant_has_no_place() {
     let report = report("TestFixtureTwice3A");

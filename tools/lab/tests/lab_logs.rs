@@ -70,7 +70,8 @@ fn a_run_can_be_recorded_and_looked_at() {
     assert_eq!(logs(&[&file, "--diff", &file]).status.code(), Some(0));
 }
 
-/// Goal: a trace says the same however an editor saves it, and a line that a dying run has left unfinished costs that line only.
+/// Checks that a trace reads the same however an editor saves it, and that only the last line is
+/// lost if a killed run left that line unfinished.
 #[test]
 fn a_trace_is_read_however_it_is_saved() {
     let folder = tempfile::tempdir().expect("a folder can be made");
@@ -181,7 +182,8 @@ fn what_cannot_be_shown_is_explained() {
     assert_eq!(stdout(&broken).matches("election timeout").count(), 2, "the rest is shown");
 }
 
-/// Goal: what a check of the tester found is in the trace, and every reader sees it. Method: a real trace of the fixture whose check fails.
+/// Checks that the message of a failed check is in the trace and is shown by every command that
+/// reads traces. The test uses a real trace of the fixture whose check fails.
 #[test]
 fn a_failed_check_is_found_in_its_trace() {
     let folder = tempfile::tempdir().expect("a folder can be made");
@@ -203,7 +205,8 @@ fn a_failed_check_is_found_in_its_trace() {
     assert!(page.contains("FAILURE: one is not two") && !page.contains("\"failure\":null"));
 }
 
-/// Goal: a finding needs no columns. Method: a trace of Lab 4B has twelve servers, and no terminal is wide enough for them.
+/// Checks that a finding is shown even if the servers' columns do not fit. A trace of Lab 4B has
+/// twelve servers, which is too many for any terminal.
 #[test]
 fn twelve_servers_are_not_too_many_for_a_finding() {
     let folder = tempfile::tempdir().expect("a folder can be made");
@@ -218,8 +221,9 @@ fn twelve_servers_are_not_too_many_for_a_finding() {
     assert_eq!(narrow.status.code(), Some(2), "a width that was asked for must do");
 }
 
-/// Goal: a refused vote says why, in its event, in the columns and on the page. Method: a real run with servers that crash and come back: old
-/// candidacies, split votes and logs that are behind.
+/// Checks that the reason for a refused vote appears in its event, in the columns and on the page.
+/// The test uses a real run with crashes and restarts, which has stale candidates, split votes and
+/// outdated logs.
 #[test]
 fn a_refused_vote_says_why() {
     let folder = tempfile::tempdir().expect("a folder can be made");
@@ -244,7 +248,8 @@ fn a_refused_vote_says_why() {
     assert!(page.contains("no vote for 2: its term 4 is older than 5"), "the page says so too");
 }
 
-/// Goal: a leader that steps down says why, in the columns and on the page. Method: a real run in which a leader is cut off and comes back.
+/// Checks that the reason why a leader steps down appears in the columns and on the page. The test
+/// uses a real run in which a leader is disconnected and reconnected.
 #[test]
 fn a_leader_that_steps_down_says_why() {
     let lab = test_support::Lab::new();
@@ -262,7 +267,8 @@ fn a_leader_that_steps_down_says_why() {
     assert!(page.contains(&format!("steps down: {why}")), "the page says so too");
 }
 
-/// Goal: one key, shard or client is followed through all groups, in the order of time. Method: a real run in which all shards move.
+/// Checks that the history of a key, shard or client covers all groups in time order. The test uses
+/// a real run in which all shards move.
 #[test]
 fn a_key_a_shard_and_a_client_have_their_histories() {
     let lab = test_support::Lab::new();

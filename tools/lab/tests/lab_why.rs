@@ -30,7 +30,8 @@ impl Run {
             .push(format!(r#"{{"t":{},"topic":"{topic}","event":"{event}",{more}}}"#, ms * 1000));
     }
 
-    /// A request, which arrives one millisecond later; its answer needs one more. Nothing comes back if `reply` is empty.
+    /// Adds a request that arrives after one millisecond, and a reply that takes another
+    /// millisecond. No reply arrives if `reply` is empty.
     fn exchange(
         &mut self,
         ms: u64,
@@ -85,7 +86,8 @@ impl Run {
     }
 }
 
-/// Goal: a server that refused is named with what shows the reason. Method: an entry that server 2 lacks, and a vote that was given to another one.
+/// Checks that each server that refused its vote is listed with the evidence for its reason. One
+/// voter has an entry that server 2 lacks, and one has voted for another candidate.
 #[test]
 fn a_refusal_has_its_reason() {
     let mut run = Run::new();
@@ -113,7 +115,7 @@ fn a_refusal_has_its_reason() {
     );
 }
 
-/// Goal: nothing is guessed.
+/// Checks that the answer gives no reason that the trace does not show.
 #[test]
 fn what_nothing_shows_is_not_explained() {
     let mut run = Run::new();
@@ -141,7 +143,8 @@ fn a_solution_with_other_names_is_not_explained() {
     );
 }
 
-/// Goal: an election that is long over is no reason. Method: server 2 loses one, follows server 0, and then refuses a candidate.
+/// Checks that an old election is not given as the reason. Server 2 loses an election, follows
+/// server 0, and then refuses a candidate.
 #[test]
 fn an_old_election_is_left_out() {
     let lost = || {
@@ -161,7 +164,8 @@ fn an_old_election_is_left_out() {
     );
 }
 
-/// Goal: a server that has never been a candidate has another reason than one that has lost.
+/// Checks that a server that has never been a candidate gets a different explanation from a server
+/// that has lost an election.
 #[test]
 fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
     let follower = || {
@@ -180,7 +184,8 @@ fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
     assert_eq!(run.answer(300), "server 2 is not the leader at 0.300 s: it crashed at 0.150 s\n");
 }
 
-/// Goal: a leader that others have left behind is reported as such. Method: it is cut off, and server 0 wins the next election.
+/// Checks that a stale leader is reported as stale. The leader is cut off, and server 0 wins the
+/// next election.
 #[test]
 fn who_leads_is_said_to() {
     let mut run = Run::new();
@@ -198,7 +203,8 @@ fn who_leads_is_said_to() {
     );
 }
 
-/// Goal: an entry that is not committed has its reason. Method: a leader of three, whose followers go one after the other.
+/// Checks that the answer explains why an entry is not committed. The leader of three servers loses
+/// its followers one after the other.
 #[test]
 fn an_entry_lacks_a_majority_or_a_leader() {
     let why = |run: Run, index| run.asked(300, &["--not", "committed", "--index", index]);
@@ -229,7 +235,8 @@ fn an_entry_lacks_a_majority_or_a_leader() {
     contains(&refused(2, &["why", "--server", "1", "--not", "committed", "x"]), &["--index <N>"]);
 }
 
-/// Goal: refusals that hold an entry up are named, on both sides, and only while they go on. Method: a leader goes back entry by entry, or not at all.
+/// Checks that refusals that delay an entry are reported for both the leader and the follower, and
+/// only while they continue. The leader backs up one entry at a time, or not at all.
 #[test]
 fn a_run_of_refusals_is_a_reason() {
     let why = |run: Run| run.asked(900, &["--not", "committed", "--index", "10"]);
@@ -258,7 +265,8 @@ fn a_run_of_refusals_is_a_reason() {
     assert!(!why(over).contains("refused"));
 }
 
-/// Goal: a student asks about a run by test and seed. Method: in this one a leader comes back with an old log.
+/// Checks that a run can be selected by its test and seed instead of a trace. In this run, a leader
+/// returns with an outdated log.
 #[test]
 fn a_run_is_done_and_explained() {
     let run = ["why", "--test", "TestBackup2B", "--seed", "1", "--server"];

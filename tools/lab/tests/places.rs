@@ -1,12 +1,14 @@
-//! Where a run stands: a report names lines, those of the labs before all others, and they are right.
+//! Checks that reports show the correct source lines, with lines in the labs' code first.
 //!
-//! Method: fixtures that hang or panic in every way. The lines are looked up in the sources, so that they may move.
+//! The tests run fixtures that hang or panic in various ways. They look up the expected line
+//! numbers in the source files, so that editing those files does not break them.
 
 use std::{fs, path::Path, process::Command};
 
 use test_support::{Lab, contains, expect, text};
 
-/// `file:line` of the first line of this file that has `code` in it, after the line that has `after`.
+/// Returns `file:line` for the first line that contains `code` after the line that contains
+/// `after`.
 fn place(file: &str, after: &str, code: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
     let source = fs::read_to_string(&path).expect("it is a file of the workspace");
@@ -79,7 +81,8 @@ fn a_server_that_waits_for_its_service_is_found_there() {
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
 }
 
-/// Goal: a student need not start tasks in a way of ours. Method: a task for each of tokio's ways, which waits at a line of its own.
+/// Checks that tasks are located however they were spawned. The fixture starts one task with each
+/// of tokio's spawn functions, and each task waits at a different line.
 #[test]
 fn a_task_is_found_however_it_was_started() {
     let text = expect(1, &["test", "TestFixtureTasks"]);
@@ -153,7 +156,8 @@ fn a_server_that_never_reports_anything_is_not_called_busy() {
     assert!(!text.contains("busy"), "{text}");
 }
 
-/// Goal: what a solution need not have is no failure where it is missing, and nobody takes it for tested. Method: a test that needs `status()`.
+/// Checks that a test that needs a missing optional method is reported as skipped, not as failed or
+/// passed. The fixture needs `status()`.
 #[test]
 fn what_is_optional_and_absent_is_skipped_and_said() {
     let text = expect(0, &["test", "TestFixtureSkipped2A", "--seed", "1"]);
@@ -184,7 +188,8 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
     );
 }
 
-/// Goal: nobody takes half a trace for the whole. Method: a disk that has room for its beginning.
+/// Checks that a truncated trace is reported as incomplete. The disk has room for only the
+/// beginning of the trace.
 #[test]
 fn events_that_are_not_all_kept_are_reported() {
     let lab = Lab::new();

@@ -3,21 +3,21 @@
 use std::time::Duration;
 
 use crate::{
-    Broken, Call, Rule,
+    Call, Rule, Violation,
     group::Group,
     messages::{Command, Reply},
-    server::{Moment, StateBeforeRequest},
+    server::{StateBeforeRequest, TermObservation},
     stale,
-    timers::{self, Reason},
+    timers::{self, TimerReset},
 };
 
 /// A leader must have stepped down this long after receiving a reply with a higher term.
-const HEARD: Duration = Duration::from_millis(150);
+const STEP_DOWN_WITHIN: Duration = Duration::from_millis(150);
 /// Delivering a committed entry to the service never takes this long.
-const HANDED_OVER: Duration = Duration::from_secs(1);
+const APPLIED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Checks the term of a server's reply to the leader of term `asked`.
-pub(crate) fn answers(
+pub(crate) fn check_reply_term(
     group: &mut Group,
     call: &Call,
     asked: u64,
@@ -25,7 +25,7 @@ pub(crate) fn answers(
     at: Duration,
 ) {
     let Some(term) = reply.term else { return };
-    let Moment { term: known, at: when, .. } = before.term;
+    let TermObservation { term: known, at: when, .. } = before.term;
     let (name, leader) = (group.name(call.to).to_owned(), group.name(call.from).to_owned());
     if term < asked {
         // The first reply may carry the term from before the request, which does no harm.
@@ -46,18 +46,18 @@ pub(crate) fn answers(
         };
         group.suspicions.note(call.to, at, Rule::AnswerTerm, why);
     } else if term > asked {
-        group.kept.note(Rule::AnswerTerm);
+        group.obeyed.note(Rule::AnswerTerm);
     } else {
-        group.kept.note(Rule::RisingTerm);
+        group.obeyed.note(Rule::RisingTerm);
         if known < asked {
-            group.kept.note(Rule::AdoptTerm);
+            group.obeyed.note(Rule::AdoptTerm);
         }
-        timers::put_off(group, call.to, Reason::Leader(call.from), at);
+        timers::record_timer_reset(group, call.to, TimerReset::Leader(call.from), at);
     }
 }
 
 /// Records any higher term in a reply that a server has received.
-pub(crate) fn hears(group: &mut Group, call: &Call, reply: Reply, at: Duration) {
+pub(crate) fn record_reply_term(group: &mut Group, call: &Call, reply: Reply, at: Duration) {
     let server = &mut group.servers[call.from];
     if let Some(term) = reply.term
         && term > server.campaign.term
@@ -68,8 +68,8 @@ pub(crate) fn hears(group: &mut Group, call: &Call, reply: Reply, at: Duration) 
 }
 
 /// Records that a server sends a request as the leader of `term`.
-pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
-    timers::put_off(group, leader, Reason::Itself, at);
+pub(crate) fn record_leader_request(group: &mut Group, leader: usize, term: u64, at: Duration) {
+    timers::record_timer_reset(group, leader, TimerReset::Itself, at);
     group.elections.clear();
     group.leaders.entry(term).or_insert(leader);
     let leads = &mut group.servers[leader].leads;
@@ -79,7 +79,7 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
     }
     if let Some((higher, when)) = group.servers[leader].outdated
         && higher > term
-        && when + HEARD < at
+        && when + STEP_DOWN_WITHIN < at
     {
         let (name, when) = (group.name(leader).to_owned(), when.as_secs_f64());
         let why = || {
@@ -92,14 +92,15 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64, at: Duration) {
 }
 
 /// Checks that an entry that a server has applied can be committed. Indexes start at 1.
-pub(crate) fn applies(
+pub(crate) fn check_applied_entry(
     group: &mut Group,
     number: usize,
     index: u64,
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     group.is_applying = true;
-    let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
+    let before_first =
+        group.indices.before_first().filter(|_| group.indices.commit_indices_agree())?;
     let entry = group.log_index(index)?;
     let (majority, servers) = (group.majority(), group.servers.len());
     let server = &mut group.servers[number];
@@ -107,9 +108,9 @@ pub(crate) fn applies(
     let campaign = &server.campaign;
     let by_itself = if campaign.leads { campaign.accepted_by(majority) } else { i64::MIN };
     if entry <= server.commit_max.max(by_itself) || server.asks_itself {
-        group.kept.note(Rule::Apply);
+        group.obeyed.note(Rule::Apply);
         if !campaign.leads {
-            group.kept.note(Rule::FollowerCommit);
+            group.obeyed.note(Rule::FollowerCommit);
         }
         return None;
     }
@@ -119,25 +120,25 @@ pub(crate) fn applies(
         let why = format!(
             "server {name} applies entry {entry} as the leader of term {term}, and {have} of {servers} servers can have accepted it: a majority is {majority}"
         );
-        return Some(Broken::new(Rule::Replicated, why));
+        return Some(Violation::new(Rule::Replicated, why));
     }
     let last = server.commit_max.max(before_first);
     let is_restarted =
-        server.incarnation > 0 && matches!(server.put_off, Some((Reason::Started, _)));
+        server.incarnation > 0 && matches!(server.last_timer_reset, Some((TimerReset::Started, _)));
     let when = if is_restarted { " right after its restart" } else { "" };
     let why = format!(
         "server {name} applies entry {entry}{when}, and no leader has confirmed more than {last} to it as committed"
     );
-    Some(stale::mention(group, number, Broken::new(Rule::FollowerCommit, why)))
+    Some(stale::mention(group, number, Violation::new(Rule::FollowerCommit, why)))
 }
 
 /// Checks that the command that a server has applied is the one that the leader sent at this index.
-pub(crate) fn other_command(
+pub(crate) fn check_applied_command(
     group: &mut Group,
     number: usize,
     index: u64,
     command: &[u8],
-) -> Option<Broken> {
+) -> Option<Violation> {
     let (term, sent) = *group.commands.get(usize::try_from(index.checked_sub(1)?).ok()?)?;
     let entry = group.log_index(index)?;
     let server = &group.servers[number];
@@ -155,18 +156,21 @@ pub(crate) fn other_command(
         "server {} has accepted the leader's log up to entry {entry} of term {term}, and applies another command there: it did not check the previous entry's term, or it kept a conflicting entry",
         server.name
     );
-    Some(Broken::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))
+    Some(Violation::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))
 }
 
 /// After a test has failed, looks for entries that were committed but not applied.
-pub(crate) fn look(group: &mut Group, at: Duration) {
-    if !group.is_applying || group.has_entries_without_commands || !group.indices.of_commits_agree()
+pub(crate) fn find_unapplied_entries(group: &mut Group, at: Duration) {
+    if !group.is_applying
+        || group.has_entries_without_commands
+        || !group.indices.commit_indices_agree()
     {
         return;
     }
     for number in 0..group.servers.len() {
         let server = &group.servers[number];
-        let Some((committed, applied)) = server.applied.lacks_since(at.saturating_sub(HANDED_OVER))
+        let Some((committed, applied)) =
+            server.applied.unapplied_since(at.saturating_sub(APPLIED_WITHIN))
         else {
             continue;
         };

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use crate::{
-    Broken, Call, Rule, all_servers,
+    Call, Rule, Violation, all_servers,
     group::Group,
     messages::{Entry, LogPosition, Reply},
     request_vote::entry,
-    server::{Moment, StateBeforeRequest},
+    server::{StateBeforeRequest, TermObservation},
     stale::{self, StaleRequest},
 };
 
@@ -35,7 +35,7 @@ impl<'a> Append<'a> {
 
 /// Records that a leader's request has reached a follower. Returns the follower's entry that
 /// conflicts with the request's previous entry, if any.
-pub(crate) fn arrived(
+pub(crate) fn record_arrival(
     group: &mut Group,
     number: u64,
     call: &Call,
@@ -66,7 +66,7 @@ pub(crate) fn arrived(
     server.log.by = server.log.by.max(append.term);
     let last = append.last().unwrap_or(i64::MAX);
     let commit = append.commit.unwrap_or(i64::MAX);
-    server.confirmed.arrives(number, append.term, last, commit);
+    server.confirmed.record_arrival(number, append.term, last, commit);
     server.commit_max = server.commit_max.max(server.confirmed.committed());
     if server.incarnation == 0 && server.end_max.is_none() && server.appends == 1 {
         // This is its first request, so its log must still be empty.
@@ -83,9 +83,9 @@ pub(crate) fn arrived(
     }
     let conflict = server.log.conflict(prev, entries);
     if let Some(conflict) = conflict {
-        server.log.cut(conflict.index);
+        server.log.truncate_from(conflict.index);
         if conflict.index > prev.index {
-            group.kept.note(Rule::Conflict);
+            group.obeyed.note(Rule::Conflict);
         }
     }
     let is_short =
@@ -94,20 +94,20 @@ pub(crate) fn arrived(
 }
 
 /// Checks a follower's reply to a leader.
-pub(crate) fn answered(
+pub(crate) fn check_reply(
     group: &mut Group,
     number: u64,
     call: &Call,
     append: Append<'_>,
     (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let Append { term, .. } = append;
     let is_accepted =
         reply.success.unwrap_or(reply.is_free_of_conflict && reply.term == Some(term));
     let is_unknown =
         reply.success.is_none() && !(reply.is_free_of_conflict && reply.term.is_some());
-    all_servers::answers(group, call, term, (before, reply), at);
+    all_servers::check_reply_term(group, call, term, (before, reply), at);
     let server = &mut group.servers[call.to];
     server.confirmed.answers(number, is_accepted || is_unknown);
     let is_heartbeat = append.count == Some(0);
@@ -120,20 +120,20 @@ pub(crate) fn answered(
         group.checks_heartbeats |=
             is_heartbeat && reply.success == Some(false) && reply.term == Some(term);
         if term < before.term.term {
-            group.kept.note(Rule::OldLeader);
+            group.obeyed.note(Rule::OldLeader);
         } else if call.conflict.is_some() {
-            group.kept.note(Rule::EntryBefore);
+            group.obeyed.note(Rule::EntryBefore);
         }
         return None;
     }
-    server.was_in(term, at);
+    server.record_term(term, at);
     // A heartbeat that was accepted in spite of a mismatch confirms nothing.
     let is_unchecked = is_heartbeat && call.conflict.is_some();
     if let (Some(last), Some(commit), false) = (append.last(), append.commit, is_unchecked) {
         server.applied.commits(commit.min(last), at);
     }
-    let broken = old_leader(group, call, term, (before, reply))
-        .or_else(|| without_entry_before(group, call, append, before, at));
+    let broken = check_stale_leader(group, call, term, (before, reply))
+        .or_else(|| check_missing_previous_entry(group, call, append, before, at));
     // Every log matches the leader's before the first entry.
     let follows_nothing = append.prev.is_some_and(|prev| prev.term == 0);
     let shows_log = !is_unchecked && (!is_heartbeat || group.checks_heartbeats || follows_nothing);
@@ -145,10 +145,10 @@ pub(crate) fn answered(
     {
         let last = prev.index + entries.len() as i64;
         if server.log.last().is_some_and(|known| known.index > last) {
-            group.kept.note(Rule::KeepEntries);
+            group.obeyed.note(Rule::KeepEntries);
         }
         if shows_log {
-            server.log.has(prev, entries);
+            server.log.record_entries(prev, entries);
             server.log.acknowledged(last, server.incarnation);
             server.stale = None;
         }
@@ -156,13 +156,13 @@ pub(crate) fn answered(
     broken
 }
 
-fn old_leader(
+fn check_stale_leader(
     group: &Group,
     call: &Call,
     term: u64,
     (before, reply): (StateBeforeRequest, Reply),
-) -> Option<Broken> {
-    let Moment { term: known, at, .. } = before.term;
+) -> Option<Violation> {
+    let TermObservation { term: known, at, .. } = before.term;
     if term >= known {
         return None;
     }
@@ -171,20 +171,20 @@ fn old_leader(
         "server {follower} accepts entries of {leader} from term {term}, and was in term {known} at {at:.3} s already"
     );
     Some(
-        Broken::new(Rule::OldLeader, why)
+        Violation::new(Rule::OldLeader, why)
             .or(group.servers[call.to].may_have_lost(before.term, reply.term)),
     )
 }
 
 /// Detects that new entries were accepted although the previous entry is missing or has another
 /// term.
-fn without_entry_before(
+fn check_missing_previous_entry(
     group: &mut Group,
     call: &Call,
     append: Append<'_>,
     before: StateBeforeRequest,
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let (prev, entries) = append.read()?;
     // Another request may have repaired the log in the meantime.
     if before.appends != group.servers[call.to].appends {
@@ -204,5 +204,5 @@ fn without_entry_before(
         return None;
     }
     let why = format!("server {follower} accepts entries that follow {prev}, but {instead}");
-    Some(stale::mention(group, call.to, Broken::new(Rule::EntryBefore, why)))
+    Some(stale::mention(group, call.to, Violation::new(Rule::EntryBefore, why)))
 }

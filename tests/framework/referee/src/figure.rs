@@ -73,15 +73,15 @@ rules! {
 
 /// Counts how often each rule was exercised and obeyed. A rule that was never exercised says
 /// nothing about the servers.
-pub(crate) struct Kept([Cell<u32>; Rule::ALL.len()]);
+pub(crate) struct ObeyedCounts([Cell<u32>; Rule::ALL.len()]);
 
-impl Default for Kept {
+impl Default for ObeyedCounts {
     fn default() -> Self {
-        Kept([const { Cell::new(0) }; Rule::ALL.len()])
+        ObeyedCounts([const { Cell::new(0) }; Rule::ALL.len()])
     }
 }
 
-impl Kept {
+impl ObeyedCounts {
     /// Counts one occasion on which `rule` was obeyed.
     pub(crate) fn note(&self, rule: Rule) {
         let times = &self.0[rule as usize];

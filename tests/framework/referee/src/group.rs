@@ -3,13 +3,14 @@
 use rustc_hash::FxHashMap;
 
 use crate::{
-    figure::Kept, messages::LogPosition, server::Server, suspicions::Suspicions, timers::Candidacy,
+    figure::ObeyedCounts, messages::LogPosition, server::Server, suspicions::Suspicions,
+    timers::Candidacy,
 };
 
 /// All servers of a group, and the conventions that their solution uses.
 pub(crate) struct Group {
     pub(crate) servers: Vec<Server>,
-    pub(crate) indices: Indices,
+    pub(crate) indices: IndexConvention,
     /// The term and command hash that a leader most recently sent for each index, starting with the
     /// first entry.
     pub(crate) commands: Vec<(u64, u64)>,
@@ -18,7 +19,7 @@ pub(crate) struct Group {
     /// The candidacies since a leader was last heard from.
     pub(crate) elections: Vec<Candidacy>,
     pub(crate) suspicions: Suspicions,
-    pub(crate) kept: Kept,
+    pub(crate) obeyed: ObeyedCounts,
     /// Whether services report the entries that they receive.
     pub(crate) is_applying: bool,
     /// The first server that was seen to lead each term.
@@ -35,7 +36,7 @@ pub(crate) struct Group {
 /// The index that stands for "no entry yet". Solutions use 0 or -1, and not necessarily the same
 /// value in every field.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Indices {
+pub(crate) struct IndexConvention {
     /// In RequestVote's last log index.
     vote: Option<i64>,
     /// In AppendEntries' previous log index.
@@ -44,7 +45,7 @@ pub(crate) struct Indices {
     commit: Option<i64>,
 }
 
-impl Indices {
+impl IndexConvention {
     /// Learns from the position at which a candidate's log ends.
     pub(crate) fn ends(&mut self, last: Option<LogPosition>) {
         if let Some(LogPosition { term: 0, index }) = last {
@@ -69,12 +70,12 @@ impl Indices {
     }
 
     /// Returns whether RequestVote and AppendEntries number entries in the same way.
-    pub(crate) fn of_votes_agree(&self) -> bool {
+    pub(crate) fn vote_indices_agree(&self) -> bool {
         self.append.is_some() && self.append == self.vote
     }
 
     /// Returns whether commit indexes and entry indexes are numbered in the same way.
-    pub(crate) fn of_commits_agree(&self) -> bool {
+    pub(crate) fn commit_indices_agree(&self) -> bool {
         self.append.is_some() && self.append == self.commit
     }
 }
@@ -86,12 +87,12 @@ impl Group {
         let servers = names.into_iter().map(|name| Server::new(name, count)).collect();
         Group {
             servers,
-            indices: Indices::default(),
+            indices: IndexConvention::default(),
             commands: Vec::new(),
             are_plain: None,
             elections: Vec::new(),
             suspicions: Suspicions::default(),
-            kept: Kept::default(),
+            obeyed: ObeyedCounts::default(),
             is_applying: false,
             leaders: FxHashMap::default(),
             has_readable_votes: false,

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use crate::{
-    Broken, Call, Rule, group::Group, messages::LogPosition, request_vote::entry,
+    Call, Rule, Violation, group::Group, messages::LogPosition, request_vote::entry,
     stale::StaleRequest,
 };
 
 /// Records that a leader's snapshot up to `last` has reached a follower.
-pub(crate) fn arrived(
+pub(crate) fn record_arrival(
     group: &mut Group,
     number: u64,
     call: &Call,
@@ -32,13 +32,13 @@ pub(crate) fn arrived(
     server.end_max = None;
     // Solutions differ on whether a snapshot "up to 7" includes entry 7, so allow both.
     let end = last.map_or(i64::MAX, |last| last.index + 1);
-    server.confirmed.arrives(number, term, end, end);
+    server.confirmed.record_arrival(number, term, end, end);
     server.commit_max = server.commit_max.max(end);
     match last {
         Some(LogPosition { term, index }) if server.log.term(index) == Some(term) => {
             server.log.has_snapshot = true;
             if server.log.last().is_some_and(|known| known.index > index) {
-                group.kept.note(Rule::KeepBehindSnapshot);
+                group.obeyed.note(Rule::KeepBehindSnapshot);
             }
         }
         _ => {
@@ -50,7 +50,7 @@ pub(crate) fn arrived(
 
 /// Checks that the snapshot that the leader of `term` sends has the term that entry `last` has in
 /// its log.
-pub(crate) fn sent(
+pub(crate) fn check_sent(
     group: &mut Group,
     leader: usize,
     term: u64,
@@ -76,10 +76,15 @@ pub(crate) fn sent(
 
 /// Checks whether a candidate whose log ends with `last` has kept entries that conflict with a
 /// snapshot it received.
-pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: LogPosition, at: Duration) {
+pub(crate) fn check_conflict_discarded(
+    group: &mut Group,
+    candidate: usize,
+    last: LogPosition,
+    at: Duration,
+) {
     let Some(snapshot) = group.servers[candidate].conflicting_snapshot else { return };
     if last.term >= snapshot.term || last.index <= snapshot.index {
-        return group.kept.note(Rule::DiscardLog);
+        return group.obeyed.note(Rule::DiscardLog);
     }
     let (name, snapshot, last) = (group.name(candidate).to_owned(), entry(snapshot), entry(last));
     let why = || {
@@ -91,12 +96,12 @@ pub(crate) fn kept_conflict(group: &mut Group, candidate: usize, last: LogPositi
 }
 
 /// Checks a snapshot up to `index` that a server has delivered to its service. Indexes start at 1.
-pub(crate) fn applied(
+pub(crate) fn check_applied(
     group: &mut Group,
     number: usize,
     index: u64,
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let last = group.log_index(index)?;
     let server = &mut group.servers[number];
     let before = server.applied.last();
@@ -107,19 +112,19 @@ pub(crate) fn applied(
         let why = format!(
             "server {name} has applied up to {before}, and then delivers an older snapshot up to {last}"
         );
-        return Some(Broken::new(Rule::Ahead, why));
+        return Some(Violation::new(Rule::Ahead, why));
     }
-    group.kept.note(Rule::Ahead);
+    group.obeyed.note(Rule::Ahead);
     from_old_leader(group, number, last).filter(|_| last > before)
 }
 
 /// Checks whether a snapshot that a server has delivered can only have come from a deposed leader.
-fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Broken> {
+fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Violation> {
     let server = &group.servers[number];
     let request =
         server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
     // Otherwise it may be a valid leader's snapshot, or one that this server has taken itself.
-    if last <= server.commit_max || server.campaign.leads || !group.indices.of_commits_agree() {
+    if last <= server.commit_max || server.campaign.leads || !group.indices.commit_indices_agree() {
         return None;
     }
     let why = format!(
@@ -128,5 +133,5 @@ fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Broken> {
         request.describe(group),
         server.term.term
     );
-    Some(Broken::new(Rule::OldSnapshot, why).or(server.may_have_lost(server.term, None)))
+    Some(Violation::new(Rule::OldSnapshot, why).or(server.may_have_lost(server.term, None)))
 }

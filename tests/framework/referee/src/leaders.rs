@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::{
-    Broken, Call, Rule, all_servers,
+    Call, Rule, Violation, all_servers,
     append_entries::Append,
     group::Group,
     messages::{Entry, LogPosition, Request},
@@ -12,13 +12,13 @@ use crate::{
 };
 
 /// A leader must have reacted to a reply this long after receiving it.
-const AGAIN: Duration = Duration::from_millis(50);
+const REACTION_WITHIN: Duration = Duration::from_millis(50);
 
 /// Backing up one entry at a time this often cannot be explained by short terms.
-const SINGLE_STEPS: u32 = 20;
+const SINGLE_BACKUPS_MAX: u32 = 20;
 
 /// Checks that a server that acts as the leader of `term` has won its election.
-pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broken> {
+pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Option<Violation> {
     let (servers, majority) = (group.servers.len(), group.majority());
     let server = &mut group.servers[leader];
     let campaign = &mut server.campaign;
@@ -28,17 +28,17 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
         let why = format!(
             "server {name} has led term {led}, and acts as the leader of term {term} without an election in that term"
         );
-        return Some(Broken::new(Rule::StepDown, why));
+        return Some(Violation::new(Rule::StepDown, why));
     }
     if campaign.term != term || campaign.leads {
         return None;
     }
     let votes = 1 + campaign.votes.iter().filter(|&&vote| vote).count();
     if votes >= majority {
-        group.kept.note(Rule::Majority);
+        group.obeyed.note(Rule::Majority);
         let candidates = group.elections.iter().filter(|candidacy| candidacy.term == term);
         if candidates.count() == 1 {
-            group.kept.note(Rule::Random);
+            group.obeyed.note(Rule::Random);
         }
     }
     // It may have votes that the referee cannot see: its own, requested by an RPC to itself, or one
@@ -52,28 +52,28 @@ pub(crate) fn leads(group: &mut Group, leader: usize, term: u64) -> Option<Broke
         "server {} leads term {term} when {votes} of {servers} votes of this term have reached it: a majority is {majority}",
         server.name
     );
-    Some(Broken::new(Rule::Majority, why))
+    Some(Violation::new(Rule::Majority, why))
 }
 
 /// Checks an AppendEntries request that a leader sends.
-pub(crate) fn sends(
+pub(crate) fn check_append_request(
     group: &mut Group,
     call: &Call,
     append: Append<'_>,
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     group.indices.follow(append.prev, append.commit);
     let Append { term, prev, entries, commit, .. } = append;
     group.has_entries_without_commands |=
         entries.is_some_and(|all| all.iter().any(|entry| entry.is_empty));
-    let broken = leads(group, call.from, term);
-    all_servers::leads(group, call.from, term, at);
+    let broken = check_elected(group, call.from, term);
+    all_servers::record_leader_request(group, call.from, term, at);
     let refused = group.servers[call.from].campaign.refused[call.to];
     if refused.zip(prev).is_some_and(|((refused, _), prev)| prev.index < refused) {
-        group.kept.note(Rule::BackUp);
+        group.obeyed.note(Rule::BackUp);
     }
     let leader = &mut group.servers[call.from];
-    leader.was_in(term, at);
+    leader.record_term(term, at);
     if leader.leads.is_some_and(|(known, _)| known == term) {
         leader.sent = leader.sent.max(append.last());
     }
@@ -87,22 +87,24 @@ pub(crate) fn sends(
     let conflict = leader.log.conflict(prev, entries);
     let was_accepted = conflict.is_some_and(|place| leader.log.is_acknowledged(place.index));
     if let Some(place) = conflict {
-        leader.log.cut(place.index);
+        leader.log.truncate_from(place.index);
     }
-    leader.log.has(prev, entries);
+    leader.log.record_entries(prev, entries);
     if conflict.is_none() && !entries.is_empty() {
-        group.kept.note(Rule::AppendOnly);
+        group.obeyed.note(Rule::AppendOnly);
     }
     broken
-        .or_else(|| Some(replaced(group, call.from, conflict?, prev, was_accepted)))
-        .or_else(|| other_command(group, call.from, prev, entries))
-        .or_else(|| commits(group, call.from, term, commit?, at))
+        .or_else(|| Some(replaced_entry_finding(group, call.from, conflict?, prev, was_accepted)))
+        .or_else(|| check_same_command(group, call.from, prev, entries))
+        .or_else(|| check_commit_index(group, call.from, term, commit?, at))
 }
 
 /// Notes a suspicion if the leader resent entries that it knew the follower had rejected.
-fn refused_again(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
+fn note_resent_rejected_entries(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
     let refused = group.servers[call.from].campaign.refused[call.to];
-    if refused.is_some_and(|(refused, when)| refused == prev.index && when + AGAIN < call.sent) {
+    if refused
+        .is_some_and(|(refused, when)| refused == prev.index && when + REACTION_WITHIN < call.sent)
+    {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
@@ -116,7 +118,7 @@ fn refused_again(group: &mut Group, call: &Call, prev: LogPosition, at: Duration
 
 /// Records that the entries after `prev` were rejected. Backing up one entry at a time is correct,
 /// but too slow for long logs.
-fn goes_back(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
+fn record_backup(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
     let lowest = &mut group.servers[call.from].campaign.lowest[call.to];
     let steps = match *lowest {
         Some((index, _)) if index <= prev.index => return,
@@ -124,7 +126,7 @@ fn goes_back(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
         _ => 0,
     };
     *lowest = Some((prev.index, steps));
-    if steps >= SINGLE_STEPS {
+    if steps >= SINGLE_BACKUPS_MAX {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
@@ -137,7 +139,7 @@ fn goes_back(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
 
 /// Notes a suspicion if a leader resends a snapshot up to `last` that the follower has already
 /// acknowledged.
-pub(crate) fn sends_snapshot(
+pub(crate) fn note_resent_snapshot(
     group: &mut Group,
     call: &Call,
     last: Option<LogPosition>,
@@ -145,7 +147,7 @@ pub(crate) fn sends_snapshot(
 ) {
     let installed = group.servers[call.from].campaign.installed[call.to];
     if let Some((place, when)) =
-        installed.filter(|(place, when)| Some(*place) == last && *when + AGAIN < at)
+        installed.filter(|(place, when)| Some(*place) == last && *when + REACTION_WITHIN < at)
     {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let (last, when) = (entry(place), when.as_secs_f64());
@@ -160,19 +162,19 @@ pub(crate) fn sends_snapshot(
 
 /// Builds the finding for a leader that sends a different entry where it had `known`, which it had
 /// accepted from a leader or sent as one.
-fn replaced(
+fn replaced_entry_finding(
     group: &Group,
     leader: usize,
     known: LogPosition,
     prev: LogPosition,
     was_accepted: bool,
-) -> Broken {
+) -> Violation {
     let (name, had) = (group.name(leader), entry(known));
     if prev == (LogPosition { term: 0, index: known.index }) {
         let why = format!(
             "server {name} had {had}, and now gives its term as 0: an entry keeps its term when it is in a snapshot"
         );
-        return Broken::new(Rule::EntryBefore, why);
+        return Violation::new(Rule::EntryBefore, why);
     }
     if prev.index == known.index {
         let why = format!(
@@ -183,22 +185,22 @@ fn replaced(
         return stale::mention(
             group,
             leader,
-            Broken::new(changed, why).or(Some(Rule::EntryBefore)),
+            Violation::new(changed, why).or(Some(Rule::EntryBefore)),
         );
     }
     let is_own = group.servers[leader].leads.is_some_and(|(term, _)| term == known.term);
     let rule = if was_accepted && !is_own { Rule::Conflict } else { Rule::AppendOnly };
     let why = format!("server {name} had {had}, and now sends another one as the leader");
-    stale::mention(group, leader, Broken::new(rule, why))
+    stale::mention(group, leader, Violation::new(rule, why))
 }
 
 /// Checks that entries with the same index and term have the same command.
-fn other_command(
+fn check_same_command(
     group: &mut Group,
     leader: usize,
     prev: LogPosition,
     entries: &[Entry],
-) -> Option<Broken> {
+) -> Option<Violation> {
     let first = prev.index - group.indices.before_first()?;
     let mut found = None;
     for (place, sent) in (first..).zip(entries) {
@@ -216,19 +218,20 @@ fn other_command(
     let why = format!(
         "server {name} sends {found} with a different command than other servers have for it"
     );
-    Some(Broken::new(Rule::AppendOnly, why))
+    Some(Violation::new(Rule::AppendOnly, why))
 }
 
 /// Checks the commit index that a leader announces.
-fn commits(
+fn check_commit_index(
     group: &mut Group,
     leader: usize,
     term: u64,
     commit: i64,
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let (majority, servers) = (group.majority(), group.servers.len());
-    let before_first = group.indices.before_first().filter(|_| group.indices.of_commits_agree())?;
+    let before_first =
+        group.indices.before_first().filter(|_| group.indices.commit_indices_agree())?;
     let server = &mut group.servers[leader];
     let known = server.commit_max.max(before_first);
     server.commit_max = known.max(commit);
@@ -248,25 +251,25 @@ fn commits(
         let why = format!(
             "server {name} commits entry {commit}, which {have} of {servers} servers can have accepted: a majority is {majority}"
         );
-        return Some(Broken::new(Rule::Replicated, why));
+        return Some(Violation::new(Rule::Replicated, why));
     }
-    group.kept.note(Rule::Replicated);
+    group.obeyed.note(Rule::Replicated);
     let Some(of) = server.log.term(last).filter(|of| *of < term) else {
         if server.log.term(known + 1).is_some_and(|of| of < term) {
-            group.kept.note(Rule::OwnTerm);
+            group.obeyed.note(Rule::OwnTerm);
         }
         return None;
     };
     let why = format!(
         "server {name} commits entry {commit} as the leader of term {term}, and no entry of that term is on a majority yet: the last one there is of term {of}"
     );
-    Some(Broken::new(Rule::OwnTerm, why))
+    Some(Violation::new(Rule::OwnTerm, why))
 }
 
 /// Records a reply that has reached its caller.
-pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
+pub(crate) fn record_reply(group: &mut Group, call: &Call, at: Duration) {
     let Some(reply) = call.reply else { return };
-    all_servers::hears(group, call, reply, at);
+    all_servers::record_reply_term(group, call, reply, at);
     let campaign = &mut group.servers[call.from].campaign;
     match call.request {
         Some(Request::Vote { term, .. }) if term == campaign.term => match reply.vote {
@@ -288,8 +291,8 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
             };
             let refused = call.append().and_then(|append| append.prev).filter(|_| is_refused);
             if let Some(prev) = refused {
-                refused_again(group, call, prev, at);
-                goes_back(group, call, prev, at);
+                note_resent_rejected_entries(group, call, prev, at);
+                record_backup(group, call, prev, at);
             } else if reply.success == Some(true) {
                 group.servers[call.from].campaign.lowest[call.to] = None;
             }
@@ -309,7 +312,7 @@ pub(crate) fn hears(group: &mut Group, call: &Call, at: Duration) {
 
 /// Handles a request that is being forgotten or whose reply was not seen. From now on it counts as
 /// granted, unless it is known to have been rejected.
-pub(crate) fn may_hear(group: &mut Group, call: &Call) {
+pub(crate) fn record_possible_reply(group: &mut Group, call: &Call) {
     let campaign = &mut group.servers[call.from].campaign;
     let accepted = match call.request {
         Some(Request::Vote { term, .. }) if term == campaign.term => {

@@ -52,9 +52,9 @@ pub use said::Said;
 use server::StateBeforeRequest;
 pub use spread::{Replication, Spread};
 pub use standing::{Ballot, Standing};
-use timers::Reason;
+use timers::TimerReset;
+use understood::MessageCoverage;
 pub use understood::NOT_CHECKED;
-use understood::Understood;
 
 /// An event in a group of servers. Servers are identified by their numbers.
 #[derive(Clone, Copy)]
@@ -194,7 +194,7 @@ impl Call {
 /// Watches one group of servers.
 pub struct Referee {
     names: Names,
-    understood: Understood,
+    coverage: MessageCoverage,
     group: Group,
     calls: FxHashMap<u64, Call>,
     /// The IDs of the remembered calls, oldest first. Old calls are evicted, because many are never
@@ -211,7 +211,7 @@ impl Referee {
     pub fn new(names: impl IntoIterator<Item = String>) -> Self {
         Referee {
             names: Names::default(),
-            understood: Understood::default(),
+            coverage: MessageCoverage::default(),
             group: Group::new(names),
             calls: FxHashMap::default(),
             sent: VecDeque::new(),
@@ -226,7 +226,7 @@ impl Referee {
 
     /// Returns how often servers could have broken this rule but obeyed it.
     pub fn kept(&self, rule: Rule) -> u32 {
-        if self.understood.is_lacking() { 0 } else { self.group.kept.times(rule) }
+        if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.times(rule) }
     }
 
     /// Returns a message for the student if requests or fields were not recognized. In that case
@@ -234,7 +234,7 @@ impl Referee {
     pub fn not_understood(&self) -> Option<String> {
         let hidden =
             || self.has_entries_without_commands().then(understood::entries_without_commands);
-        self.understood.advice().or_else(hidden)
+        self.coverage.advice().or_else(hidden)
     }
 
     /// Returns whether a leader has sent a log entry without a command, such as the no-op of §8.
@@ -246,7 +246,7 @@ impl Referee {
     /// Returns whether Figure 2's two requests and their replies are fully readable. The solution
     /// may have additional requests.
     pub fn reads_figure_2(&self) -> bool {
-        self.understood.is_complete()
+        self.coverage.is_complete()
     }
 
     /// Returns the first rule that was found to be broken.
@@ -256,7 +256,7 @@ impl Referee {
 
     /// Processes an event that happened at time `at`. Returns a finding if the event breaks a rule.
     pub fn observe(&mut self, at: Duration, seen: Seen<'_>) -> Option<Finding> {
-        let Broken { rule, alternative, why } = match seen {
+        let Violation { rule, alternative, why } = match seen {
             // Messages from a crashed incarnation are never delivered.
             Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
             Seen::Asks { call, from, to, request, .. } => self.sent(call, (from, to), request, at),
@@ -264,7 +264,7 @@ impl Referee {
                 match self.calls.get(&call) {
                     Some(_) => self.arrived(call, at),
                     // The request has been forgotten, so its effect on the log is unknown.
-                    None => self.group.servers[to].is_unreadable(),
+                    None => self.group.servers[to].record_unreadable_request(),
                 }
                 None
             }
@@ -273,8 +273,10 @@ impl Referee {
                 // Keep the call, because its request may arrive again after the reply.
                 match self.calls.get(&call) {
                     // On real threads, a reply may leave at the moment when its server crashes.
-                    Some(call) if call.reply.is_none() => leaders::may_hear(&mut self.group, call),
-                    Some(call) => leaders::hears(&mut self.group, call, at),
+                    Some(call) if call.reply.is_none() => {
+                        leaders::record_possible_reply(&mut self.group, call);
+                    }
+                    Some(call) => leaders::record_reply(&mut self.group, call, at),
                     None => {}
                 }
                 None
@@ -285,24 +287,25 @@ impl Referee {
                 None
             }
             Seen::Starts { server } => {
-                timers::put_off(&mut self.group, server, Reason::Started, at);
+                timers::record_timer_reset(&mut self.group, server, TimerReset::Started, at);
                 None
             }
-            Seen::Leads { server, term } => leaders::leads(&mut self.group, server, term),
+            Seen::Leads { server, term } => leaders::check_elected(&mut self.group, server, term),
             Seen::Restores { server, index } => {
                 let last = self.group.log_index(index)?;
                 self.group.servers[server].applied.applies(last, at);
                 None
             }
             Seen::Resets { server, index } => {
-                install_snapshot::applied(&mut self.group, server, index, at)
+                install_snapshot::check_applied(&mut self.group, server, index, at)
             }
             Seen::Applies { server, index, command } => {
-                all_servers::applies(&mut self.group, server, index, at)
-                    .or_else(|| all_servers::other_command(&mut self.group, server, index, command))
+                all_servers::check_applied_entry(&mut self.group, server, index, at).or_else(|| {
+                    all_servers::check_applied_command(&mut self.group, server, index, command)
+                })
             }
         }
-        .filter(|_| !self.understood.is_lacking())?;
+        .filter(|_| !self.coverage.may_miss_requests())?;
         self.broken.get_or_insert(rule);
         Some(Finding { rule, alternative, why, at })
     }
@@ -310,10 +313,10 @@ impl Referee {
     /// Returns the suspicious behaviour that best explains a test's failure at time `at`. The
     /// result is a hint and not proof.
     pub fn explain(&mut self, at: Duration) -> Option<Finding> {
-        request_vote::look(&mut self.group);
-        timers::look(&mut self.group, at);
-        all_servers::look(&mut self.group, at);
-        let found = self.group.suspicions.best(at).filter(|_| self.understood.is_complete())?;
+        request_vote::note_unexplained_refusals(&mut self.group);
+        timers::find_missing_elections(&mut self.group, at);
+        all_servers::find_unapplied_entries(&mut self.group, at);
+        let found = self.group.suspicions.best(at).filter(|_| self.coverage.is_complete())?;
         self.broken.get_or_insert(found.rule);
         Some(Finding {
             rule: found.rule,
@@ -330,10 +333,10 @@ impl Referee {
         (from, to): (usize, usize),
         contents: &dyn Contents,
         at: Duration,
-    ) -> Option<Broken> {
+    ) -> Option<Violation> {
         let request = messages::request(contents, &mut self.names);
         let may_lead = self.group.servers[from].campaign.term > 0;
-        self.understood.note_request((request.as_ref(), may_lead), contents, &mut self.names);
+        self.coverage.note_request((request.as_ref(), may_lead), contents, &mut self.names);
         let sent = Call {
             from,
             to,
@@ -352,23 +355,25 @@ impl Referee {
             && let Some(oldest) =
                 self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
         {
-            leaders::may_hear(&mut self.group, &oldest);
+            leaders::record_possible_reply(&mut self.group, &oldest);
         }
         broken
     }
 
-    fn asked(&mut self, call: &Call, at: Duration) -> Option<Broken> {
+    fn asked(&mut self, call: &Call, at: Duration) -> Option<Violation> {
         let group = &mut self.group;
         match &call.request {
             Some(Request::Vote { term, last }) => {
-                request_vote::asked(group, call, (*term, *last), at)
+                request_vote::check_request(group, call, (*term, *last), at)
             }
-            Some(Request::Append { .. }) => leaders::sends(group, call, call.append()?, at),
+            Some(Request::Append { .. }) => {
+                leaders::check_append_request(group, call, call.append()?, at)
+            }
             Some(Request::Install { term, last }) => {
-                all_servers::leads(group, call.from, *term, at);
-                leaders::sends_snapshot(group, call, *last, at);
-                install_snapshot::sent(group, call.from, *term, *last, at);
-                leaders::leads(group, call.from, *term)
+                all_servers::record_leader_request(group, call.from, *term, at);
+                leaders::note_resent_snapshot(group, call, *last, at);
+                install_snapshot::check_sent(group, call.from, *term, *last, at);
+                leaders::check_elected(group, call.from, *term)
             }
             Some(Request::Question) | None => {
                 group.servers[call.from].other_request = at;
@@ -381,19 +386,19 @@ impl Referee {
         let Some(call) = self.calls.get_mut(&number) else { return };
         let conflict = match &call.request {
             Some(Request::Append { .. }) => call.append().and_then(|append| {
-                append_entries::arrived(&mut self.group, number, call, append, at)
+                append_entries::record_arrival(&mut self.group, number, call, append, at)
             }),
             Some(Request::Install { term, last }) => {
-                install_snapshot::arrived(&mut self.group, number, call, (*term, *last), at);
+                install_snapshot::record_arrival(&mut self.group, number, call, (*term, *last), at);
                 None
             }
             Some(Request::Vote { term, .. }) => {
-                request_vote::arrived(&mut self.group, call, *term);
+                request_vote::record_arrival(&mut self.group, call, *term);
                 None
             }
             Some(Request::Question) => None,
             None => {
-                self.group.servers[call.to].gets_other_request(call.may_lead, at);
+                self.group.servers[call.to].record_unknown_request(call.may_lead, at);
                 None
             }
         };
@@ -405,29 +410,29 @@ impl Referee {
         }
     }
 
-    fn answered(&mut self, number: u64, reply: &dyn Contents, at: Duration) -> Option<Broken> {
+    fn answered(&mut self, number: u64, reply: &dyn Contents, at: Duration) -> Option<Violation> {
         let call = self.calls.get_mut(&number)?;
         let before = call
             .before
             .filter(|before| before.incarnation == self.group.servers[call.to].incarnation)?;
         let known = (before, messages::reply(reply, &mut self.names));
         if let Some(request) = &call.request {
-            self.understood.note_reply((request, known.1), reply, &mut self.names);
+            self.coverage.note_reply((request, known.1), reply, &mut self.names);
         }
         let group = &mut self.group;
         let answered_term = &mut group.servers[call.to].answered_term;
         *answered_term = (*answered_term).max(known.1.term.unwrap_or(0));
         let broken = match &call.request {
             Some(Request::Vote { term, last }) => {
-                request_vote::answered(group, call, (*term, *last), known, at)
+                request_vote::check_reply(group, call, (*term, *last), known, at)
             }
             Some(Request::Append { .. }) => {
-                append_entries::answered(group, number, call, call.append()?, known, at)
+                append_entries::check_reply(group, number, call, call.append()?, known, at)
             }
             Some(Request::Install { term, .. }) => {
-                all_servers::answers(group, call, *term, known, at);
+                all_servers::check_reply_term(group, call, *term, known, at);
                 if *term < known.0.term.term {
-                    group.kept.note(Rule::OldSnapshot);
+                    group.obeyed.note(Rule::OldSnapshot);
                 }
                 group.servers[call.to].confirmed.answers(number, true);
                 None
@@ -445,20 +450,20 @@ impl Referee {
 }
 
 /// The evidence against a server, and the rule or rules that would explain it.
-struct Broken {
+struct Violation {
     rule: Rule,
     alternative: Option<Rule>,
     why: String,
 }
 
-impl Broken {
+impl Violation {
     fn new(rule: Rule, why: String) -> Self {
-        Broken { rule, alternative: None, why }
+        Violation { rule, alternative: None, why }
     }
 
     /// Adds a second rule that explains the evidence equally well.
     fn or(self, alternative: Option<Rule>) -> Self {
-        Broken {
+        Violation {
             alternative: self.alternative.or(alternative).filter(|other| *other != self.rule),
             ..self
         }

@@ -57,7 +57,7 @@ impl Log {
     }
 
     /// Forgets the entries from this index on.
-    pub(crate) fn cut(&mut self, from: i64) {
+    pub(crate) fn truncate_from(&mut self, from: i64) {
         if from < self.end() {
             self.terms.truncate((from - self.first).max(0) as usize);
             self.stored = self.stored.min(from - 1);
@@ -67,7 +67,7 @@ impl Log {
 
     /// Records that the log contains these entries. The caller has already cut any conflicting
     /// entries.
-    pub(crate) fn has(&mut self, prev: LogPosition, entries: &[Entry]) {
+    pub(crate) fn record_entries(&mut self, prev: LogPosition, entries: &[Entry]) {
         if self.terms.is_empty() || !(self.first..=self.end()).contains(&prev.index) {
             (self.first, self.stored) = (prev.index, prev.index - 1);
             self.terms.clear();
@@ -93,23 +93,23 @@ impl Log {
     /// Records that the log ends with `last`.
     pub(crate) fn ends(&mut self, last: LogPosition) {
         let from = self.conflict(last, &[]).map_or(last.index + 1, |conflict| conflict.index);
-        self.cut(from);
-        self.has(last, &[]);
+        self.truncate_from(from);
+        self.record_entries(last, &[]);
     }
 
     /// Forgets all entries.
     pub(crate) fn forget(&mut self) {
-        self.cut(self.first);
+        self.truncate_from(self.first);
     }
 
     /// Forgets all entries and stops tracking the log for good.
-    pub(crate) fn is_lost(&mut self) {
+    pub(crate) fn stop_tracking(&mut self) {
         self.forget();
         self.by = u64::MAX;
     }
 
     /// Keeps only the entries that were certainly stored before the crash.
     pub(crate) fn crashed(&mut self) {
-        self.cut(self.stored + 1);
+        self.truncate_from(self.stored + 1);
     }
 }

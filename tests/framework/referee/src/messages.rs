@@ -112,7 +112,7 @@ const POSITIONS: [Field; 6] = [
 ];
 
 /// Reads a message again to describe the parts that were not recognised.
-pub(crate) fn rest(contents: &dyn Contents, names: &mut Names) -> Unrecognized {
+pub(crate) fn unrecognized_parts(contents: &dyn Contents, names: &mut Names) -> Unrecognized {
     let read = MessageReader::of(contents, names);
     let is_reply = read.is_reply();
     let has_position = POSITIONS.iter().any(|field| read.known(*field).is_some());

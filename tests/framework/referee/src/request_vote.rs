@@ -4,36 +4,36 @@
 use std::time::Duration;
 
 use crate::{
-    Broken, Call, Rule,
+    Call, Rule, Violation,
     group::Group,
     install_snapshot,
     messages::{LogPosition, Reply, Request},
-    server::{Campaign, Moment, Server, StateBeforeRequest},
+    server::{Campaign, Server, StateBeforeRequest, TermObservation},
     stale,
-    timers::{self, Reason},
+    timers::{self, TimerReset},
 };
 
 /// Checks a request for a vote. It shows that the sender is a candidate in `term`, has voted for
 /// itself, and has a log that ends with `last`.
-pub(crate) fn asked(
+pub(crate) fn check_request(
     group: &mut Group,
     call: &Call,
     (term, last): (u64, Option<LogPosition>),
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     group.indices.ends(last);
-    let broken = forgotten_term(group, call.from, term)
-        .or_else(|| last.and_then(|last| forgotten_entries(group, call.from, term, last)));
+    let broken = check_term_persisted(group, call.from, term)
+        .or_else(|| last.and_then(|last| check_entries_persisted(group, call.from, term, last)));
     if broken.is_none() {
-        remembered(group, &group.servers[call.from]);
+        count_persisted_state(group, &group.servers[call.from]);
     }
     if let Some(last) = last.filter(|_| term > group.servers[call.from].log.by) {
-        install_snapshot::kept_conflict(group, call.from, last, at);
+        install_snapshot::check_conflict_discarded(group, call.from, last, at);
     }
     let servers = group.servers.len();
-    let agree = group.indices.of_votes_agree();
+    let agree = group.indices.vote_indices_agree();
     let candidate = &mut group.servers[call.from];
-    candidate.was_in(term, at);
+    candidate.record_term(term, at);
     candidate.asks_itself |= call.from == call.to;
     if term > candidate.campaign.term {
         candidate.end_campaign();
@@ -47,25 +47,25 @@ pub(crate) fn asked(
         candidate.log.ends(last);
         (candidate.end_max, candidate.stale) = (Some(last.index), None);
     }
-    timers::asks(group, call.from, call.to, term, at);
+    timers::check_election_timing(group, call.from, call.to, term, at);
     let votes_for_itself = !group.servers[call.from].asks_itself;
     broken.or_else(|| votes_for_itself.then(|| vote(group, call.from, call.from, term, at))?)
 }
 
 /// Counts the persistence rules as obeyed if a candidate still has its state from before a crash.
-fn remembered(group: &Group, candidate: &Server) {
+fn count_persisted_state(group: &Group, candidate: &Server) {
     if candidate.term.term > 0 && candidate.term.incarnation != candidate.incarnation {
-        group.kept.note(Rule::StoredTerm);
+        group.obeyed.note(Rule::StoredTerm);
     }
     if candidate.log.last().is_some() && candidate.log.incarnation != candidate.incarnation {
-        group.kept.note(Rule::StoredLog);
+        group.obeyed.note(Rule::StoredLog);
     }
 }
 
 /// Checks that a candidate's term is higher than any term that it was in before it crashed.
-fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> {
+fn check_term_persisted(group: &Group, candidate: usize, term: u64) -> Option<Violation> {
     let server = &group.servers[candidate];
-    let Moment { term: before, at, incarnation } = server.term;
+    let TermObservation { term: before, at, incarnation } = server.term;
     if incarnation == server.incarnation || term > before {
         return None;
     }
@@ -73,20 +73,20 @@ fn forgotten_term(group: &Group, candidate: usize, term: u64) -> Option<Broken> 
     let why = format!(
         "server {name} asks for votes in term {term}, and was in term {before} at {at:.3} s, before it crashed"
     );
-    Some(Broken::new(Rule::StoredTerm, why))
+    Some(Violation::new(Rule::StoredTerm, why))
 }
 
 /// Checks that a candidate's log does not end before an entry that it has accepted and that no
 /// later leader can have removed.
-fn forgotten_entries(
+fn check_entries_persisted(
     group: &Group,
     candidate: usize,
     term: u64,
     last: LogPosition,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let server = &group.servers[candidate];
     let known = server.log.last()?;
-    if !group.indices.of_votes_agree() || term <= server.log.by || last >= known {
+    if !group.indices.vote_indices_agree() || term <= server.log.by || last >= known {
         return None;
     }
     if last.term == 0 && Some(last.index) > group.indices.before_first() {
@@ -94,19 +94,19 @@ fn forgotten_entries(
             "server {} asks for votes with last index {} and last term 0: an entry keeps its term when it is in a snapshot",
             server.name, last.index
         );
-        return Some(Broken::new(Rule::UpToDate, why));
+        return Some(Violation::new(Rule::UpToDate, why));
     }
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
-    let (rule, since) = lost(server).unwrap_or((late, ""));
+    let (rule, since) = cause_of_lost_entries(server).unwrap_or((late, ""));
     let (name, last, known) = (&server.name, end(last), entry(known));
     let why =
         format!("server {name} asks for votes with a log that {last}, and had {known}{since}");
-    Some(stale::mention(group, candidate, Broken::new(rule, why)))
+    Some(stale::mention(group, candidate, Violation::new(rule, why)))
 }
 
 /// Returns the event, a crash or a snapshot, that may explain why a server has lost acknowledged
 /// entries, with the corresponding rule.
-fn lost(server: &Server) -> Option<(Rule, &'static str)> {
+fn cause_of_lost_entries(server: &Server) -> Option<(Rule, &'static str)> {
     if server.log.incarnation != server.incarnation {
         return Some((Rule::StoredLog, ", before it crashed"));
     }
@@ -117,32 +117,32 @@ fn lost(server: &Server) -> Option<(Rule, &'static str)> {
 }
 
 /// Checks a server's reply to a request for its vote.
-pub(crate) fn answered(
+pub(crate) fn check_reply(
     group: &mut Group,
     call: &Call,
     (term, last): (u64, Option<LogPosition>),
     (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     group.has_readable_votes |= reply.vote.is_some();
     if reply.vote != Some(true) {
-        refused(group, call, (term, last?), (before, reply), at);
+        examine_refusal(group, call, (term, last?), (before, reply), at);
         return None;
     }
-    group.servers[call.to].was_in(term, at);
-    timers::put_off(group, call.to, Reason::Voted, at);
+    group.servers[call.to].record_term(term, at);
+    timers::record_timer_reset(group, call.to, TimerReset::Voted, at);
     let broken = vote(group, call.to, call.from, term, at)
-        .or_else(|| old_candidate(group, call, term, (before, reply)))
-        .or_else(|| behind(group, call, last?, before));
+        .or_else(|| check_stale_candidate(group, call, term, (before, reply)))
+        .or_else(|| check_candidate_up_to_date(group, call, last?, before));
     if broken.is_none() {
-        group.kept.note(Rule::FreeVote);
+        group.obeyed.note(Rule::FreeVote);
     }
     broken
 }
 
 /// Examines a refusal. It is suspicious if the term is new to the voter and the voter's log is not
 /// ahead.
-fn refused(
+fn examine_refusal(
     group: &mut Group,
     call: &Call,
     (term, last): (u64, LogPosition),
@@ -164,7 +164,10 @@ fn refused(
             (voted_for.is_some_and(|candidate| candidate != call.from), Rule::VoteOnce),
             (is_behind, Rule::UpToDate),
         ];
-        reasons.into_iter().filter(|(is_it, _)| *is_it).for_each(|(_, rule)| group.kept.note(rule));
+        reasons
+            .into_iter()
+            .filter(|(is_it, _)| *is_it)
+            .for_each(|(_, rule)| group.obeyed.note(rule));
     }
     // A server that follows a leader may ignore a candidate, and its term.
     if reply.vote == Some(false)
@@ -179,7 +182,7 @@ fn refused(
 }
 
 /// Records that a request for a vote has reached a server.
-pub(crate) fn arrived(group: &mut Group, call: &Call, term: u64) {
+pub(crate) fn record_arrival(group: &mut Group, call: &Call, term: u64) {
     let voter = &mut group.servers[call.to];
     match voter.asked_by {
         (known, _) if known < term => voter.asked_by = (term, call.from),
@@ -190,7 +193,7 @@ pub(crate) fn arrived(group: &mut Group, call: &Call, term: u64) {
 
 /// After a test has failed, notes the refusals that are still unexplained. A refusal is explained
 /// if the voter turns out to have been a candidate whose requests had not left yet.
-pub(crate) fn look(group: &mut Group) {
+pub(crate) fn note_unexplained_refusals(group: &mut Group) {
     for number in 0..group.servers.len() {
         for (candidate, term, at) in std::mem::take(&mut group.servers[number].refusals) {
             if group.servers[number]
@@ -243,7 +246,7 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
     }
     let (last, known) = ((*last)?, before.last?);
     let is_certain = before.cuts == voter.log.cuts
-        && (last.term < known.term || group.indices.of_votes_agree() && last < known);
+        && (last.term < known.term || group.indices.vote_indices_agree() && last < known);
     let why =
         || format!("it had {}, and the log of server {candidate} {}", entry(known), end(last));
     is_certain.then(|| (Rule::UpToDate, why()))
@@ -255,7 +258,7 @@ fn vote(
     candidate: usize,
     term: u64,
     at: Duration,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let (first, when) = *group.servers[voter].votes.entry(term).or_insert((candidate, at));
     // A vote for the server that has already won this term cannot elect anybody else.
     if first == candidate || group.leaders.get(&term) == Some(&candidate) && candidate != voter {
@@ -272,16 +275,16 @@ fn vote(
     let why = format!(
         "server {name} gave its vote to {first} in term {term} at {when:.3} s, and to {second} in the same term{crash}"
     );
-    Some(Broken::new(Rule::VoteOnce, why).or(alternative))
+    Some(Violation::new(Rule::VoteOnce, why).or(alternative))
 }
 
-fn old_candidate(
+fn check_stale_candidate(
     group: &Group,
     call: &Call,
     term: u64,
     (before, reply): (StateBeforeRequest, Reply),
-) -> Option<Broken> {
-    let Moment { term: known, at, .. } = before.term;
+) -> Option<Violation> {
+    let TermObservation { term: known, at, .. } = before.term;
     if term >= known {
         return None;
     }
@@ -290,29 +293,29 @@ fn old_candidate(
         "server {voter} gives its vote to {candidate} in term {term}, and was in term {known} at {at:.3} s already"
     );
     Some(
-        Broken::new(Rule::OldCandidate, why)
+        Violation::new(Rule::OldCandidate, why)
             .or(group.servers[call.to].may_have_lost(before.term, reply.term)),
     )
 }
 
 /// Detects a vote for a candidate whose log ends before an entry that the voter had throughout the
 /// call.
-fn behind(
+fn check_candidate_up_to_date(
     group: &Group,
     call: &Call,
     last: LogPosition,
     before: StateBeforeRequest,
-) -> Option<Broken> {
+) -> Option<Violation> {
     let known = before.last?;
     let is_certain =
-        group.indices.of_votes_agree() && before.cuts == group.servers[call.to].log.cuts;
+        group.indices.vote_indices_agree() && before.cuts == group.servers[call.to].log.cuts;
     if !is_certain || last >= known {
         return None;
     }
     let (voter, candidate, last, known) =
         (group.name(call.to), group.name(call.from), end(last), entry(known));
     // Either it has lost the entry, or it still has it and compares logs wrongly.
-    let (rule, alternative, since) = match lost(&group.servers[call.to]) {
+    let (rule, alternative, since) = match cause_of_lost_entries(&group.servers[call.to]) {
         Some((rule, since)) => (rule, Rule::UpToDate, since),
         None => (
             Rule::UpToDate,
@@ -323,7 +326,7 @@ fn behind(
     let why = format!(
         "server {voter} gives its vote to {candidate}, whose log {last}, and had {known}{since}"
     );
-    Some(stale::mention(group, call.to, Broken::new(rule, why).or(Some(alternative))))
+    Some(stale::mention(group, call.to, Violation::new(rule, why).or(Some(alternative))))
 }
 
 fn end(last: LogPosition) -> String {

@@ -21,7 +21,7 @@ pub struct Said<'a> {
 
 impl Contents for Said<'_> {
     fn read(&self, reader: &mut dyn Reader) {
-        reader.begin(kept(self.method.rsplit('.').next().unwrap_or_default()), false);
+        reader.begin(intern(self.method.rsplit('.').next().unwrap_or_default()), false);
         let (mut open, mut rest) = (1, self.text.trim_start());
         while let Some(first) = rest.chars().next() {
             if matches!(first, ')' | ']') {
@@ -49,19 +49,19 @@ impl Contents for Said<'_> {
 /// Reads one value, or the opening of a struct or list. Returns whether it was an opening, and the
 /// remaining text.
 fn part<'a>(text: &'a str, reader: &mut dyn Reader) -> (bool, &'a str) {
-    let (name, rest) = word(text);
+    let (name, rest) = split_at_delimiter(text);
     match rest.chars().next() {
         Some(bracket @ ('(' | '[')) => {
-            reader.begin(kept(name), bracket == '[');
+            reader.begin(intern(name), bracket == '[');
             (true, &rest[1..])
         }
-        Some('=') => (false, value(kept(name), &rest[1..], reader)),
+        Some('=') => (false, value(intern(name), &rest[1..], reader)),
         _ => (false, value("", text, reader)),
     }
 }
 
 /// Splits `text` at the first delimiter.
-fn word(text: &str) -> (&str, &str) {
+fn split_at_delimiter(text: &str) -> (&str, &str) {
     text.split_at(text.find([' ', '=', '(', ')', '[', ']', '"', '<']).unwrap_or(text.len()))
 }
 
@@ -82,7 +82,7 @@ fn value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a 
         reader.value(name, Value::Bytes(bytes.as_bytes()));
         return rest;
     }
-    let (word, rest) = word(text);
+    let (word, rest) = split_at_delimiter(text);
     reader.value(name, plain(word));
     // Skip a stray delimiter.
     if word.is_empty() { rest.get(1..).unwrap_or_default() } else { rest }
@@ -105,7 +105,7 @@ fn plain(word: &str) -> Value<'_> {
 }
 
 /// Interns `name`, so that it has one permanent address by which lookups can be cached.
-fn kept(name: &str) -> &'static str {
+fn intern(name: &str) -> &'static str {
     static NAMES: LazyLock<Mutex<FxHashSet<&'static str>>> = LazyLock::new(Mutex::default);
     let mut names = NAMES.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(known) = names.get(name) {
@@ -148,10 +148,12 @@ mod tests {
         AppendEntries { args: Args },
     }
 
-    /// Goal: the referee reads a recorded message exactly as it reads the original. Method: use
-    /// strings that contain delimiters, structured entries, and more entries than a trace records.
+    /// Checks that the referee reads a recorded message exactly as it reads the original.
+    ///
+    /// The test uses strings that contain delimiters, structured entries, and more entries than a
+    /// trace records.
     #[test]
-    fn a_recorded_message_says_the_same() {
+    fn a_recorded_message_reads_like_the_original() {
         let said = |entries: u64, bytes| {
             let entries = (0..entries).map(|term| Item { term, command: vec![7; bytes] }).collect();
             let name = "a \"b\\\" (c=[".to_owned();
@@ -182,9 +184,9 @@ mod tests {
         assert_eq!((answer.term, answer.vote), (Some(7), Some(false)));
     }
 
-    /// Goal: parsing a corrupt line terminates and does not panic.
+    /// Checks that parsing a corrupt line terminates and does not panic.
     #[test]
-    fn whatever_stands_there_is_read_to_its_end() {
+    fn parsing_a_corrupt_line_terminates() {
         for text in [
             ")]",
             "=",

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
-use crate::{Rule, log::Log, messages::LogPosition, stale::StaleRequest, timers::Reason};
+use crate::{Rule, log::Log, messages::LogPosition, stale::StaleRequest, timers::TimerReset};
 
 /// The maximum number of pending requests to one server that are tracked individually.
 const PENDING_MAX: usize = 64;
@@ -17,7 +17,7 @@ pub(crate) struct Server {
     /// When it last crashed.
     pub(crate) crashed_at: Option<Duration>,
     /// The highest term that it must have been in, and when it was.
-    pub(crate) term: Moment,
+    pub(crate) term: TermObservation,
     /// For each term, the candidate that it voted for, and when.
     pub(crate) votes: FxHashMap<u64, (usize, Duration)>,
     /// The highest term in which it was asked for its vote, and the first candidate that asked.
@@ -45,7 +45,7 @@ pub(crate) struct Server {
     /// The highest index that it may know to be committed.
     pub(crate) commit_max: i64,
     /// The last event that postponed its next election, and its time. `None` if the server is down.
-    pub(crate) put_off: Option<(Reason, Duration)>,
+    pub(crate) last_timer_reset: Option<(TimerReset, Duration)>,
     /// When it last sent or received an unrecognized request, which may stand in for a candidacy or
     /// for a leader's message.
     pub(crate) other_request: Duration,
@@ -64,7 +64,7 @@ pub(crate) struct Server {
 
 /// A term that a server was in, with the time and incarnation in which that was observed.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Moment {
+pub(crate) struct TermObservation {
     pub(crate) term: u64,
     pub(crate) at: Duration,
     pub(crate) incarnation: u64,
@@ -158,7 +158,7 @@ impl Applied {
 
     /// Returns the committed and the applied index, if the service has been stuck behind since
     /// before `at`.
-    pub(crate) fn lacks_since(&self, at: Duration) -> Option<(i64, i64)> {
+    pub(crate) fn unapplied_since(&self, at: Duration) -> Option<(i64, i64)> {
         self.since.filter(|since| *since < at).map(|_| (self.committed, self.applied))
     }
 }
@@ -178,7 +178,7 @@ pub(crate) struct Confirmed {
 
 impl Confirmed {
     /// Records that a leader's request has arrived.
-    pub(crate) fn arrives(&mut self, call: u64, term: u64, last: i64, commit: i64) {
+    pub(crate) fn record_arrival(&mut self, call: u64, term: u64, last: i64, commit: i64) {
         if term > self.term {
             *self = Confirmed { term, accepted: i64::MIN, pending: Vec::new(), commit };
         }
@@ -223,7 +223,7 @@ impl Server {
             name,
             incarnation: 0,
             crashed_at: None,
-            term: Moment::default(),
+            term: TermObservation::default(),
             votes: FxHashMap::default(),
             asked_by: (0, 0),
             contested: 0,
@@ -237,7 +237,7 @@ impl Server {
             campaign: Campaign::new(0, servers),
             confirmed: Confirmed::default(),
             commit_max: i64::MIN,
-            put_off: None,
+            last_timer_reset: None,
             other_request: Duration::ZERO,
             outdated: None,
             applied: Applied::default(),
@@ -250,25 +250,29 @@ impl Server {
 
     /// Records the arrival of a forgotten or unreadable request, which may have changed the log and
     /// the commit index.
-    pub(crate) fn is_unreadable(&mut self) {
-        self.log.is_lost();
+    pub(crate) fn record_unreadable_request(&mut self) {
+        self.log.stop_tracking();
         (self.end_max, self.commit_max) = (None, i64::MAX);
         self.appends += 1;
     }
 
     /// Records the arrival of a request that the paper does not define. If it is from a leader, it
     /// may carry a snapshot.
-    pub(crate) fn gets_other_request(&mut self, may_be_leaders: bool, at: Duration) {
+    pub(crate) fn record_unknown_request(&mut self, may_be_leaders: bool, at: Duration) {
         (self.other_request, self.end_max) = (at, None);
         self.log.forget();
         if may_be_leaders {
-            self.is_unreadable();
+            self.record_unreadable_request();
         }
     }
 
     /// Returns the rule that is broken if the server has lost the term `known` rather than ignored
     /// it. That is possible if it has crashed since, or if its reply has a lower term.
-    pub(crate) fn may_have_lost(&self, known: Moment, replied: Option<u64>) -> Option<Rule> {
+    pub(crate) fn may_have_lost(
+        &self,
+        known: TermObservation,
+        replied: Option<u64>,
+    ) -> Option<Rule> {
         if known.incarnation != self.incarnation {
             return Some(Rule::StoredTerm);
         }
@@ -276,9 +280,9 @@ impl Server {
     }
 
     /// Records that the server is or was in this term.
-    pub(crate) fn was_in(&mut self, term: u64, at: Duration) {
+    pub(crate) fn record_term(&mut self, term: u64, at: Duration) {
         if term > self.term.term {
-            self.term = Moment { term, at, incarnation: self.incarnation };
+            self.term = TermObservation { term, at, incarnation: self.incarnation };
         }
     }
 
@@ -308,7 +312,7 @@ impl Server {
     /// Records a crash. The server keeps only what it has stored, which before Lab 2C is nothing.
     pub(crate) fn crashed(&mut self, is_stored: bool) {
         self.incarnation += 1;
-        (self.put_off, self.outdated, self.applied, self.leads) =
+        (self.last_timer_reset, self.outdated, self.applied, self.leads) =
             (None, None, Applied::default(), None);
         self.conflicting_snapshot = None;
         self.end_campaign();
@@ -329,7 +333,7 @@ impl Server {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StateBeforeRequest {
     pub(crate) incarnation: u64,
-    pub(crate) term: Moment,
+    pub(crate) term: TermObservation,
     /// The last entry that it certainly had.
     pub(crate) last: Option<LogPosition>,
     pub(crate) cuts: u64,

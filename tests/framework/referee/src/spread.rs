@@ -51,7 +51,8 @@ impl Referee {
     /// entry indexes are comparable, or if no leader has sent anything yet.
     pub fn shows_commits(&self) -> bool {
         let indices = &self.group.indices;
-        let is_comparable = indices.of_commits_agree() && !self.group.has_entries_without_commands;
+        let is_comparable =
+            indices.commit_indices_agree() && !self.group.has_entries_without_commands;
         is_comparable || self.group.servers.iter().all(|server| server.leads.is_none())
     }
 
@@ -59,7 +60,7 @@ impl Referee {
     /// the service's, which starts at 1.
     pub fn committed(&self, server: usize) -> Option<u64> {
         let before_first =
-            self.group.log_index(0).filter(|_| self.group.indices.of_commits_agree())?;
+            self.group.log_index(0).filter(|_| self.group.indices.commit_indices_agree())?;
         let committed = self.group.servers[server].applied.committed()?;
         u64::try_from(committed - before_first).ok()
     }

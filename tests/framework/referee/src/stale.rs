@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use crate::{Broken, Rule, group::Group};
+use crate::{Rule, Violation, group::Group};
 
 /// A request of an older term that would have changed the server's log.
 #[derive(Clone, Copy, Debug)]
@@ -34,7 +34,7 @@ impl StaleRequest {
 }
 
 /// Adds the server's last stale request, if any, to a finding about its log.
-pub(crate) fn mention(group: &Group, server: usize, broken: Broken) -> Broken {
+pub(crate) fn mention(group: &Group, server: usize, broken: Violation) -> Violation {
     let Some(request) = group.servers[server].stale else { return broken };
     let why = format!(
         "{}; at {:.3} s it had received {}, which it had to ignore",
@@ -42,5 +42,5 @@ pub(crate) fn mention(group: &Group, server: usize, broken: Broken) -> Broken {
         request.at.as_secs_f64(),
         request.describe(group)
     );
-    Broken { why, ..broken }.or(Some(request.rule))
+    Violation { why, ..broken }.or(Some(request.rule))
 }

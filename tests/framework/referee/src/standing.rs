@@ -3,7 +3,9 @@
 
 use std::time::Duration;
 
-use crate::{Call, Referee, Rule, messages::Request, request_vote, server::Server, timers::Reason};
+use crate::{
+    Call, Referee, Rule, messages::Request, request_vote, server::Server, timers::TimerReset,
+};
 
 /// Whether a server is the leader or, if not, what it did last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,12 +69,12 @@ impl Referee {
     pub fn standing(&self, server: usize) -> Standing {
         let server = &self.group.servers[server];
         let newest = newest_term(server);
-        match (server.leads, server.put_off) {
+        match (server.leads, server.last_timer_reset) {
             (_, None) => Standing::Down,
             (Some((term, since)), _) if term >= newest => Standing::Leads { term, since },
-            (_, Some((Reason::Started, at))) => Standing::Started { at },
-            (_, Some((Reason::Leader(leader), last))) => Standing::Follows { leader, last },
-            (_, Some((Reason::Voted, at))) => {
+            (_, Some((TimerReset::Started, at))) => Standing::Started { at },
+            (_, Some((TimerReset::Leader(leader), last))) => Standing::Follows { leader, last },
+            (_, Some((TimerReset::Voted, at))) => {
                 let last = server.votes.iter().max_by_key(|(term, _)| **term);
                 last.map_or(Standing::Started { at }, |(&term, &(candidate, _))| Standing::Voted {
                     candidate,
@@ -80,10 +82,10 @@ impl Referee {
                     at,
                 })
             }
-            (Some((term, _)), Some((Reason::Itself, _))) if term >= server.campaign.term => {
+            (Some((term, _)), Some((TimerReset::Itself, _))) if term >= server.campaign.term => {
                 Standing::Deposed { term, newer: newest }
             }
-            (_, Some((Reason::Itself, _))) => Standing::Stands,
+            (_, Some((TimerReset::Itself, _))) => Standing::Stands,
         }
     }
 
@@ -94,7 +96,7 @@ impl Referee {
         let known = &self.group.servers[server];
         let term = known.term.term.max(known.answered_term);
         match self.standing(server) {
-            _ if self.understood.is_lacking() => None,
+            _ if self.coverage.may_miss_requests() => None,
             Standing::Down | Standing::Started { .. } => None,
             Standing::Leads { term, .. } => Some(("leader", term)),
             Standing::Deposed { .. } => Some(("unknown", term)),

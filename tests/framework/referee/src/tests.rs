@@ -27,7 +27,7 @@ struct Voted {
 }
 
 /// A group of servers, three by default, that a referee watches.
-struct Watched {
+struct RefereedGroup {
     referee: Referee,
     calls: u64,
     found: Vec<Finding>,
@@ -35,14 +35,14 @@ struct Watched {
     hidden: Option<u64>,
 }
 
-impl Watched {
+impl RefereedGroup {
     fn new() -> Self {
-        Watched::of(3)
+        RefereedGroup::of(3)
     }
 
     fn of(servers: usize) -> Self {
         let referee = Referee::new((0..servers).map(|server| server.to_string()));
-        Watched { referee, calls: 0, found: Vec::new(), hidden: None }
+        RefereedGroup { referee, calls: 0, found: Vec::new(), hidden: None }
     }
 
     fn see(&mut self, seen: Seen<'_>) {
@@ -87,11 +87,13 @@ impl Watched {
     }
 }
 
-/// Goal: a server votes only once per term, even across crashes. Method: try two candidates in one
-/// term, a voter that is itself a candidate, and cases in which a second vote is allowed.
+/// Checks that a server votes only once per term, even across crashes.
+///
+/// The test tries two candidates in one term, a voter that is itself a candidate, and cases in
+/// which a second vote is allowed.
 #[test]
 fn a_server_votes_once_a_term() {
-    let mut watched = Watched::new();
+    let mut watched = RefereedGroup::new();
     watched.vote(0, 2, 3, true);
     watched.vote(0, 2, 3, true);
     watched.vote(1, 2, 3, false);
@@ -104,11 +106,11 @@ fn a_server_votes_once_a_term() {
         message,
         "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term, after a crash at 0.004 s (Figure 2, RequestVote 2; §5.2, or Figure 2, Persistent state; §5.1), at 0.005 s"
     );
-    let mut watched = Watched::new();
+    let mut watched = RefereedGroup::new();
     watched.vote(0, 1, 3, false);
     watched.vote(1, 0, 3, true);
     assert_eq!(watched.rules(), [Rule::VoteOnce], "a candidate has voted for itself");
-    let mut watched = Watched::new();
+    let mut watched = RefereedGroup::new();
     watched.vote(0, 2, 3, true);
     watched.see(Seen::Crashes { server: 2, is_stored: false });
     watched.vote(1, 2, 3, true);
@@ -159,7 +161,7 @@ fn append(
     Append { term, prev_log_index, prev_log_term, entries, leader_commit }
 }
 
-impl Watched {
+impl RefereedGroup {
     /// Elects `leader` in `term` with the vote of server 2. Its log ends at the given index and
     /// term.
     fn elect(&mut self, leader: usize, term: u64, (last_log_index, last_log_term): (u64, u64)) {
@@ -181,16 +183,17 @@ impl Watched {
     }
 }
 
-/// Goal: no server is accused of losing entries that a later leader may have removed. Method: only
-/// the end of a log is known; the later leader's entries come before that, and the reply to them is
-/// lost.
+/// Checks that no server is accused of losing entries that a later leader may have removed.
+///
+/// Only the end of a log is known; the later leader's entries come before that, and the reply to
+/// them is lost.
 #[test]
-fn a_conflict_may_be_before_what_is_known() {
-    let mut run = Watched::of(5);
+fn a_conflict_may_precede_the_known_entries() {
+    let mut run = RefereedGroup::of(5);
     // After the crash, the earlier contents of its log are unknown.
     run.crash(1);
     let vote = |term, (last_log_index, last_log_term)| Vote { term, last_log_index, last_log_term };
-    let elect = |run: &mut Watched, leader, term, last| {
+    let elect = |run: &mut RefereedGroup, leader, term, last| {
         for voter in [2, 3] {
             run.exchange(leader, voter, &vote(term, last), &Voted { term, vote_granted: true });
         }
@@ -206,8 +209,8 @@ fn a_conflict_may_be_before_what_is_known() {
 }
 
 #[test]
-fn a_last_term_of_0_is_no_empty_log() {
-    let mut run = Watched::new();
+fn a_last_term_of_0_does_not_imply_an_empty_log() {
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
     run.ask(1, 2, &Vote { term: 2, last_log_index: 2, last_log_term: 0 });
@@ -222,11 +225,12 @@ struct PreVote {
     pre_vote: bool,
 }
 
-/// Goal: a server that uses pre-vote is not accused. Method: one of the replies arrives after the
-/// real election has begun.
+/// Checks that a server that uses pre-vote is not accused.
+///
+/// One of the replies arrives after the real election has begun.
 #[test]
 fn a_pre_vote_may_be_answered_late() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     let question = PreVote { term: 1, last_log_index: 0, last_log_term: 0, pre_vote: true };
     let granted = Voted { term: 0, vote_granted: true };
     let late = run.ask(0, 2, &question);
@@ -241,11 +245,12 @@ fn a_pre_vote_may_be_answered_late() {
     assert_eq!(run.found, []);
 }
 
-/// Goal: a request that arrives again after its reply does not distort later checks. Method: its
-/// receiver is the next leader, and so has entries that no server sent to it.
+/// Checks that a request that arrives again after its reply does not distort later checks.
+///
+/// Its receiver is the next leader, and so has entries that no server sent to it.
 #[test]
 fn a_request_may_arrive_after_its_reply() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 1, &append(1, (0, 0), &[], 0), true);
     let call = run.calls;
@@ -257,13 +262,14 @@ fn a_request_may_arrive_after_its_reply() {
     assert_eq!(run.found, []);
 }
 
-/// Goal: a reply counts, however many requests were sent after its own request. Method: a flood of
-/// requests follows a request for a vote, and another follows an entry.
+/// Checks that a reply counts, however many requests were sent after its own request.
+///
+/// A flood of requests follows a request for a vote, and another follows an entry.
 #[test]
-fn an_answer_to_a_forgotten_request_may_have_come() {
-    let mut run = Watched::new();
+fn a_reply_to_an_evicted_request_may_have_arrived() {
+    let mut run = RefereedGroup::new();
     let flood =
-        |run: &mut Watched| (0..CALLS_MAX).for_each(|_| _ = run.ask(1, 2, &"something else"));
+        |run: &mut RefereedGroup| (0..CALLS_MAX).for_each(|_| _ = run.ask(1, 2, &"something else"));
     run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
     flood(&mut run);
     run.ask(0, 1, &append(1, (0, 0), &[1], 0));

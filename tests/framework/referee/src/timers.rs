@@ -6,15 +6,15 @@ use std::time::Duration;
 use crate::{Rule, group::Group};
 
 /// Shorter than any election timeout that is compatible with ten heartbeats per second.
-const SOON: Duration = Duration::from_millis(90);
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(90);
 /// Longer than any election timeout that elects a new leader within five seconds.
-const LONG: Duration = Duration::from_millis(1500);
+const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1500);
 /// Requests up to this far apart count as simultaneous.
-const AT_ONCE: Duration = Duration::from_millis(40);
+const SIMULTANEOUS_WITHIN: Duration = Duration::from_millis(40);
 
 /// The event that last postponed a server's next election.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Reason {
+pub(crate) enum TimerReset {
     Started,
     /// It has heard from the leader of its term.
     Leader(usize),
@@ -32,22 +32,33 @@ pub(crate) struct Candidacy {
 }
 
 /// Records an event that postpones a server's next election.
-pub(crate) fn put_off(group: &mut Group, server: usize, reason: Reason, at: Duration) {
+pub(crate) fn record_timer_reset(
+    group: &mut Group,
+    server: usize,
+    reason: TimerReset,
+    at: Duration,
+) {
     let server = &mut group.servers[server];
-    let before = server.put_off.replace((reason, at));
-    if let Reason::Leader(_) = reason {
-        group.kept.note(Rule::PutOff);
-        let was_leader = matches!(before, Some((Reason::Itself, _))) && server.campaign.leads;
+    let before = server.last_timer_reset.replace((reason, at));
+    if let TimerReset::Leader(_) = reason {
+        group.obeyed.note(Rule::PutOff);
+        let was_leader = matches!(before, Some((TimerReset::Itself, _))) && server.campaign.leads;
         if was_leader && server.outdated.is_some() {
-            group.kept.note(Rule::StepDown);
+            group.obeyed.note(Rule::StepDown);
         }
         group.elections.clear();
     }
 }
 
 /// Checks the timing of a candidate's request for a vote.
-pub(crate) fn asks(group: &mut Group, candidate: usize, to: usize, term: u64, at: Duration) {
-    if group.elections.last().is_none_or(|last| last.at + LONG < at) {
+pub(crate) fn check_election_timing(
+    group: &mut Group,
+    candidate: usize,
+    to: usize,
+    term: u64,
+    at: Duration,
+) {
+    if group.elections.last().is_none_or(|last| last.at + ELECTION_TIMEOUT_MAX < at) {
         group.elections.clear();
     }
     let (name, asked) = (group.name(candidate).to_owned(), group.name(to).to_owned());
@@ -57,10 +68,10 @@ pub(crate) fn asks(group: &mut Group, candidate: usize, to: usize, term: u64, at
         return;
     }
     if campaign.asked.iter().filter(|&&asked| asked).count() + 1 == campaign.asked.len() {
-        group.kept.note(Rule::AskAll);
+        group.obeyed.note(Rule::AskAll);
     }
     match campaign.began {
-        Some(began) if began + AT_ONCE < at => {
+        Some(began) if began + SIMULTANEOUS_WITHIN < at => {
             let later = (at - began).as_secs_f64();
             let why = || {
                 format!(
@@ -72,22 +83,29 @@ pub(crate) fn asks(group: &mut Group, candidate: usize, to: usize, term: u64, at
         Some(_) => {}
         None => {
             campaign.began = Some(at);
-            group.kept.note(Rule::Timeout);
-            let before = server.put_off.replace((Reason::Itself, at));
+            group.obeyed.note(Rule::Timeout);
+            let before = server.last_timer_reset.replace((TimerReset::Itself, at));
             group.elections.push(Candidacy { term, candidate, at });
             too_soon(group, candidate, before, at);
         }
     }
 }
 
-fn too_soon(group: &mut Group, candidate: usize, before: Option<(Reason, Duration)>, at: Duration) {
-    let Some((reason, when)) = before.filter(|(_, when)| *when + SOON > at) else { return };
+fn too_soon(
+    group: &mut Group,
+    candidate: usize,
+    before: Option<(TimerReset, Duration)>,
+    at: Duration,
+) {
+    let Some((reason, when)) = before.filter(|(_, when)| *when + ELECTION_TIMEOUT_MIN > at) else {
+        return;
+    };
     let since = match reason {
-        Reason::Leader(leader) => {
+        TimerReset::Leader(leader) => {
             format!("it has heard from server {}, its leader", group.name(leader))
         }
-        Reason::Voted => "it has voted for another server".to_owned(),
-        Reason::Started | Reason::Itself => return,
+        TimerReset::Voted => "it has voted for another server".to_owned(),
+        TimerReset::Started | TimerReset::Itself => return,
     };
     let (name, ms) = (group.name(candidate).to_owned(), (at - when).as_millis());
     let why = || format!("server {name} stands for election {ms} ms after {since}");
@@ -96,12 +114,13 @@ fn too_soon(group: &mut Group, candidate: usize, before: Option<(Reason, Duratio
 
 /// After a test has failed, looks for votes that were never requested and elections that never
 /// started.
-pub(crate) fn look(group: &mut Group, at: Duration) {
+pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
     for number in 0..group.servers.len() {
         let server = &group.servers[number];
         let (name, campaign) = (server.name.clone(), &server.campaign);
         let asked = campaign.asked.iter().filter(|&&asked| asked).count();
-        let is_asking = campaign.began.is_some_and(|began| began + AT_ONCE < at) && !campaign.leads;
+        let is_asking =
+            campaign.began.is_some_and(|began| began + SIMULTANEOUS_WITHIN < at) && !campaign.leads;
         if is_asking && asked + 1 < group.servers.len() {
             let (term, others) = (campaign.term, group.servers.len() - 1);
             let why = || {
@@ -111,8 +130,9 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
             };
             group.suspicions.note(number, at, Rule::AskAll, why);
         }
-        if let Some((_, since)) =
-            server.put_off.filter(|(_, since)| server.other_request.max(*since) + LONG < at)
+        if let Some((_, since)) = server
+            .last_timer_reset
+            .filter(|(_, since)| server.other_request.max(*since) + ELECTION_TIMEOUT_MAX < at)
         {
             let silent = (at - since).as_secs_f64();
             let why = || {
@@ -123,16 +143,16 @@ pub(crate) fn look(group: &mut Group, at: Duration) {
             group.suspicions.note(number, at, Rule::Timeout, why);
         }
     }
-    split(group, at);
+    find_split_votes(group, at);
 }
 
 /// Looks for split votes caused by several servers starting elections at the same time.
-fn split(group: &mut Group, at: Duration) {
+fn find_split_votes(group: &mut Group, at: Duration) {
     let all = &group.elections;
     let is_split = |one: &&Candidacy| {
         let rivals =
             all.iter().filter(|other| other.term == one.term && other.candidate != one.candidate);
-        rivals.clone().any(|other| other.at.abs_diff(one.at) < AT_ONCE)
+        rivals.clone().any(|other| other.at.abs_diff(one.at) < SIMULTANEOUS_WITHIN)
     };
     let mut terms: Vec<u64> = all.iter().filter(is_split).map(|one| one.term).collect();
     terms.dedup();

@@ -38,7 +38,7 @@ enum Replies {
 
 /// The kinds of message that a group has sent, and which of them were readable.
 #[derive(Default)]
-pub(crate) struct Understood {
+pub(crate) struct MessageCoverage {
     has_votes: bool,
     has_appends: bool,
     /// The methods of requests that the paper does not define.
@@ -55,7 +55,7 @@ pub(crate) struct Understood {
     unread: BTreeSet<(&'static str, &'static str)>,
 }
 
-impl Understood {
+impl MessageCoverage {
     /// Records a request, how it was read, and whether its sender may be a leader.
     pub(crate) fn note_request(
         &mut self,
@@ -68,7 +68,7 @@ impl Understood {
         let absent = match read {
             None => {
                 self.has_lost_logs |= may_lead;
-                let rest = messages::rest(contents, names);
+                let rest = messages::unrecognized_parts(contents, names);
                 self.has_one_way_replies |= rest.is_reply;
                 self.unknown.insert(rest.method);
                 return;
@@ -83,7 +83,7 @@ impl Understood {
             }
             Some(_) => return,
         };
-        let rest = messages::rest(contents, names);
+        let rest = messages::unrecognized_parts(contents, names);
         // In Lab 2A a request may have only its term and its sender, and then nothing is misnamed.
         let is_misnamed = rest.unknown > 1
             || match read {
@@ -122,7 +122,7 @@ impl Understood {
             // A bare heartbeat cannot be rejected, so its reply needs no verdict.
             Request::Append { prev: None, count: None, .. } => return,
             Request::Append { .. } if reply.success.is_none() => {
-                let rest = messages::rest(contents, names);
+                let rest = messages::unrecognized_parts(contents, names);
                 if rest.has_conflict || rest.unknown == 0 {
                     return;
                 }
@@ -135,23 +135,23 @@ impl Understood {
 
     /// Returns whether the referee may be missing one of Figure 2's two requests, or their answers.
     /// Once both requests are known, an unknown request is an additional one.
-    pub(crate) fn is_lacking(&self) -> bool {
-        self.misses_answers() || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
+    pub(crate) fn may_miss_requests(&self) -> bool {
+        self.misses_replies() || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
     }
 
-    fn misses_answers(&self) -> bool {
+    fn misses_replies(&self) -> bool {
         self.has_one_way_replies
             || [self.vote_replies, self.append_replies].contains(&Replies::Blank)
     }
 
     /// Returns whether Figure 2's two requests and their replies are fully readable.
     pub(crate) fn is_complete(&self) -> bool {
-        !self.is_lacking() && self.unread.is_empty()
+        !self.may_miss_requests() && self.unread.is_empty()
     }
 
     /// Describes what could not be read and what the student can do about it.
     pub(crate) fn advice(&self) -> Option<String> {
-        let matters = self.is_lacking() || self.has_lost_logs;
+        let matters = self.may_miss_requests() || self.has_lost_logs;
         let unknown =
             self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
         let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
@@ -159,8 +159,8 @@ impl Understood {
         let blank = replies.iter().filter(|(replies, _)| *replies == Replies::Blank);
         let blank = blank.map(|(_, request)| format!("the reply to {request}"));
         let all = unknown.chain(blank).chain(unread).collect::<Vec<_>>().join("; ");
-        let remedy = if self.misses_answers() { ONE_WAY } else { RENAME };
-        let rules = if self.is_lacking() { "the rules" } else { "some rules" };
+        let remedy = if self.misses_replies() { ONE_WAY } else { RENAME };
+        let rules = if self.may_miss_requests() { "the rules" } else { "some rules" };
         (!all.is_empty()).then(|| format!("{rules} {NOT_CHECKED}. Not recognised: {all}. {remedy}"))
     }
 }

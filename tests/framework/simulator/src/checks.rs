@@ -39,16 +39,16 @@ pub(crate) struct Storm {
 
 /// A broken rule.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Broken {
+pub(crate) struct BrokenRule {
     /// The name of the rule.
     pub(crate) rule: &'static str,
     /// The failure message: one line.
     pub(crate) message: String,
 }
 
-impl From<Violation> for Broken {
+impl From<Violation> for BrokenRule {
     fn from(violation: Violation) -> Self {
-        Broken { rule: violation.rule, message: violation.message() }
+        BrokenRule { rule: violation.rule, message: violation.message() }
     }
 }
 
@@ -67,7 +67,7 @@ struct Shared {
     /// If true, a warning fails the run.
     strict: bool,
     invariants: Mutex<Invariants>,
-    broken: Mutex<Option<Broken>>,
+    broken: Mutex<Option<BrokenRule>>,
     warning: OnceLock<String>,
     explainers: Mutex<Vec<Explainer>>,
     advisers: Mutex<Vec<Adviser>>,
@@ -121,7 +121,7 @@ impl Checks {
     /// Reports a warning: `rule` is broken, but the course's tests do not check it. `message` is
     /// one line that names the rule and the evidence.
     pub fn found(&self, rule: &'static str, message: String) {
-        self.warn(Broken { rule, message });
+        self.warn(BrokenRule { rule, message });
     }
 
     /// Returns whether a warning fails this run.
@@ -160,7 +160,7 @@ impl Checks {
     }
 
     /// Returns how often each rule was obeyed, summed over all groups.
-    pub(crate) fn sentences(&self) -> Vec<Sentence> {
+    pub(crate) fn obeyed_rule_counts(&self) -> Vec<Sentence> {
         let counters = lock(&self.shared.counters).clone();
         let groups = counters.iter().map(|count| count());
         let sum = groups.reduce(|mut sum, group| {
@@ -201,16 +201,16 @@ impl Checks {
     }
 
     /// Takes the first violation that was recorded.
-    pub(crate) fn take(&self) -> Option<Broken> {
+    pub(crate) fn take(&self) -> Option<BrokenRule> {
         lock(&self.shared.broken).take()
     }
 
-    fn fail(&self, found: Broken) {
+    fn fail(&self, found: BrokenRule) {
         lock(&self.shared.broken).get_or_insert(found);
         self.shared.violated.notify_one();
     }
 
-    fn warn(&self, found: Broken) {
+    fn warn(&self, found: BrokenRule) {
         if self.shared.strict {
             self.fail(found);
         } else {

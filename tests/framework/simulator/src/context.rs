@@ -16,7 +16,7 @@ use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
 use crate::{
-    checks::{Broken, Checks, Storm},
+    checks::{BrokenRule, Checks, Storm},
     lock::Lock,
     payloads::Streams,
     places, record,
@@ -337,10 +337,10 @@ impl Sim {
         line: u32,
         mut places: Vec<String>,
     ) {
-        let file = &*places::plain(file);
+        let file = &*places::normalize_path(file);
         places.extend(self.shared.checks.advice());
         let broken = self.shared.checks.take();
-        if let Some(Broken { message: reason, .. }) = broken {
+        if let Some(BrokenRule { message: reason, .. }) = broken {
             let place = if file.is_empty() { String::new() } else { format!(", at {file}:{line}") };
             let message = format!("{reason}\nthen{place}: {message}");
             return self.keep_failure(FailureKind::Check, message, "", 0, places);

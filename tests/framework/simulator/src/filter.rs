@@ -50,7 +50,7 @@ mod tests {
     /// Tracing records all fields. Otherwise only those that the checks need are recorded. The test
     /// looks at the event, its log and its term, for three topics.
     #[test]
-    fn only_a_trace_wants_everything() {
+    fn only_tracing_needs_all_fields() {
         let wanted = |wants_all, topic| {
             let mut filter = Filter::new(wants_all);
             filter.see("topic", topic);

@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 
 use crate::{
     context::Sim,
-    progress::{Look, Progress, Stall, Used},
+    progress::{CpuUsage, Progress, Sample, Stall},
     record::report,
     recorder::{self, Recorder},
     system::{asleep, cpu},
@@ -28,16 +28,16 @@ use crate::{
 /// The time between two samples.
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The guard sends a heartbeat after this many samples, which is once a second.
-const LOOKS_PER_SIGN: u32 = 4;
+const SAMPLES_PER_HEARTBEAT: u32 = 4;
 /// How many samples a failed run has to report its failure by itself.
-const LOOKS_TO_REPORT: u32 = 8;
+const SAMPLES_TO_REPORT: u32 = 8;
 /// More tasks than this, most of which have never run, would exhaust memory before any other limit
 /// ends the run.
 const TASKS_MAX: usize = 200_000;
 /// How many stack samples are taken to locate slow code.
-const PLACES: usize = 15;
+const STACK_SAMPLES: usize = 15;
 /// The CPU time within which a new task would run, if the other tasks yielded at all.
-const TURN: Duration = Duration::from_millis(500);
+const YIELD_CPU_TIME: Duration = Duration::from_millis(500);
 
 /// Starts the guard, which ends the run when it stops making progress or exceeds its time limit.
 ///
@@ -59,7 +59,7 @@ pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()
             Clock::Real => Some(on_real_clock(&sim, limit)),
         };
         if let Some((kind, message)) = found {
-            let standing = standing(&sim, kind);
+            let standing = locate_test_thread(&sim, kind);
             sim.note_stall(kind, message, standing);
         }
         report(&sim, recorder.as_ref());
@@ -72,21 +72,21 @@ pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()
 /// already failed but is unable to report it.
 fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(FailureKind, String)> {
     let mut progress = Progress::new(limit);
-    let mut look = Look::default();
-    let (mut used, mut failed) = (Used::new(cpu::of_others()), 0);
+    let mut look = Sample::default();
+    let (mut used, mut failed) = (CpuUsage::new(cpu::of_others()), 0);
     for number in 1u32.. {
         std::thread::sleep(INTERVAL);
         let is_excused = sim.is_excused();
         let spent = used.see(cpu::of_others(), is_excused);
-        let has_slept = !is_excused && asleep::are_all_others(spent, INTERVAL);
-        look = Look {
-            cpu: used.by_the_run(),
+        let has_slept = !is_excused && asleep::all_other_threads_sleep(spent, INTERVAL);
+        look = Sample {
+            cpu: used.excluding_framework(),
             asleep: look.asleep + if has_slept { INTERVAL } else { Duration::ZERO },
             now: sim.now(),
             events: recorder::events(),
         };
         failed += u32::from(sim.failure().is_some());
-        if failed > LOOKS_TO_REPORT {
+        if failed > SAMPLES_TO_REPORT {
             return None;
         }
         let tasks = runtime.metrics().num_alive_tasks();
@@ -98,7 +98,7 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
                 format!("{tasks} tasks are running at {now:.3} s: {cause}"),
             ));
         }
-        if number.is_multiple_of(LOOKS_PER_SIGN) {
+        if number.is_multiple_of(SAMPLES_PER_HEARTBEAT) {
             sim.wire().send(&Message::Alive);
         }
         if let Some(objection) = progress.see(look) {
@@ -111,26 +111,26 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
 /// Returns whether the run's tasks still yield to each other. If they do while the clock is
 /// stopped, one of them keeps waking itself. The probe task changes the scheduling order, so call
 /// this only when there is nothing left to replay.
-fn take_turns(sim: &Sim, runtime: &Handle) -> bool {
+fn tasks_still_yield(sim: &Sim, runtime: &Handle) -> bool {
     let came = Arc::new(AtomicBool::new(false));
     let come = Arc::clone(&came);
     runtime.spawn(async move { come.store(true, Ordering::Release) });
     let asked = cpu::time();
-    while !came.load(Ordering::Acquire) && cpu::time() - asked < TURN {
-        std::thread::sleep(TURN / 10);
+    while !came.load(Ordering::Acquire) && cpu::time() - asked < YIELD_CPU_TIME {
+        std::thread::sleep(YIELD_CPU_TIME / 10);
         sim.wire().send(&Message::Alive);
     }
     came.load(Ordering::Acquire)
 }
 
 /// Finds where the test's thread is stuck, or where it spends most of its time.
-fn standing(sim: &Sim, kind: FailureKind) -> StallReport {
+fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
     let look = || {
         sim.wire().send(&Message::Alive);
         waits::current_source_line()
     };
     match kind {
-        FailureKind::Slow => waits::most_sampled_line((0..PLACES).filter_map(|_| look())),
+        FailureKind::Slow => waits::most_sampled_line((0..STACK_SAMPLES).filter_map(|_| look())),
         _ => {
             sim.wire().send(&Message::Alive);
             waits::thread_location()
@@ -138,14 +138,14 @@ fn standing(sim: &Sim, kind: FailureKind) -> StallReport {
     }
 }
 
-fn describe(objection: Stall, sim: &Sim, look: Look, runtime: &Handle) -> (FailureKind, String) {
+fn describe(objection: Stall, sim: &Sim, look: Sample, runtime: &Handle) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
     let still = |why: &str| (FailureKind::Hang, format!("time stands still at {now:.3} s: {why}"));
     match objection {
         Stall::Blocks => {
             still("a blocking call that never returns, such as a lock that its own thread holds")
         }
-        Stall::Loops if take_turns(sim, runtime) => still(
+        Stall::Loops if tasks_still_yield(sim, runtime) => still(
             "a loop whose awaits never wait; other tasks still run, but virtual time passes only when all tasks wait",
         ),
         Stall::Loops => still("a loop that never waits"),
@@ -167,7 +167,7 @@ fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
         if left.is_zero() {
             break;
         }
-        std::thread::sleep(left.min(INTERVAL * LOOKS_PER_SIGN));
+        std::thread::sleep(left.min(INTERVAL * SAMPLES_PER_HEARTBEAT));
         sim.wire().send(&Message::Alive);
     }
     let (limit, cpu) = (limit.as_secs_f64(), cpu::time().as_secs_f64());

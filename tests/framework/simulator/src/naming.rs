@@ -46,7 +46,7 @@ mod tests {
     /// The command in a report replays the same run, and the history page is next to the trace. The
     /// test uses a run in which every setting differs from the default.
     #[test]
-    fn a_run_is_found_again() {
+    fn a_run_is_identified_for_replay() {
         let mut spec = Sim::unwatched(7).shared.spec.clone();
         (spec.test, spec.clock) = ("Test mine".to_owned(), Clock::Real);
         spec.trace = TraceMode::File("kept/run.jsonl".into());

@@ -9,7 +9,7 @@ use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
 const SHOWN_MAX: usize = 6;
 
 /// The provided crates that the labs build on. Their frames are attributed to the caller.
-const GIVEN: [&str; 4] = ["labgob/", "labrpc/", "support/", "tools/"];
+const PROVIDED_CRATES: [&str; 4] = ["labgob/", "labrpc/", "support/", "tools/"];
 
 /// The test framework, whose frames say nothing about a test.
 const FRAMEWORK: &str = "tests/framework/";
@@ -45,17 +45,18 @@ impl SourceLine {
         line.is_some_and(|line| line.trim_start().starts_with("#["))
     }
 
-    fn is_of_a_lab(&self) -> bool {
-        !self.file.starts_with("tests/") && !GIVEN.iter().any(|given| self.file.starts_with(given))
+    fn is_in_lab_code(&self) -> bool {
+        !self.file.starts_with("tests/")
+            && !PROVIDED_CRATES.iter().any(|given| self.file.starts_with(given))
     }
 
-    fn is_of_a_test(&self) -> bool {
+    fn is_in_test_code(&self) -> bool {
         self.file.starts_with("tests/") && !self.file.starts_with(FRAMEWORK)
     }
 }
 
 /// The relevant part of a backtrace.
-pub(crate) struct Seen {
+pub(crate) struct RelevantFrames {
     /// The labs' frames or, if there are none, the tests' frames, innermost first. Empty in a build
     /// without line tables.
     pub(crate) places: Vec<SourceLine>,
@@ -64,27 +65,28 @@ pub(crate) struct Seen {
 }
 
 /// Returns the relevant part of a backtrace.
-pub(crate) fn of(stack: &Backtrace) -> Seen {
-    seen(read(&stack.to_string(), &std::env::current_dir().unwrap_or_default()))
+pub(crate) fn of(stack: &Backtrace) -> RelevantFrames {
+    relevant_frames(read(&stack.to_string(), &std::env::current_dir().unwrap_or_default()))
 }
 
 /// Selects the relevant frames from a list that is ordered innermost first.
-fn seen(all: Vec<SourceLine>) -> Seen {
+fn relevant_frames(all: Vec<SourceLine>) -> RelevantFrames {
     let all: Vec<SourceLine> = all.into_iter().filter(|place| !place.is_generated()).collect();
-    let test = all.iter().rfind(|place| place.is_of_a_test()).cloned();
-    let has_labs = all.iter().any(SourceLine::is_of_a_lab);
-    let shown =
-        |place: &SourceLine| if has_labs { place.is_of_a_lab() } else { place.is_of_a_test() };
-    Seen { places: all.into_iter().filter(shown).take(SHOWN_MAX).collect(), test }
+    let test = all.iter().rfind(|place| place.is_in_test_code()).cloned();
+    let has_labs = all.iter().any(SourceLine::is_in_lab_code);
+    let shown = |place: &SourceLine| {
+        if has_labs { place.is_in_lab_code() } else { place.is_in_test_code() }
+    };
+    RelevantFrames { places: all.into_iter().filter(shown).take(SHOWN_MAX).collect(), test }
 }
 
 /// Returns whether the backtrace is inside `std::thread::sleep`, which no task may call.
 pub(crate) fn has_slept(stack: &Backtrace) -> bool {
-    names_sleep(&stack.to_string())
+    is_sleep_function(&stack.to_string())
 }
 
 /// Matches the name loosely, because the standard library has moved `sleep` between its modules.
-fn names_sleep(stack: &str) -> bool {
+fn is_sleep_function(stack: &str) -> bool {
     let functions = stack.lines().filter_map(|line| Some(line.trim_start().split_once(": ")?.1));
     functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
 }
@@ -118,7 +120,7 @@ fn read(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
         let place =
             position(at).and_then(|(file, line)| Some((in_workspace(file, working_folder)?, line)));
         let Some((file, line)) = place else { continue };
-        let place = SourceLine { function: short(function), file, line };
+        let place = SourceLine { function: short_function_name(function), file, line };
         if places.last() != Some(&place) {
             places.push(place);
         }
@@ -147,12 +149,12 @@ fn in_workspace(file: &str, working_folder: &Path) -> Option<String> {
     // library's files also appear to be inside it.
     let is_ours =
         below.ends_with(".rs") && !below.contains("registry/src/") && !below.starts_with("vendor/");
-    is_ours.then(|| plain(below))
+    is_ours.then(|| normalize_path(below))
 }
 
 /// Resolves `..` in the path of a module that is in a folder next to `src`, such as
 /// `raft/src/../given/apply.rs`.
-pub(crate) fn plain(path: &str) -> String {
+pub(crate) fn normalize_path(path: &str) -> String {
     let mut folders: Vec<&str> = Vec::new();
     for folder in path.split('/') {
         if folder == ".." && folders.last().is_some_and(|last| *last != "..") {
@@ -172,7 +174,7 @@ fn root() -> Option<&'static Path> {
 
 /// Returns a function's name without the closures and type arguments that the compiler added.
 /// Returns an empty string for an inlined function that has no name.
-fn short(function: &str) -> String {
+fn short_function_name(function: &str) -> String {
     if function.starts_with('{') {
         return String::new();
     }
@@ -215,7 +217,7 @@ mod tests {
         );
         let all = read(&stack, root);
         let shown: Vec<String> =
-            all.iter().filter(|place| place.is_of_a_lab()).map(SourceLine::to_string).collect();
+            all.iter().filter(|place| place.is_in_lab_code()).map(SourceLine::to_string).collect();
         assert_eq!(
             shown,
             [
@@ -230,7 +232,7 @@ mod tests {
     /// A report shows the line in the test itself, and not a line in its helper. The test checks a
     /// helper's frame both with and without a lab's frame inside it.
     #[test]
-    fn the_line_by_which_a_test_was_entered_is_its_own() {
+    fn the_entry_line_of_a_test_counts_as_test_code() {
         let [lab, helper] = ["raft/src/a.rs", "tests/suites/raft-suite/src/a_helper.rs"];
         let [test, framework] =
             ["tests/suites/raft-suite/src/a_test.rs", "tests/framework/simulator/src/a.rs"];
@@ -242,7 +244,7 @@ mod tests {
                 file: (*file).to_owned(),
                 line: 1,
             };
-            let seen = seen(files.iter().map(place).collect());
+            let seen = relevant_frames(files.iter().map(place).collect());
             assert_eq!(seen.test, Some(place(&test)));
             assert_eq!(seen.places, shown.iter().map(place).collect::<Vec<_>>());
         }
@@ -260,33 +262,39 @@ mod tests {
         let inner = crates.map(|entry| {
             place(format!("tests/framework/{}/src/a.rs", entry.file_name().display()))
         });
-        assert_eq!(seen(inner.chain([test.clone()]).collect()).places, [test]);
+        assert_eq!(relevant_frames(inner.chain([test.clone()]).collect()).places, [test]);
     }
 
     #[test]
     fn files_next_to_src_have_their_own_path() {
-        assert_eq!(plain("raft/src/../given/apply.rs"), "raft/given/apply.rs");
-        assert_eq!(plain("raft/src/../given/../server/disk/mod.rs"), "raft/server/disk/mod.rs");
-        assert_eq!(plain("../raft/src/lib.rs"), "../raft/src/lib.rs");
+        assert_eq!(normalize_path("raft/src/../given/apply.rs"), "raft/given/apply.rs");
+        assert_eq!(
+            normalize_path("raft/src/../given/../server/disk/mod.rs"),
+            "raft/server/disk/mod.rs"
+        );
+        assert_eq!(normalize_path("../raft/src/lib.rs"), "../raft/src/lib.rs");
     }
 
     #[test]
     fn names_are_short_enough_to_be_read() {
         assert_eq!(
-            short("take_command<kvraft::session::ExactlyOnce<kvraft::kv::Kv>>"),
+            short_function_name("take_command<kvraft::session::ExactlyOnce<kvraft::kv::Kv>>"),
             "take_command"
         );
-        assert_eq!(short("kvraft::rsm::Shared<S>::take::{{closure}}"), "kvraft::rsm::Shared::take");
-        assert_eq!(short("answer::<(), fn() -> u64>"), "answer");
         assert_eq!(
-            short("<raft::Raft as raft::RaftService>::request_vote"),
+            short_function_name("kvraft::rsm::Shared<S>::take::{{closure}}"),
+            "kvraft::rsm::Shared::take"
+        );
+        assert_eq!(short_function_name("answer::<(), fn() -> u64>"), "answer");
+        assert_eq!(
+            short_function_name("<raft::Raft as raft::RaftService>::request_vote"),
             "<raft::Raft as raft::RaftService>::request_vote"
         );
-        assert_eq!(short("{async_fn#0}"), "");
+        assert_eq!(short_function_name("{async_fn#0}"), "");
     }
 
     #[test]
-    fn the_standard_library_still_writes_so() {
+    fn the_standard_backtrace_format_is_still_parsed() {
         let places = read(
             &Backtrace::force_capture().to_string(),
             &std::env::current_dir().unwrap_or_default(),

@@ -136,15 +136,19 @@ impl Preemption {
             entropy::seed_this_thread(seed);
             let (_owner, _inside) = (owner, runtime.enter());
             let unlocks_left = Cell::new(nth);
-            let second =
-                Rc::new(Second { mutex, unlocks_left, turns: their_turns, stops: their_stops });
+            let second = Rc::new(SecondThreadState {
+                mutex,
+                unlocks_left,
+                turns: their_turns,
+                stops: their_stops,
+            });
             // Attribute the call's events and tasks to the same server as on the run's thread.
             match server {
-                Some(server) => tasks::on_behalf_of(server, || second.carry_out(call)),
-                None => second.carry_out(call),
+                Some(server) => tasks::on_behalf_of(server, || second.run_to_completion(call)),
+                None => second.run_to_completion(call),
             }
         });
-        let first = Arc::new(Lock::new(First { turns, stops, last: Stop::Pending }));
+        let first = Arc::new(Lock::new(RunThreadState { turns, stops, last: Stop::Pending }));
         let mut done = None;
         if poll_fn(|cx| first.lock().poll(cx)).await == Stop::Halted {
             let blocked = first.clone();
@@ -181,13 +185,13 @@ enum Stop {
 }
 
 /// The state of the run's thread in the handover.
-struct First {
+struct RunThreadState {
     turns: Sender<Turn>,
     stops: Receiver<Stop>,
     last: Stop,
 }
 
-impl First {
+impl RunThreadState {
     fn give(&mut self, turn: Turn) {
         // A thread that has ended has closed both channels.
         self.turns.send(turn).ok();
@@ -207,16 +211,16 @@ impl First {
 }
 
 /// The state of the second thread in the handover.
-struct Second {
+struct SecondThreadState {
     mutex: ForeignMutex,
     unlocks_left: Cell<usize>,
     turns: Receiver<Turn>,
     stops: Sender<Stop>,
 }
 
-impl Second {
+impl SecondThreadState {
     /// Runs the call to completion. Returns `None` if the run ends first.
-    fn carry_out<T>(self: Rc<Self>, call: impl Future<Output = T>) -> Option<T> {
+    fn run_to_completion<T>(self: Rc<Self>, call: impl Future<Output = T>) -> Option<T> {
         let mut call = pin!(call);
         while let Ok(Turn::Poll(waker)) = self.turns.recv() {
             let observing = futex::observe(self.clone().observer());
@@ -326,7 +330,7 @@ mod tests {
     /// A preempted handler's events are attributed to its server. The call checks its server before
     /// and after it is paused.
     #[tokio::test(start_paused = true)]
-    async fn a_preempted_call_is_still_its_servers() {
+    async fn a_preempted_call_still_belongs_to_its_server() {
         let list = Shared::default();
         let preemption = preemption(&list);
         let call = async move {

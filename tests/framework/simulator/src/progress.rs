@@ -9,7 +9,7 @@ const STUCK: Duration = Duration::from_secs(10);
 
 /// A sample of a run's state.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Look {
+pub(crate) struct Sample {
     /// The CPU time used so far, excluding the test framework's own lengthy work.
     pub(crate) cpu: Duration,
     /// How long the run has been seen asleep. A run that waits for a CPU also uses no CPU time, but
@@ -22,12 +22,12 @@ pub(crate) struct Look {
 }
 
 /// Tracks a run's CPU time separately from that of the test framework's own lengthy work.
-pub(crate) struct Used {
+pub(crate) struct CpuUsage {
     all: Duration,
     excused: Duration,
 }
 
-impl Used {
+impl CpuUsage {
     /// `all` is the total CPU time used so far.
     pub(crate) fn new(all: Duration) -> Self {
         Self { all, excused: Duration::ZERO }
@@ -46,7 +46,7 @@ impl Used {
     }
 
     /// Returns the CPU time that is charged to the run.
-    pub(crate) fn by_the_run(&self) -> Duration {
+    pub(crate) fn excluding_framework(&self) -> Duration {
         self.all - self.excused
     }
 }
@@ -67,17 +67,17 @@ pub(crate) struct Progress {
     limit: Duration,
     stuck: Duration,
     /// The last sample that showed progress.
-    last: Look,
+    last: Sample,
 }
 
 impl Progress {
     /// Creates the tracker for a run that may use `limit` of CPU time.
     pub(crate) fn new(limit: Duration) -> Self {
-        Self { limit, stuck: limit.min(STUCK), last: Look::default() }
+        Self { limit, stuck: limit.min(STUCK), last: Sample::default() }
     }
 
     /// Records a sample, and returns the problem that it shows, if any.
-    pub(crate) fn see(&mut self, look: Look) -> Option<Stall> {
+    pub(crate) fn see(&mut self, look: Sample) -> Option<Stall> {
         let got_on = look.now != self.last.now || look.events != self.last.events;
         if got_on {
             self.last = look;
@@ -102,11 +102,11 @@ mod tests {
         Duration::from_secs_f64(seconds)
     }
 
-    fn look(cpu: f64, asleep: f64, now: f64, events: u64) -> Look {
-        Look { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
+    fn look(cpu: f64, asleep: f64, now: f64, events: u64) -> Sample {
+        Sample { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
     }
 
-    fn judge(looks: &[Look]) -> Option<Stall> {
+    fn judge(looks: &[Sample]) -> Option<Stall> {
         let mut progress = Progress::new(seconds(60.0));
         looks.iter().filter_map(|look| progress.see(*look)).next()
     }
@@ -114,18 +114,18 @@ mod tests {
     /// The time that the framework spends checking a long history is not charged to the code under
     /// test.
     #[test]
-    fn the_frameworks_own_work_is_not_the_runs() {
-        let mut used = Used::new(seconds(1.0));
+    fn framework_cpu_time_is_not_charged_to_the_run() {
+        let mut used = CpuUsage::new(seconds(1.0));
         for (all, is_excused, spent) in
             [(3.0, false, 2.0), (63.0, true, 60.0), (62.0, false, 0.0), (64.0, false, 1.0)]
         {
             assert_eq!(used.see(seconds(all), is_excused), seconds(spent));
         }
-        assert_eq!(used.by_the_run(), seconds(4.0));
+        assert_eq!(used.excluding_framework(), seconds(4.0));
     }
 
     #[test]
-    fn a_loop_uses_the_processor_and_a_block_does_not() {
+    fn cpu_use_distinguishes_a_loop_from_a_blocked_thread() {
         assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(10.2, 0.1, 1.0, 5)]), Some(Stall::Loops));
         assert_eq!(
             judge(&[look(0.1, 0.1, 1.0, 5), look(0.101, 10.2, 1.0, 5)]),
@@ -135,8 +135,8 @@ mod tests {
 
     /// A loop is reported as a loop even if the limit is short.
     #[test]
-    fn a_loop_that_reaches_the_limit_is_a_loop() {
-        let looks: Vec<Look> = (1..=8).map(|n| look(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();
+    fn a_loop_that_reaches_the_cpu_limit_is_reported_as_a_loop() {
+        let looks: Vec<Sample> = (1..=8).map(|n| look(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();
         let mut progress = Progress::new(seconds(1.0));
         let found: Vec<_> = looks.iter().filter_map(|look| progress.see(*look)).collect();
         assert_eq!(found.first(), Some(&Stall::Loops));
@@ -154,9 +154,9 @@ mod tests {
     }
 
     #[test]
-    fn slow_is_what_gets_on_and_uses_up_its_time() {
+    fn a_run_that_progresses_but_exceeds_its_cpu_limit_is_slow() {
         let getting_on = |second: u32| look(second.into(), 0.0, f64::from(second) / 9.0, 0);
-        let looks: Vec<Look> = (1..=60).map(getting_on).collect();
+        let looks: Vec<Sample> = (1..=60).map(getting_on).collect();
         assert_eq!(judge(&looks[..59]), None);
         assert_eq!(judge(&looks), Some(Stall::TooSlow));
         // No time passes, but entries are applied.

@@ -34,7 +34,7 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
         wall_seconds: sim.wall_seconds(),
         trace_hash,
         trace_events: trace_events.unwrap_or(0),
-        sentences: sim.checks().sentences(),
+        sentences: sim.checks().obeyed_rule_counts(),
     };
     sim.wire().send(&Message::Done(Box::new(record)));
 }
@@ -84,7 +84,7 @@ mod tests {
     /// A last-moment failure reaches the report, and the first failure is the one that counts. The
     /// test uses runs whose body has already succeeded.
     #[test]
-    fn what_comes_last_is_reported() {
+    fn the_last_events_of_a_run_are_reported() {
         let leaders: fn(&Sim) =
             |sim| ["0", "1"].iter().for_each(|server| sim.checks().state(server, 7, true));
         let storm: fn(&Sim) =

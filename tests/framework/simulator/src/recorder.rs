@@ -52,14 +52,14 @@ const STORM: &str = "labrpc::storm";
 static EVENTS: AtomicU64 = AtomicU64::new(0);
 
 /// Whether the solution's own events report its servers' state.
-static SAYS_ROLES: AtomicBool = AtomicBool::new(false);
+static SOLUTION_REPORTS_STATE: AtomicBool = AtomicBool::new(false);
 
 impl Sim {
     /// Returns whether the framework must record the servers' state, because this run is traced and
     /// the solution does not record it.
     pub fn lacks_states(&self) -> bool {
         tracing::event_enabled!(target: "labrpc", Level::TRACE)
-            && !SAYS_ROLES.load(Ordering::Relaxed)
+            && !SOLUTION_REPORTS_STATE.load(Ordering::Relaxed)
     }
 }
 
@@ -130,7 +130,7 @@ impl Recorder {
         EVENTS.fetch_add(1, Ordering::Relaxed);
         let krate = krate(target);
         if krate == "raft" && row.text(Name::Role).is_some() {
-            SAYS_ROLES.store(true, Ordering::Relaxed);
+            SOLUTION_REPORTS_STATE.store(true, Ordering::Relaxed);
         }
         // A crashed server may still emit events, so only events that name their incarnation are
         // checked.
@@ -145,7 +145,7 @@ impl Recorder {
 
     /// Formats an event that is printed immediately, such as
     /// `0.522 s  server 0: votes for 2, term = 3`.
-    fn said(&self, row: &Row) -> String {
+    fn format_for_terminal(&self, row: &Row) -> String {
         let seconds = self.start.elapsed().as_secs_f64();
         let sender = match row.text(Name::Server) {
             Some(number) if number.parse::<usize>().is_ok() => format!("server {number}: "),
@@ -222,7 +222,7 @@ impl Subscriber for Recorder {
             complete(&mut row);
         }
         if *event.metadata().level() == Level::DEBUG {
-            println!("{}", self.said(&row));
+            println!("{}", self.format_for_terminal(&row));
         }
         self.take(target, &row);
     }
@@ -272,7 +272,7 @@ mod tests {
     /// A violated invariant ends a run immediately, and events count as progress. Here two servers
     /// claim to lead the same term.
     #[test]
-    fn a_run_that_goes_on_is_checked() {
+    fn events_are_checked_during_the_run() {
         let checks = Checks::new(true);
         let recorder = Recorder { tape: None, checks: checks.clone(), start: Instant::now() };
         let elected = |server: &str| {
@@ -299,7 +299,10 @@ mod tests {
         row.add_text("message", "votes for 2");
         row.add("term", Cell::Number(3));
         tasks::on_behalf_of("1", || complete(&mut row));
-        assert_eq!(recorder.said(&row), "   0.522 s  server 1: votes for 2, term = 3");
+        assert_eq!(
+            recorder.format_for_terminal(&row),
+            "   0.522 s  server 1: votes for 2, term = 3"
+        );
         assert_eq!(row.text(Name::Topic), Some("NOTE"));
     }
 
@@ -331,7 +334,7 @@ mod tests {
 
     /// The order of an event's fields does not change a single byte of the trace.
     #[tokio::test(start_paused = true)]
-    async fn the_order_of_fields_does_not_count() {
+    async fn field_order_does_not_change_the_hash() {
         let [one, other] = [
             || tracing::trace!(target: "raft", topic = "X", a = 1, b = 2, "event"),
             || tracing::trace!(target: "raft", topic = "X", b = 2, a = 1, "event"),
@@ -342,7 +345,7 @@ mod tests {
     /// Every difference between two runs changes the hash. The test varies the time, a value, the
     /// crate and the number of events.
     #[tokio::test(start_paused = true)]
-    async fn each_difference_is_another_trace() {
+    async fn any_difference_changes_the_hash() {
         let emit = || tracing::trace!(target: "raft", topic = "X", a = 1, "event");
         let others: [fn(); 3] = [
             || tracing::trace!(target: "raft", topic = "X", a = 2, "event"),

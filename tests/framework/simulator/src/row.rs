@@ -23,16 +23,16 @@ pub(crate) struct Row {
     /// The position of each known field's cell, counted from 1.
     places: [u8; Name::COUNT],
     /// The known name of each of the event's fields, by field index.
-    known: Known,
+    known: KnownField,
     texts: String,
     filter: Filter,
 }
 
-type Known = &'static [Option<Name>];
+type KnownField = &'static [Option<Name>];
 
 thread_local! {
     /// Caches the known fields for each call site, since a call site always emits the same fields.
-    static PLACES: RefCell<FxHashMap<Identifier, Known>> = RefCell::default();
+    static FIELDS_BY_CALL_SITE: RefCell<FxHashMap<Identifier, KnownField>> = RefCell::default();
     /// The previous row's buffers, which the next row reuses.
     static SPARE: std::cell::Cell<Buffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
 }
@@ -96,7 +96,7 @@ impl Row {
 
     /// Stores the fields of this event.
     pub(crate) fn fill(&mut self, event: &Event<'_>) {
-        self.known = PLACES.with_borrow_mut(|places| {
+        self.known = FIELDS_BY_CALL_SITE.with_borrow_mut(|places| {
             let place = event.metadata().callsite();
             *places.entry(place).or_insert_with(|| {
                 let names = event
@@ -247,7 +247,7 @@ mod tests {
 
     /// An event's term may have any integer type. For example, `term = 3` is signed.
     #[test]
-    fn a_number_is_a_number() {
+    fn numbers_are_recorded_as_numbers() {
         for (cell, number) in [
             (Cell::Number(3), Some(3)),
             (Cell::Signed(3), Some(3)),
@@ -261,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn of_long_values_the_end_is_written_down() {
+    fn only_the_end_of_a_long_value_is_recorded() {
         let mut row = Row::new(true);
         let long = "a".repeat(VALUE_CHARACTERS) + "é";
         for name in ["message", "value", "output", "why"] {

@@ -127,7 +127,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
         );
     };
     let recorder = recorder.map_err(cannot).ok();
-    processes::belong_to(&sim, recorder.as_ref());
+    processes::register_run(&sim, recorder.as_ref());
     if is_watched && let Err(error) = guard::watch(&sim, recorder.clone()) {
         return report_start_failure(
             sim.wire(),
@@ -185,7 +185,7 @@ fn install_panic_hook(sim: &Sim) {
     std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
         let message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
         let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
-        let file = &*places::plain(file);
+        let file = &*places::normalize_path(file);
         let kind = kind_at(file);
         // In a handout, every server's tasks hit the same `todo!()`, so print it only once.
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_test_has_found_is_no_panic_of_the_code() {
+    fn a_failed_check_is_not_classified_as_a_panic() {
         let kinds = ["tests/suites/raft-suite/src/config.rs", "raft/src/node.rs"].map(kind_at);
         assert_eq!(kinds, [FailureKind::Check, FailureKind::Panic]);
     }

@@ -151,7 +151,7 @@ mod tests {
     /// The whole schedule is played, with each client's calls in order of time. The schedule lists
     /// them out of order, with a second client in between.
     #[tokio::test(start_paused = true)]
-    async fn calls_come_in_their_order_and_come_about() {
+    async fn scheduled_calls_are_made_in_order() {
         let schedule = "x 1 from 0 to 1: lost\nclient 0 at 20 ms: calls get k\nclient 1 at 15 ms: calls get l\nclient 0 at 10 ms: calls put k v\n";
         let sim = Sim::playing(schedule);
         let calls = sim.calls();

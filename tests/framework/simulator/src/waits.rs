@@ -5,7 +5,7 @@ use std::{backtrace::Backtrace, collections::BTreeMap, future::Future, iter};
 use labrpc::tasks::{self, Waiting};
 
 use crate::{
-    places::{self, Seen, SourceLine},
+    places::{self, RelevantFrames, SourceLine},
     system::stuck,
 };
 
@@ -50,7 +50,7 @@ pub(crate) async fn ask(body: impl Future) -> StallReport {
 /// Returns where the test's thread is running or blocked.
 pub(crate) fn thread_location() -> StallReport {
     let Some(stack) = stuck::stack() else { return StallReport::default() };
-    let Seen { places, test } = places::of(&stack);
+    let RelevantFrames { places, test } = places::of(&stack);
     let verbs = iter::once("the test's thread was at").chain(iter::repeat("called from"));
     let mut places: Vec<String> =
         places.iter().zip(verbs).map(|(place, verb)| format!("{verb} {place}")).collect();
@@ -112,7 +112,7 @@ fn name(owner: &str) -> String {
 
 /// Returns the innermost line, followed by the test's line if that is different.
 fn place(stack: &Backtrace) -> Option<String> {
-    let Seen { places, test } = places::of(stack);
+    let RelevantFrames { places, test } = places::of(stack);
     let innermost = places.into_iter().next()?;
     let test = test.filter(|test| *test != innermost);
     Some(

@@ -217,7 +217,7 @@ mod tests {
     /// The readable lines of a damaged trace are read, and keep their line numbers. The test has an
     /// empty line, a truncated line, and events of servers whose names end in numbers.
     #[test]
-    fn what_can_be_read_is_read() {
+    fn the_readable_lines_of_a_damaged_trace_are_kept() {
         let text = format!(
             "{HEADER}\n\n{{\"server\": \"server-100-10\"}}\n{{\"server\n{{\"server\": \"server-100-2\"}}\n"
         );

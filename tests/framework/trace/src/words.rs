@@ -159,7 +159,7 @@ mod tests {
 
     /// Students can emit their own events, with any topic and any fields.
     #[test]
-    fn an_unknown_event_has_the_words_of_its_topic_or_its_name() {
+    fn an_unknown_event_is_described_by_its_topic_or_name() {
         for (fields, line, label) in [
             (
                 json!({"topic": "SHARD", "event": "frozen", "shard": 3}),

@@ -145,21 +145,21 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
     for j in 0..count {
         let wanted = element(client, j);
         let Some(at) = value.find(&wanted) else {
-            let near = around(value, last);
+            let near = excerpt_around(value, last);
             return Err(format!(
                 "{client} missing element {wanted} in Append result {near}\n\
                  client {client} has appended it and got a reply, but a later Get does not find it"
             ));
         };
         if value.rfind(&wanted) != Some(at) {
-            let near = around(value, at);
+            let near = excerpt_around(value, at);
             return Err(format!(
                 "duplicate element {wanted} in Append result\n\
                  client {client} has appended it once, but it was applied more than once; the first copy: {near}"
             ));
         }
         if at < last {
-            let (before, near) = (element(client, j - 1), around(value, at));
+            let (before, near) = (element(client, j - 1), excerpt_around(value, at));
             return Err(format!(
                 "wrong order for element {wanted} in Append result\n\
                  client {client} has appended it after {before} was answered, but it comes first in the value: {near}"
@@ -185,7 +185,7 @@ fn are_in_order(client: usize, value: &str, count: usize) -> bool {
 }
 
 /// Returns an excerpt of `text` around the byte offset `at`.
-fn around(text: &str, at: usize) -> String {
+fn excerpt_around(text: &str, at: usize) -> String {
     const CHARACTERS: usize = 60;
     let before: Vec<char> = text[..at].chars().rev().take(CHARACTERS).collect();
     let after: String = text[at..].chars().take(CHARACTERS).collect();
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn each_error_is_reported_with_its_place_and_not_with_all_the_text() {
+    fn errors_quote_an_excerpt_instead_of_the_whole_value() {
         assert_eq!(check_appends(3, &appended(&[0, 1, 2]), 3), Ok(()));
         let long: Vec<usize> = (0..500).filter(|&j| j != 250).collect();
         let cases = [

@@ -1,5 +1,5 @@
-//! Fixtures: each is run by its exact name only, by the tests of `lab`. Those that fail do so in a service that is in order: what the pages
-//! and the logs show of them is tested with these.
+//! Fixtures for the tests of `lab`. A fixture runs only when it is selected by its exact name. Some
+//! fail on purpose although the service is correct, so that failure pages and logs can be tested.
 
 use linearizability::kv::Op;
 use simulator::{Case, Sim, cases};
@@ -13,7 +13,8 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Fixture "TestFixtureNoMajority3A" no_majority "Test: a Put that no majority can ever commit (3A)";
 };
 
-/// Goal: a history that is not linearizable. Method: a reader writes down the old value instead of what it has got.
+/// Produces a history that is not linearizable. A reader records the old value instead of the value
+/// that it received.
 async fn stale(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let log = cfg.log().clone();
@@ -30,7 +31,8 @@ async fn stale(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: an append that is carried out twice. Method: the second time, the clerk is called without the test's knowledge.
+/// Produces an append that is executed twice. The second call goes directly to the clerk, so the
+/// test does not record it.
 async fn twice(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());
@@ -40,8 +42,8 @@ async fn twice(sim: Sim) {
     cfg.finish();
 }
 
-/// Goal: a run that hangs although everybody is busy. Method: of five servers, two, two and one can reach each other, and their elections
-/// fail for ever.
+/// Produces a hang in which all servers stay busy. Five servers are partitioned into groups of two,
+/// two and one, so every election fails.
 async fn no_majority(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());
@@ -52,7 +54,8 @@ async fn no_majority(sim: Sim) {
     cfg.finish();
 }
 
-/// Starting a server that is alive is a crash and a restart, as in Lab 2. Every server and twice, and nothing is lost.
+/// Checks that starting a running server crashes and restarts it, as in Lab 2. Every server is
+/// restarted twice, and no data may be lost.
 async fn restart(sim: Sim) {
     let cfg = Config::make(&sim, 3, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());

@@ -1,7 +1,9 @@
-//! All that the tests of Lab 3 need of a solution: the course's interface, in Rust's names. The crate `kvraft` offers it as methods of its
-//! `KvServer` and `KvClerk`; how it is built inside is nobody's business.
+//! The interface that the tests of Lab 3 require of a solution. It is the course's interface with
+//! Rust names. The crate `kvraft` provides it as methods of `KvServer` and `KvClerk`, and may use
+//! any internal design.
 //!
-//! What needs to know more is in `inside`, and does not run where there is another solution than the reference.
+//! Tests that depend on the reference solution's internals are in `inside`. They do not run against
+//! other solutions.
 
 #![deny(unconditional_recursion)]
 

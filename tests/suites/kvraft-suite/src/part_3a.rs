@@ -27,20 +27,20 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Official "TestPersistPartitionUnreliableLinearizable3A" persist_partition_unreliable_linearizable_3a "Test: unreliable net, restarts, partitions, random keys, many clients (3A)";
 };
 
-const ONE: Generic = Generic::new(1, 5);
-const MANY: Generic = Generic::new(5, 5);
+const ONE_CLIENT: Generic = Generic::new(1, 5);
+const MANY_CLIENTS: Generic = Generic::new(5, 5);
 
 generic! {
-    basic_3a: ONE;
-    concurrent_3a: MANY;
-    unreliable_3a: Generic { unreliable: true, ..MANY };
-    many_partitions_one_client_3a: Generic { partitions: true, ..ONE };
-    many_partitions_many_clients_3a: Generic { partitions: true, ..MANY };
-    persist_one_client_3a: Generic { crash: true, ..ONE };
-    persist_concurrent_3a: Generic { crash: true, ..MANY };
-    persist_concurrent_unreliable_3a: Generic { unreliable: true, crash: true, ..MANY };
-    persist_partition_3a: Generic { crash: true, partitions: true, ..MANY };
-    persist_partition_unreliable_3a: Generic { unreliable: true, crash: true, partitions: true, ..MANY };
+    basic_3a: ONE_CLIENT;
+    concurrent_3a: MANY_CLIENTS;
+    unreliable_3a: Generic { unreliable: true, ..MANY_CLIENTS };
+    many_partitions_one_client_3a: Generic { partitions: true, ..ONE_CLIENT };
+    many_partitions_many_clients_3a: Generic { partitions: true, ..MANY_CLIENTS };
+    persist_one_client_3a: Generic { crash: true, ..ONE_CLIENT };
+    persist_concurrent_3a: Generic { crash: true, ..MANY_CLIENTS };
+    persist_concurrent_unreliable_3a: Generic { unreliable: true, crash: true, ..MANY_CLIENTS };
+    persist_partition_3a: Generic { crash: true, partitions: true, ..MANY_CLIENTS };
+    persist_partition_unreliable_3a: Generic { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
     persist_partition_unreliable_linearizable_3a: Generic { unreliable: true, crash: true, partitions: true, random_keys: true, ..Generic::new(15, 7) };
 }
 

@@ -27,7 +27,7 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Official "TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable3B" snapshot_unreliable_recover_concurrent_partition_linearizable_3b "Test: unreliable net, restarts, partitions, snapshots, random keys, many clients (3B)";
 };
 
-const MANY: Generic = Generic { raft_state_bytes_max: MAX, ..Generic::new(5, 5) };
+const MANY_CLIENTS: Generic = Generic { raft_state_bytes_max: MAX, ..Generic::new(5, 5) };
 
 /// Goal: a server that lags behind a snapshot catches up through it.
 /// Method: server 2 misses fifty entries, and is then needed for a majority.
@@ -84,12 +84,12 @@ async fn snapshot_size_3b(sim: Sim) {
 }
 
 generic! {
-    snapshot_recover_3b: Generic { clients: 1, crash: true, ..MANY };
-    snapshot_recover_many_clients_3b: Generic { clients: 20, crash: true, ..MANY };
-    snapshot_unreliable_3b: Generic { unreliable: true, ..MANY };
-    snapshot_unreliable_recover_3b: Generic { unreliable: true, crash: true, ..MANY };
-    snapshot_unreliable_recover_concurrent_partition_3b: Generic { unreliable: true, crash: true, partitions: true, ..MANY };
-    snapshot_unreliable_recover_concurrent_partition_linearizable_3b: Generic { unreliable: true, crash: true, partitions: true, ..Generic { clients: 15, servers: 7, random_keys: true, ..MANY } };
+    snapshot_recover_3b: Generic { clients: 1, crash: true, ..MANY_CLIENTS };
+    snapshot_recover_many_clients_3b: Generic { clients: 20, crash: true, ..MANY_CLIENTS };
+    snapshot_unreliable_3b: Generic { unreliable: true, ..MANY_CLIENTS };
+    snapshot_unreliable_recover_3b: Generic { unreliable: true, crash: true, ..MANY_CLIENTS };
+    snapshot_unreliable_recover_concurrent_partition_3b: Generic { unreliable: true, crash: true, partitions: true, ..MANY_CLIENTS };
+    snapshot_unreliable_recover_concurrent_partition_linearizable_3b: Generic { unreliable: true, crash: true, partitions: true, ..Generic { clients: 15, servers: 7, random_keys: true, ..MANY_CLIENTS } };
 }
 
 async fn speed_3b(sim: Sim) {

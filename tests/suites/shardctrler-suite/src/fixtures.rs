@@ -8,7 +8,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Fixture "TestFixtureRestart4A" restart "Test (4A): living servers are started";
 };
 
-/// Starting a server that is alive is a crash and a restart, as in Lab 2. Every server and twice, and nothing is lost.
+/// Checks that starting a running server crashes and restarts it, as in Lab 2. Every server is
+/// restarted twice, and no data may be lost.
 async fn restart(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut clerk = cfg.make_client(&cfg.all());

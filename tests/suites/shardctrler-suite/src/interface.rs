@@ -1,6 +1,7 @@
-//! All that the tests of Lab 4A need of a solution: the course's interface, in Rust's names. The crate `shardctrler` offers it as methods of its
-//! `ShardCtrlerServer` and `Clerk`, with the types of the course's `common.go`: `Config { num, shards, groups }`, `N_SHARDS`, `Gid` and
-//! `ConfigNum`. How it is built inside is nobody's business.
+//! The interface that the tests of Lab 4A require of a solution. It is the course's interface with
+//! Rust names. The crate `shardctrler` provides it as methods of `ShardCtrlerServer` and `Clerk`,
+//! together with the types of the course's `common.go`: `Config { num, shards, groups }`,
+//! `N_SHARDS`, `Gid` and `ConfigNum`. It may use any internal design.
 
 #![deny(unconditional_recursion)]
 

@@ -2,7 +2,7 @@
 
 /// Merges the status lines of one group's servers into a single line if they differ only in the
 /// role.
-pub(super) fn together(lines: Vec<String>) -> Vec<String> {
+pub(super) fn merge_status_lines(lines: Vec<String>) -> Vec<String> {
     if lines.len() > 1 && lines.iter().all(|line| line.ends_with(": dead")) {
         return vec![format!("all {} servers: dead", lines.len())];
     }
@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     fn together_of(lines: &[&str]) -> Vec<String> {
-        together(lines.iter().map(|&line| line.to_owned()).collect())
+        merge_status_lines(lines.iter().map(|&line| line.to_owned()).collect())
     }
 
     #[test]

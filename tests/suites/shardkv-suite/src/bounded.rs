@@ -16,11 +16,11 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Shorter than the interval at which a group polls for the next configuration, which is 100 ms in
 /// the course.
-const BETWEEN: Duration = Duration::from_millis(50);
+const PAUSE_BETWEEN_CHANGES: Duration = Duration::from_millis(50);
 
 /// How long a client may wait. No fault lasts longer than a second, and no group needs this long to
 /// recover from two of them.
-const PATIENCE: Duration = Duration::from_secs(10);
+const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Goal: a shard arrives complete, exactly once, and with its session table.
 /// Method: two groups follow a list of configurations. A client appends while all shards move from
@@ -32,8 +32,8 @@ async fn transfer_4b(sim: Sim) {
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
-    answered(&sim, client.append("0", "b")).await;
-    answered(&sim, client.append("0", "c")).await;
+    with_timeout(&sim, client.append("0", "b")).await;
+    with_timeout(&sim, client.append("0", "c")).await;
     must_be_whole(&sim, &cfg).await;
 }
 
@@ -48,9 +48,9 @@ async fn return_4b(sim: Sim) {
     sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
     script.next(&cfg, "0000000000");
-    answered(&sim, client.append("0", "b")).await;
+    with_timeout(&sim, client.append("0", "b")).await;
     script.next(&cfg, "1111111111");
-    answered(&sim, client.append("0", "c")).await;
+    with_timeout(&sim, client.append("0", "c")).await;
     must_be_whole(&sim, &cfg).await;
 }
 
@@ -66,9 +66,9 @@ async fn pass_through_4b(sim: Sim) {
     client.put("0", "a").await;
     sim.allow_faults(AllowedFaults::All);
     script.next(&cfg, "1111111111");
-    tokio::time::sleep(BETWEEN).await;
+    tokio::time::sleep(PAUSE_BETWEEN_CHANGES).await;
     script.next(&cfg, "2222222222");
-    answered(&sim, client.append("0", "b")).await;
+    with_timeout(&sim, client.append("0", "b")).await;
     script.next(&cfg, "1111111111");
     must_be_whole(&sim, &cfg).await;
 }
@@ -78,17 +78,17 @@ async fn must_be_whole(sim: &Sim, cfg: &Config) {
     let late = sim.allow_faults(AllowedFaults::None);
     repair(cfg);
     tokio::time::sleep(late).await;
-    answered(sim, cfg.make_client().logged().get("0")).await;
+    with_timeout(sim, cfg.make_client().logged().get("0")).await;
     cfg.log().must_be_linearizable(sim, sim.title());
     cfg.end();
 }
 
-/// Awaits a client's call, and fails after `PATIENCE` rather than waiting for the test's time
+/// Awaits a client's call, and fails after `CLIENT_TIMEOUT` rather than waiting for the test's time
 /// limit.
-async fn answered<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
-    let answer = timeout(PATIENCE, call).await;
+async fn with_timeout<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
+    let answer = timeout(CLIENT_TIMEOUT, call).await;
     answer.unwrap_or_else(|_| {
-        sim.fail(format!("a client has no answer after {} s", PATIENCE.as_secs()))
+        sim.fail(format!("a client has no answer after {} s", CLIENT_TIMEOUT.as_secs()))
     })
 }
 

@@ -18,7 +18,7 @@ use shardctrler_suite::interface::{Answer, Clerk, NEWEST};
 use simulator::{Lock, Sim};
 
 use super::{
-    agreement::together,
+    agreement::merge_status_lines,
     group::{Ends, Group, SERVERS},
     sight::ShardObserver,
 };
@@ -361,7 +361,7 @@ impl Shared {
     /// servers agree. Does not block.
     fn status(&self) -> Vec<String> {
         let of = |name: String, lines: Vec<String>| {
-            together(lines).into_iter().map(move |line| format!("{name}: {line}"))
+            merge_status_lines(lines).into_iter().map(move |line| format!("{name}: {line}"))
         };
         let groups = self
             .groups

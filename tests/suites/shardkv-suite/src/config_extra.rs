@@ -23,7 +23,7 @@ const NEEDS_VIEWS: &str = "this test needs the optional method ShardKvServer::se
 const ARRIVED_WITHIN: Duration = Duration::from_secs(30);
 
 /// How often a test polls for a condition.
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Config {
     /// Moves one shard to one group, by its index.
@@ -94,7 +94,7 @@ impl Config {
     pub(super) fn known_serving(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();
         for (index, group) in self.shared.groups.iter().enumerate() {
-            if let Some(server) = self.foremost(index)
+            if let Some(server) = self.most_advanced_server(index)
                 && views::serves(&server, shard)?
             {
                 serving.push(group.gid);
@@ -113,7 +113,7 @@ impl Config {
     }
 
     /// Returns the server of a group that has applied the most entries.
-    fn foremost(&self, group: usize) -> Option<ShardKvServer> {
+    fn most_advanced_server(&self, group: usize) -> Option<ShardKvServer> {
         let applied = |server: &ShardKvServer| {
             cluster::views::status(server.raft()).map_or(0, |status| status.last_applied)
         };
@@ -122,7 +122,7 @@ impl Config {
 
     /// Returns whether a group is waiting for shards, if the solution reports this.
     pub(super) fn awaits_shards(&self, group: usize) -> Option<bool> {
-        views::awaits_shards(&self.foremost(group)?)
+        views::awaits_shards(&self.most_advanced_server(group)?)
     }
 
     /// Waits until every running server of these groups has reached the newest configuration and no
@@ -184,7 +184,7 @@ impl Config {
                 );
                 self.sim().fail_at(FailureKind::Check, message, at);
             }
-            tokio::time::sleep(LOOK_INTERVAL).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
     }
 

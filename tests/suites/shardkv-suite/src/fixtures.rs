@@ -1,4 +1,5 @@
-//! Fixtures: each is run by its exact name only, by the tests of `lab`.
+//! Fixtures for the tests of `lab`. A fixture runs only when it is selected by its exact name. Some
+//! fail on purpose although the service is correct, so that failure pages and logs can be tested.
 
 use std::time::Duration;
 
@@ -12,8 +13,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Fixture "TestFixtureStuckShard4B" stuck "Test: a shard that never arrives (4B)";
 };
 
-/// Goal: a Get that nobody answers, in a service that is in order. Method: a group has lost its majority when its shards are to go to the other one, so it never
-/// agrees to give them away.
+/// Produces a Get that is never answered although the service is correct. A group loses its
+/// majority just when its shards must move to the other group, so it never commits the handover.
 async fn stuck(sim: Sim) {
     const PATIENCE: Duration = Duration::from_secs(3);
     let (cfg, script) = Script::with_groups(&sim, 2, false, None);
@@ -29,7 +30,8 @@ async fn stuck(sim: Sim) {
     cfg.end();
 }
 
-/// Starting a server that is alive is a crash and a restart, as in Lab 2. A whole group and twice, and nothing is lost.
+/// Checks that starting a running server crashes and restarts it, as in Lab 2. A whole group is
+/// restarted twice, and no data may be lost.
 async fn restart(sim: Sim) {
     let cfg = Config::make(&sim, false, None).begun();
     let (mut client, values) = ten_keys(&cfg).await;

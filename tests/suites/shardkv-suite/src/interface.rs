@@ -1,6 +1,7 @@
-//! All that the tests of Lab 4B need of a solution: the course's interface, in Rust's names. The crate `shardkv` offers it as methods of its
-//! `ShardKvServer` and `Clerk`, with `key2shard` and the two types that stand here in comments. How it is built inside is nobody's business. Of the
-//! controller, the tests need what those of Lab 4A need.
+//! The interface that the tests of Lab 4B require of a solution. It is the course's interface with
+//! Rust names. The crate `shardkv` provides it as methods of `ShardKvServer` and `Clerk`, together
+//! with `key2shard` and the two types below. It may use any internal design. The controller must
+//! provide the interface that the tests of Lab 4A require.
 //!
 //! ```text
 //! pub struct Place {                           // the arguments of the course's StartServer

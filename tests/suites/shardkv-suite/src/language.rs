@@ -14,7 +14,7 @@ use super::group::SERVERS;
 const SERVICE: &str = "Rsm";
 
 /// Returns a service that answers every Query by calling `config`.
-pub(super) fn answering(
+pub(super) fn query_service(
     _: &Sim,
     config: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {

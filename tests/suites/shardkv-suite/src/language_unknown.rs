@@ -1,5 +1,5 @@
-//! Replaces `language.rs` when the controller is not the reference, so that its protocol is
-//! unknown.
+//! The fallback for a controller other than the reference. Its protocol is unknown, so tests that
+//! stand in for the controller are skipped.
 
 use cluster::Cluster;
 use labrpc::{Network, Service};
@@ -8,7 +8,7 @@ use simulator::Sim;
 
 const UNKNOWN: &str = "this answers in the place of the reference's controller, and here is another one; without SHARDCTRLER=… it runs";
 
-pub(super) fn answering(
+pub(super) fn query_service(
     sim: &Sim,
     _: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {

@@ -28,8 +28,10 @@ mod extra;
 mod fixtures;
 mod group;
 pub mod interface;
-#[cfg_attr(not(feature = "inside"), path = "language_unknown.rs")]
+#[cfg(feature = "inside")]
 mod language;
+#[cfg(not(feature = "inside"))]
+mod language_unknown;
 mod play;
 mod random_ops;
 mod script;
@@ -47,6 +49,9 @@ pub use script::Script;
 use std::time::Duration;
 
 use simulator::Case;
+
+#[cfg(not(feature = "inside"))]
+use language_unknown as language;
 
 /// The tests of Lab 4B, in the course's order.
 pub fn cases() -> Vec<Case> {

@@ -49,7 +49,7 @@ impl Script {
         let script = Script { list: Arc::new(Lock::new(vec![Configuration::default()])) };
         for i in 0..SERVERS {
             let list = script.clone();
-            let service = language::answering(sim, move |num| list.answer(num));
+            let service = language::query_service(sim, move |num| list.answer(num));
             cfg.net().add_server(format!("{SCRIPT}{i}"), Server::new().with(service));
         }
         (cfg.begun(), script)

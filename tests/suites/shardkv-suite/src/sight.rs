@@ -18,19 +18,19 @@ use simulator::{Lock, Payload, Sim};
 use trace::gid_of;
 
 /// How many leading characters of a value are used to recognise it.
-const MARK: usize = 32;
+const MARKER_LENGTH: usize = 32;
 
 /// The maximum number of controller replies that are kept until their configuration is known.
 const UNREAD_MAX: usize = 100;
 
 /// The observations so far. Clones share them.
 #[derive(Clone, Default)]
-pub(super) struct ShardObserver(Arc<Lock<Seen>>);
+pub(super) struct ShardObserver(Arc<Lock<Observations>>);
 
 // The collections are ordered because one more hash map would change the seeds of those in the code
 // under test.
 #[derive(Default)]
-struct Seen {
+struct Observations {
     /// Each configuration as it is encoded in a message.
     configurations: BTreeMap<ConfigNum, Vec<u8>>,
     /// The beginnings of the last two values of each key.
@@ -57,10 +57,10 @@ impl ShardObserver {
             return;
         }
         tracing::trace!(target: "tests", topic = "SHARD", num, ?shards, "configuration");
-        let pattern = inside(&(num, shards));
+        let pattern = encode_nested(&(num, shards));
         seen.configurations.insert(*num, pattern);
         for (server, answer) in std::mem::take(&mut seen.unread) {
-            seen.hears(&server, &answer);
+            seen.observe_controller_reply(&server, &answer);
         }
     }
 
@@ -70,7 +70,7 @@ impl ShardObserver {
             return;
         }
         let mut seen = self.0.lock();
-        let begin: String = value.chars().take(MARK).collect();
+        let begin: String = value.chars().take(MARKER_LENGTH).collect();
         let last =
             seen.keys.entry(key.to_owned()).or_insert_with(|| [begin.clone(), begin.clone()]);
         if op == Op::Put {
@@ -86,16 +86,18 @@ fn is_recorded() -> bool {
     tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE)
 }
 
-impl Seen {
+impl Observations {
     fn read(&mut self, sim: &Sim, message: Message<'_>) {
         let Message { from, to, bytes, is_reply } = message;
         match (gid_of(from), gid_of(to)) {
             (Some(source), Some(destination)) if source != destination => {
                 sim.record_payload(Payload::Message { from, to }, bytes);
-                self.carries(message, source, destination);
+                self.observe_transfer(message, source, destination);
             }
             (None, Some(_))
-                if is_reply && !self.hears(to, bytes) && self.unread.len() < UNREAD_MAX =>
+                if is_reply
+                    && !self.observe_controller_reply(to, bytes)
+                    && self.unread.len() < UNREAD_MAX =>
             {
                 self.unread.push((to.to_owned(), bytes.to_owned()));
             }
@@ -105,7 +107,7 @@ impl Seen {
 
     /// Handles a controller's reply to a group's server. Returns whether it contained a known
     /// configuration.
-    fn hears(&mut self, server: &str, answer: &[u8]) -> bool {
+    fn observe_controller_reply(&mut self, server: &str, answer: &[u8]) -> bool {
         let known = self.configurations.iter().rev().find(|(_, pattern)| contains(answer, pattern));
         let Some((&num, _)) = known else { return false };
         if self.heard.insert((server.to_owned(), num)) {
@@ -116,7 +118,7 @@ impl Seen {
 
     /// Handles a message from one group to another. A shard that is resent in the same
     /// configuration produces no new event.
-    fn carries(
+    fn observe_transfer(
         &mut self,
         Message { from, to, bytes, .. }: Message<'_>,
         source: Gid,
@@ -124,7 +126,7 @@ impl Seen {
     ) {
         let mut shards: BTreeMap<usize, Vec<&str>> = BTreeMap::new();
         for (key, values) in &self.keys {
-            let name = inside(key);
+            let name = encode_nested(key);
             if contains(bytes, &name)
                 && values.iter().any(|value| contains(bytes, value.as_bytes()))
             {
@@ -143,7 +145,7 @@ impl Seen {
 
 /// Encodes a value as it appears inside another value, without the leading tag. The encoding of
 /// `()` consists of just that tag.
-fn inside(value: &impl Serialize) -> Vec<u8> {
+fn encode_nested(value: &impl Serialize) -> Vec<u8> {
     let tag = labgob::encode(&()).map_or(0, |nothing| nothing.len());
     labgob::encode(value).expect("numbers and texts can be encoded").split_off(tag)
 }
@@ -162,22 +164,25 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_are_found_wherever_they_stand() {
+    fn a_byte_sequence_is_found_at_any_offset() {
         let found = ["", "a", "abc", "c", "bc"].map(|part| contains(b"abc", part.as_bytes()));
         assert_eq!(found, [true; 5]);
         assert!(!contains(b"abc", b"abcd") && !contains(b"", b"a") && !contains(b"aab", b"abb"));
     }
 
     #[test]
-    fn values_are_known_again_inside_of_others() {
+    fn a_value_is_recognized_inside_another_value() {
         let message =
             labgob::encode(&(7_u8, vec![("key".to_owned(), 300_u64)])).expect("plain values");
-        assert!(contains(&message, &inside(&"key")) && contains(&message, &inside(&300_u64)));
-        assert!(!contains(&message, &inside(&"ke")), "its length is another one");
+        assert!(
+            contains(&message, &encode_nested(&"key"))
+                && contains(&message, &encode_nested(&300_u64))
+        );
+        assert!(!contains(&message, &encode_nested(&"ke")), "its length is another one");
     }
 
     #[test]
-    fn servers_of_groups_are_known_by_their_names() {
+    fn a_server_name_identifies_its_group() {
         assert_eq!(
             ["server-100-2", "ctrler0", "client 3", "server-x-1"].map(gid_of),
             [Some(100), None, None, None]

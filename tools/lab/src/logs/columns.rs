@@ -1,5 +1,7 @@
 //! Lays out events with one column for the time and one per server.
 
+use std::fmt;
+
 use console::{Style, Term};
 use trace::{Event, Messages, Trace, fold::Row};
 
@@ -25,6 +27,28 @@ pub(super) struct Layout<'a> {
     messages: Messages<'a>,
 }
 
+/// The error for a width that is too small to give each server a column.
+#[derive(Debug)]
+pub(super) struct TooNarrow {
+    width: usize,
+    servers: usize,
+}
+
+impl fmt::Display for TooNarrow {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let TooNarrow { width, servers } = self;
+        let needed = TIME_WIDTH + servers * COLUMN_MIN;
+        write!(
+            f,
+            "{width} characters are too few for {servers} servers: {needed} are needed. Choose \
+             servers by --server, say --width {needed} and let the pager scroll (`less -S`), or \
+             say --list"
+        )
+    }
+}
+
+impl std::error::Error for TooNarrow {}
+
 impl<'a> Layout<'a> {
     /// # Errors
     /// Fails if the columns do not fit.
@@ -32,7 +56,7 @@ impl<'a> Layout<'a> {
         trace: &'a Trace,
         servers: &[String],
         question: &cli::Logs,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, TooNarrow> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { WIDTH_PIPED } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
@@ -41,12 +65,7 @@ impl<'a> Layout<'a> {
         // A finding can fall back to a list, but an explicit width that is too narrow is an error.
         let list = question.list || (question.first_bad && question.width.is_none() && !fits);
         if !fits && !list {
-            let needed = TIME_WIDTH + servers.len() * COLUMN_MIN;
-            return Err(format!(
-                "{width} characters are too few for {} servers: {needed} are needed. Choose servers by --server, say --width \
-                 {needed} and let the pager scroll (`less -S`), or say --list",
-                servers.len()
-            ));
+            return Err(TooNarrow { width, servers: servers.len() });
         }
         Ok(Layout {
             servers: servers.to_vec(),
@@ -135,11 +154,11 @@ fn wrapped(text: &str, width: usize) -> Vec<String> {
             *last += &format!("{gap}{word}");
         }
     }
-    lines.into_iter().flat_map(|line| chopped(&line, width)).collect()
+    lines.into_iter().flat_map(|line| split_long_word(&line, width)).collect()
 }
 
 /// Splits a word that is too long for one line.
-fn chopped(line: &str, width: usize) -> Vec<String> {
+fn split_long_word(line: &str, width: usize) -> Vec<String> {
     let characters: Vec<char> = line.chars().collect();
     characters.chunks(width).map(|chunk| chunk.iter().collect()).collect()
 }

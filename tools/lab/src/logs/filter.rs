@@ -1,6 +1,6 @@
 //! Selects the events to show.
 
-use std::{collections::BTreeSet, ops::RangeInclusive};
+use std::{collections::BTreeSet, fmt, ops::RangeInclusive};
 
 use trace::{
     Event, Name, Trace,
@@ -20,16 +20,28 @@ pub(super) struct Filter {
     unfolded: bool,
 }
 
+/// The error for a requested server that is not in the trace.
+#[derive(Debug)]
+pub(super) struct UnknownServer {
+    name: String,
+    known: Vec<String>,
+}
+
+impl fmt::Display for UnknownServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "no server is called {}; this trace has {}", self.name, self.known.join(", "))
+    }
+}
+
+impl std::error::Error for UnknownServer {}
+
 impl Filter {
     /// # Errors
     /// Fails if a requested server is not in the trace.
-    pub(super) fn new(question: &cli::Logs, trace: &Trace) -> Result<Filter, String> {
+    pub(super) fn new(question: &cli::Logs, trace: &Trace) -> Result<Filter, UnknownServer> {
         let known = trace.servers();
         if let Some(unknown) = question.server.iter().find(|name| !known.contains(name)) {
-            return Err(format!(
-                "no server is called {unknown}; this trace has {}",
-                known.join(", ")
-            ));
+            return Err(UnknownServer { name: unknown.clone(), known });
         }
         let micros = |seconds: f64| (seconds.max(0.0) * 1e6) as u64;
         let around = |t: f64| micros(t - question.window)..=micros(t + question.window);

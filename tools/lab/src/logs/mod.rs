@@ -46,11 +46,11 @@ pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
     }
     let filter = match Filter::new(question, &trace) {
         Ok(filter) => filter,
-        Err(message) => return Ok(usage(&message)),
+        Err(error) => return Ok(usage(&error.to_string())),
     };
     let sheet = match Layout::new(&trace, &filter.servers(&trace), question) {
         Ok(sheet) => sheet,
-        Err(message) => return Ok(usage(&message)),
+        Err(error) => return Ok(usage(&error.to_string())),
     };
     let mut out = io::stdout().lock();
     if question.first_bad {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use referee::Standing;
 use trace::seconds;
 
-use super::replay::{Election, Outcome, Reach, Replay};
+use super::replay::{Election, Outcome, Reachability, Replay};
 
 const NEVER: &str = "it has never stood for election";
 
@@ -18,9 +18,9 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
     let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
     lines.extend(refused_votes(replay, standing));
     lines.extend(cut_off(replay));
-    lines.extend(elsewhere(replay, standing));
+    lines.extend(describe_newer_leader(replay, standing));
     lines.extend(lost_election(replay, standing, at).unwrap_or_default());
-    together(replay, lines)
+    join_lines(replay, lines)
 }
 
 /// Lists the servers that did not vote for it, if it is a candidate or recently was one.
@@ -33,8 +33,11 @@ fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<Str
             if at - election.began < RECENT_MICROS =>
         {
             Some(
-                [vec![format!("  before that, {}", stood(replay))], voters(replay, election)]
-                    .concat(),
+                [
+                    vec![format!("  before that, {}", describe_last_election(replay))],
+                    voters(replay, election),
+                ]
+                .concat(),
             )
         }
         _ => None,
@@ -60,18 +63,20 @@ fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
 
 /// Returns a line if the server is currently cut off.
 pub(super) fn cut_off(replay: &Replay) -> Option<String> {
-    let Reach { down: None, cut: Some(cut) } = replay.reach(replay.server) else { return None };
+    let Reachability { down: None, cut: Some(cut) } = replay.reach(replay.server) else {
+        return None;
+    };
     Some(format!("  it is cut off since {}", seconds(cut)))
 }
 
 /// Joins the lines into the whole answer.
-pub(super) fn together(replay: &Replay, lines: Vec<String>) -> String {
-    let lines = lines.into_iter().chain(unknown(replay.unknown.len()));
+pub(super) fn join_lines(replay: &Replay, lines: Vec<String>) -> String {
+    let lines = lines.into_iter().chain(unreadable_requests_warning(replay.unknown.len()));
     lines.map(|line| line + "\n").collect()
 }
 
 /// Warns that the answer may be incomplete because some requests were not understood.
-fn unknown(requests: usize) -> Option<String> {
+fn unreadable_requests_warning(requests: usize) -> Option<String> {
     let are = match requests {
         0 => return None,
         1 => "request between it and others is",
@@ -107,12 +112,12 @@ pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
             let candidate = replay.name(candidate);
             format!("it voted for server {candidate} in term {term} at {}; {not_stood}", time(at))
         }
-        Standing::Stands => stood(replay),
+        Standing::Stands => describe_last_election(replay),
     }
 }
 
 /// Describes the server's last election and its outcome.
-fn stood(replay: &Replay) -> String {
+fn describe_last_election(replay: &Replay) -> String {
     let Some(election) = &replay.election else { return NEVER.to_owned() };
     let (term, began) = (election.term, seconds(election.began));
     if is_won(replay, election) {
@@ -127,7 +132,7 @@ fn is_won(replay: &Replay, election: &Election) -> bool {
 }
 
 /// Describes another server that leads a newer term than this server knows of.
-fn elsewhere(replay: &Replay, standing: Standing) -> Option<String> {
+fn describe_newer_leader(replay: &Replay, standing: Standing) -> Option<String> {
     let Standing::Leads { term, .. } = standing else { return None };
     let (leader, newer, since) = replay.newer_leader(term)?;
     let name = replay.name(leader);
@@ -170,7 +175,7 @@ fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
     })
 }
 
-pub(super) fn apart(Reach { down, cut }: Reach) -> String {
+pub(super) fn apart(Reachability { down, cut }: Reachability) -> String {
     match down {
         Some(down) => format!("was down from {} on", seconds(down)),
         None => format!("was cut off from {} on", seconds(cut.unwrap_or(0))),

@@ -4,8 +4,8 @@ use referee::Standing;
 use trace::seconds;
 
 use super::{
-    answer::{apart, cut_off, reason, time, together},
-    replay::{Reach, Replay},
+    answer::{apart, cut_off, join_lines, reason, time},
+    replay::{Reachability, Replay},
 };
 
 /// Explains why the server does not know at time `at`, in microseconds, that the entry at `index`
@@ -14,14 +14,14 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), seconds(at));
     if is_committed(replay.server) {
-        return together(
+        return join_lines(
             replay,
             vec![format!("entry {index} is committed on server {server} at {at}")],
         );
     }
     if !replay.referee.shows_commits() {
         let why = "leaders do not count commits like entries";
-        return together(
+        return join_lines(
             replay,
             vec![format!(
                 "nothing shows whether entry {index} is committed on server {server}: {why}"
@@ -51,7 +51,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     let suspects =
         (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
     lines.extend(suspects.filter_map(|other| refusals(replay, other)));
-    together(replay, lines)
+    join_lines(replay, lines)
 }
 
 /// Describes a follower's refusals of the leader's requests. The leader is the server in question,
@@ -95,9 +95,9 @@ fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
     lines
 }
 
-fn missing(reach: Reach) -> String {
+fn missing(reach: Reachability) -> String {
     match reach {
-        Reach { down: None, cut: None } => "has not answered that it accepts it".to_owned(),
+        Reachability { down: None, cut: None } => "has not answered that it accepts it".to_owned(),
         away => apart(away),
     }
 }

@@ -17,7 +17,7 @@ pub(super) struct Replay {
     names: Vec<String>,
     /// The number of the server in question.
     pub(super) server: usize,
-    reach: Vec<Reach>,
+    reach: Vec<Reachability>,
     /// The sender and receiver of each request within the group.
     asked: BTreeMap<u64, [usize; 2]>,
     /// The last election in which the server was a candidate.
@@ -31,7 +31,7 @@ pub(super) struct Replay {
 
 /// Since when a server has been unreachable, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Reach {
+pub(super) struct Reachability {
     /// When it crashed.
     pub(super) down: Option<u64>,
     /// When the test cut it off.
@@ -39,7 +39,7 @@ pub(super) struct Reach {
 }
 
 /// A server that could not be reached, and since when.
-pub(super) type Away = (usize, Reach);
+pub(super) type UnreachableServer = (usize, Reachability);
 
 /// An election in which the server in question was a candidate.
 pub(super) struct Election {
@@ -62,7 +62,7 @@ impl Election {
 pub(super) enum Outcome {
     /// No reply has arrived yet. Holds the candidate or the voter if either was unreachable when
     /// the request was sent.
-    Open(Option<Away>),
+    Open(Option<UnreachableServer>),
     /// The network has lost the request or its reply, for this reason.
     Lost(u64, String),
     /// The vote was refused. Holds the reason, if the voter's earlier messages show one.
@@ -84,7 +84,7 @@ impl Replay {
         let mut replay = Replay {
             referee: Referee::new(names.clone()),
             server: number,
-            reach: vec![Reach::default(); names.len()],
+            reach: vec![Reachability::default(); names.len()],
             asked: BTreeMap::new(),
             names,
             election: None,
@@ -126,7 +126,7 @@ impl Replay {
     }
 
     /// Returns whether and since when a server is unreachable.
-    pub(super) fn reach(&self, server: usize) -> Reach {
+    pub(super) fn reach(&self, server: usize) -> Reachability {
         self.reach[server]
     }
 

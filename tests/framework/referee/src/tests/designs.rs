@@ -13,7 +13,7 @@ fn a_vote_may_travel_as_a_request_of_its_own() {
         ("step", "term=1 granted=true"),
         ("voted", "term=1 yes=1"),
     ] {
-        let mut run = Watched::new();
+        let mut run = RefereedGroup::new();
         run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
         // The handler of the first request is still waiting for this call.
         run.see(Seen::Asks {
@@ -36,7 +36,7 @@ fn a_vote_may_travel_as_a_request_of_its_own() {
 
 #[test]
 fn an_error_among_readable_replies_skips_no_checks() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.exchange(0, 1, &append(1, (0, 0), &[], 0), &None::<Appended>);
     run.send(0, 2, &append(1, (0, 0), &[], 0), true);
@@ -46,7 +46,7 @@ fn an_error_among_readable_replies_skips_no_checks() {
 #[test]
 fn a_second_vote_may_go_to_the_winner_of_the_term() {
     for (has_won, rules) in [(true, vec![]), (false, vec![Rule::VoteOnce])] {
-        let mut run = Watched::new();
+        let mut run = RefereedGroup::new();
         run.vote(1, 0, 1, false);
         run.vote(0, 2, 1, true);
         if has_won {
@@ -60,7 +60,7 @@ fn a_second_vote_may_go_to_the_winner_of_the_term() {
 #[test]
 fn only_a_snapshot_before_the_applied_index_sets_the_service_back() {
     for (index, rules) in [(2, vec![]), (1, vec![Rule::Ahead])] {
-        let mut run = Watched::new();
+        let mut run = RefereedGroup::new();
         run.elect(0, 1, (0, 0));
         run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
         run.send(0, 2, &append(1, (2, 1), &[], 2), true);
@@ -71,8 +71,8 @@ fn only_a_snapshot_before_the_applied_index_sets_the_service_back() {
 }
 
 /// Server 2 has an empty log and is in term 2 when the leader of term 1 sends it a snapshot.
-fn snapshot_of_an_old_leader() -> Watched {
-    let mut run = Watched::new();
+fn snapshot_of_an_old_leader() -> RefereedGroup {
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 2, &append(1, (0, 0), &[], 0), true);
     run.elect(1, 2, (9, 1));
@@ -105,7 +105,7 @@ fn a_log_that_an_ignored_request_would_explain_names_both_rules() {
 /// The service counts only commands, so it is at index 1 when the log is committed up to 2.
 #[test]
 fn an_entry_without_a_command_makes_the_applied_index_unknown() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     let entries = "term=1 prev_log_index=0 prev_log_term=0 entries[(term=1 command=-) (term=1 command=7)] leader_commit=0";
     run.see(Seen::Asks {
@@ -131,7 +131,7 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
 /// Some designs accept every heartbeat of the current leader without looking at the log.
 #[test]
 fn an_unchecked_heartbeat_says_nothing_about_the_log() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     run.crash(1);
     run.elect(0, 2, (5, 1));
     run.send(0, 1, &append(2, (5, 1), &[], 0), true);
@@ -140,9 +140,9 @@ fn an_unchecked_heartbeat_says_nothing_about_the_log() {
 }
 
 #[test]
-fn one_reply_with_the_previous_term_is_no_suspect() {
+fn one_reply_with_the_previous_term_is_not_suspicious() {
     for (replies, suspect) in [(1, None), (2, Some(Rule::AdoptTerm))] {
-        let mut run = Watched::new();
+        let mut run = RefereedGroup::new();
         run.elect(0, 2, (0, 0));
         for _ in 0..replies {
             run.exchange(0, 1, &append(2, (0, 0), &[], 0), &Appended { term: 1, success: true });
@@ -157,7 +157,7 @@ fn one_reply_with_the_previous_term_is_no_suspect() {
 /// Some designs send the number of committed entries, including a dummy entry at index 0.
 #[test]
 fn a_commit_index_that_counts_differently_is_not_compared() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 2, &append(1, (0, 0), &[1], 1), true);
     run.send(0, 2, &append(1, (1, 1), &[], 2), true);
@@ -167,7 +167,7 @@ fn a_commit_index_that_counts_differently_is_not_compared() {
 
 #[test]
 fn a_wrong_previous_term_is_reported_as_what_was_sent() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
     run.elect(0, 2, (1, 1));
@@ -184,7 +184,7 @@ fn obeying_an_old_leader_may_mean_that_the_term_was_lost() {
     for (crashes, replied, alternative) in
         [(false, 2, None), (true, 2, Some(Rule::StoredTerm)), (false, 1, Some(Rule::RisingTerm))]
     {
-        let mut run = Watched::new();
+        let mut run = RefereedGroup::new();
         run.elect(0, 1, (0, 0));
         run.elect(1, 2, (0, 0));
         if crashes {

@@ -73,14 +73,16 @@ struct Renamed {
 
 const LATER: Duration = Duration::from_secs(5);
 
-fn started() -> Watched {
-    let mut watched = Watched::new();
+fn started() -> RefereedGroup {
+    let mut watched = RefereedGroup::new();
     (0..3).for_each(|server| watched.see(Seen::Starts { server }));
     watched
 }
 
-/// Goal: unreadable messages are not held against a server, and the student is told about them.
-/// Method: run a correct election and commit, with one or both requests renamed.
+/// Checks that unreadable messages are not held against a server, and the student is told about
+/// them.
+///
+/// The test runs a correct election and commit, with one or both requests renamed.
 #[test]
 fn a_solution_that_is_not_understood_is_not_accused() {
     for (are_votes_known, are_appends_known, unknown) in [
@@ -107,15 +109,16 @@ fn a_solution_that_is_not_understood_is_not_accused() {
     }
 }
 
-/// Goal: a correct Raft is never accused, whichever fields are renamed. Method: repeat every
-/// correct run with 2,000 choices of renamed fields.
+/// Checks that a correct Raft is never accused, whichever fields are renamed.
+///
+/// The test repeats every correct run with 2,000 choices of renamed fields.
 #[test]
-fn no_choice_of_names_makes_a_correct_run_wrong() {
+fn renamed_fields_never_cause_a_false_accusation() {
     for (number, (_, run)) in
         runs::all().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none())
     {
         for seed in 0..2000 {
-            let mut watched = Watched { hidden: Some(seed), ..Watched::new() };
+            let mut watched = RefereedGroup { hidden: Some(seed), ..RefereedGroup::new() };
             run(&mut watched);
             assert_eq!(
                 watched.found,
@@ -127,9 +130,10 @@ fn no_choice_of_names_makes_a_correct_run_wrong() {
     }
 }
 
-/// Goal: the student is told which field to rename, and until then no server is suspected. Method:
-/// use messages in trace form, each with one fault, and Lab 2A messages, which may legitimately
-/// lack fields.
+/// Checks that the student is told which field to rename, and until then no server is suspected.
+///
+/// The test uses messages in trace form, each with one fault, and Lab 2A messages, which may
+/// legitimately lack fields.
 #[test]
 fn a_field_under_another_name_is_reported() {
     const PUSH: &str =
@@ -206,8 +210,9 @@ fn serde_gives_a_field_the_name_of_the_paper() {
     assert_eq!(watched.referee.not_understood(), None);
 }
 
-/// Goal: an unknown request may stand in for a leader's or a candidate's request. Method: send
-/// nothing else for several seconds.
+/// Checks that an unknown request may stand in for a leader's or a candidate's request.
+///
+/// The test sends nothing else for several seconds.
 #[test]
 fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     for request in [Own::Transplant { term: 1, floor: 9 }, Own::PreVote { term: 2 }] {
@@ -226,10 +231,11 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     }
 }
 
-/// Goal: a greeting does not disable any check. Method: a server that has just started sends one,
-/// and then a leader commits without a majority.
+/// Checks that a greeting does not disable any check.
+///
+/// A server that has just started sends one, and then a leader commits without a majority.
 #[test]
-fn a_request_of_a_new_server_is_no_snapshot() {
+fn a_greeting_is_not_mistaken_for_a_snapshot() {
     let mut watched = started();
     watched.exchange(1, 0, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
     watched.elect(0, 1, (0, 0));
@@ -238,10 +244,12 @@ fn a_request_of_a_new_server_is_no_snapshot() {
     assert_eq!((watched.rules(), watched.referee.not_understood()), (vec![Rule::Replicated], None));
 }
 
-/// Goal: a leader's log may grow, whatever other requests it has received. Method: servers greet
-/// each other first, as real servers do, and the first follower later becomes the leader.
+/// Checks that a leader's log may grow, whatever other requests it has received.
+///
+/// Servers greet each other first, as real servers do, and the first follower later becomes the
+/// leader.
 #[test]
-fn a_further_request_leaves_no_wrong_end_of_the_log() {
+fn an_unknown_request_does_not_fix_the_end_of_the_log() {
     let mut watched = started();
     watched.exchange(0, 1, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
     watched.elect(0, 1, (0, 0));

@@ -40,11 +40,12 @@ enum Call {
     Hello { to: u64 },
 }
 
-/// Goal: messages are understood however a solution structures them. Method: use other spellings of
-/// the names, -1 as the index before the first entry, and arguments with and without their own
-/// struct.
+/// Checks that messages are understood however a solution structures them.
+///
+/// The test uses other spellings of the names, -1 as the index before the first entry, and
+/// arguments with and without their own struct.
 #[test]
-fn requests_are_known_by_their_fields() {
+fn requests_are_recognized_by_their_fields() {
     let entries = vec![Item { term: 2, command: vec![1] }, Item { term: 3, command: vec![1] }];
     let args = Args { term: 3, prev_log_index: -1, prev_log_term: 0, entries, leader_commit: -1 };
     let read = request(&Call::AppendEntries { args }, &mut Names::default());
@@ -71,7 +72,7 @@ fn requests_are_known_by_their_fields() {
 }
 
 #[test]
-fn a_question_is_no_vote() {
+fn a_pre_vote_is_not_read_as_a_vote() {
     let vote =
         |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::default());
     assert_eq!(vote(false), Some(Request::Vote { term: 4, last: None }));

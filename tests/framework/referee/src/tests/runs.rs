@@ -3,7 +3,7 @@
 use super::*;
 
 /// A run and the rule that it breaks, or `None` if it only appears to break one.
-pub(super) type Run = (Option<Rule>, fn(&mut Watched));
+pub(super) type Run = (Option<Rule>, fn(&mut RefereedGroup));
 
 /// Runs about voting and leadership.
 const VOTES: &[Run] = &[
@@ -201,12 +201,13 @@ pub(super) fn all() -> Vec<Run> {
     [VOTES, LOGS, COMMITS].concat()
 }
 
-/// Goal: each rule has a run that breaks it and a run that nearly does. Method: use groups of
-/// three, in which server 0 is the first leader.
+/// Checks that each rule has a run that breaks it and a run that nearly does.
+///
+/// The test uses groups of three, in which server 0 is the first leader.
 #[test]
 fn each_rule_can_be_broken() {
     for (number, (rule, run)) in all().into_iter().enumerate() {
-        let mut watched = Watched::new();
+        let mut watched = RefereedGroup::new();
         run(&mut watched);
         let found = watched.found.first();
         assert_eq!(found.map(|finding| finding.rule), rule, "run {number}: {found:?}");

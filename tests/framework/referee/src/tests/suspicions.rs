@@ -4,7 +4,7 @@ use super::*;
 
 /// A leader sends the same snapshot repeatedly. If `is_refused`, the entries after it are rejected
 /// each time.
-fn snapshots(run: &mut Watched, is_refused: bool) {
+fn snapshots(run: &mut RefereedGroup, is_refused: bool) {
     run.elect(0, 1, (0, 0));
     for _ in 0..3 {
         let snapshot = Install { term: 1, last_included_index: 5, last_included_term: 1 };
@@ -17,14 +17,14 @@ fn snapshots(run: &mut Watched, is_refused: bool) {
 }
 
 /// A follower rejects thirty requests, each of which starts `step` entries before the previous one.
-fn refusals(run: &mut Watched, step: u64) {
+fn refusals(run: &mut RefereedGroup, step: u64) {
     run.elect(0, 2, (99, 1));
     (0..30).for_each(|count| run.send(0, 2, &append(2, (99 - count * step, 1), &[], 0), false));
 }
 
 /// Server 0 has three entries of term 1 and receives a snapshot up to entry 2 from the leader of
 /// term 2. That entry has term 2 in the leader's log, but the snapshot claims `term`.
-fn conflicting_snapshot(run: &mut Watched, term: u64) {
+fn conflicting_snapshot(run: &mut RefereedGroup, term: u64) {
     run.elect(0, 1, (0, 0));
     run.ask(0, 1, &append(1, (0, 0), &[1, 1, 1], 0));
     run.elect(1, 2, (0, 0));
@@ -34,7 +34,7 @@ fn conflicting_snapshot(run: &mut Watched, term: u64) {
 }
 
 /// Server 0 asks both others for their votes, with a log that ends at this index and term.
-fn stands(run: &mut Watched, (last_log_index, last_log_term): (u64, u64)) {
+fn request_votes(run: &mut RefereedGroup, (last_log_index, last_log_term): (u64, u64)) {
     run.calls += 200;
     for to in [1, 2] {
         run.ask(0, to, &Vote { term: 3, last_log_index, last_log_term });
@@ -42,7 +42,7 @@ fn stands(run: &mut Watched, (last_log_index, last_log_term): (u64, u64)) {
 }
 
 /// The rule expected to explain a failure, the time of the failure in milliseconds, and the run.
-type Failed = (Option<Rule>, u64, fn(&mut Watched));
+type Failed = (Option<Rule>, u64, fn(&mut RefereedGroup));
 
 const RUNS: &[Failed] = &[
     (None, 500, |run| run.elect(0, 1, (0, 0))),
@@ -51,11 +51,11 @@ const RUNS: &[Failed] = &[
     (Some(Rule::EntryBefore), 500, |run| conflicting_snapshot(run, 7)),
     (Some(Rule::DiscardLog), 500, |run| {
         conflicting_snapshot(run, 2);
-        stands(run, (3, 1));
+        request_votes(run, (3, 1));
     }),
     (None, 500, |run| {
         conflicting_snapshot(run, 2);
-        stands(run, (2, 2));
+        request_votes(run, (2, 2));
     }),
     (Some(Rule::FreeVote), 500, |run| {
         run.vote(0, 2, 3, false);
@@ -144,12 +144,13 @@ const RUNS: &[Failed] = &[
     }),
 ];
 
-/// Goal: suspicious behaviour is reported when a test fails, and only then. Method: use runs that
-/// end in a failure.
+/// Checks that suspicious behaviour is reported when a test fails, and only then.
+///
+/// The test uses runs that end in a failure.
 #[test]
 fn a_failure_is_explained() {
     for (number, (rule, at, run)) in RUNS.iter().enumerate() {
-        let mut watched = Watched::new();
+        let mut watched = RefereedGroup::new();
         run(&mut watched);
         let found = watched.referee.explain(Duration::from_millis(*at));
         assert_eq!(found.as_ref().map(|finding| finding.rule), *rule, "run {number}: {found:?}");

@@ -2,11 +2,12 @@
 
 use super::*;
 
-/// Goal: a leader is not accused of lacking a vote that it has received. Method: a voter grants the
-/// vote and then refuses the duplicate request.
+/// Checks that a leader is not accused of lacking a vote that it has received.
+///
+/// A voter grants the vote and then refuses the duplicate request.
 #[test]
 fn either_answer_may_reach_the_candidate() {
-    let mut run = Watched::new();
+    let mut run = RefereedGroup::new();
     let call = run.ask(0, 2, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
     run.see(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: true } });
     run.see(Seen::Arrives { call, to: 2 });

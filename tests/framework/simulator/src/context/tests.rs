@@ -31,7 +31,7 @@ fn every_bit_of_the_seed_counts() {
 /// Tasks that start at the same instant run in any order. Otherwise every race would have only one
 /// outcome. The test races two tasks repeatedly.
 #[tokio::test(start_paused = true)]
-async fn tasks_of_one_moment_run_in_any_order() {
+async fn tasks_of_one_instant_run_in_any_order() {
     let (sim, mut firsts) = (Sim::unwatched(1), BTreeSet::new());
     for _ in 0..30 {
         let (first, second) = (sim.scatter(), sim.scatter());
@@ -60,7 +60,7 @@ async fn a_failure_names_the_steps_that_are_under_way() {
 
 /// A hanging run is still ended after the framework has finished lengthy work of its own.
 #[tokio::test(start_paused = true)]
-async fn only_work_that_goes_on_excuses_a_run() {
+async fn only_ongoing_framework_work_excuses_a_run() {
     let sim = Sim::unwatched(1);
     let (first, second) = (sim.own_work(), sim.own_work());
     drop(first);
@@ -71,7 +71,7 @@ async fn only_work_that_goes_on_excuses_a_run() {
 
 /// A guess may be harmless, so it must not push the failed check out of the first line.
 #[tokio::test(start_paused = true)]
-async fn a_guess_follows_the_failure() {
+async fn a_possible_cause_is_appended_to_the_failure() {
     let sim = Sim::unwatched(1);
     sim.checks().explain_by(|_| Some("server 0 is slow".to_owned()));
     sim.note_failure(FailureKind::Apply, "out of order\nat index 3".into(), "applier.rs", 7);

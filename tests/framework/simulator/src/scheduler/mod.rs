@@ -55,11 +55,11 @@ pub enum AllowedFaults {
 pub(crate) struct Scheduler {
     /// How often each kind of message and each kind of fault has occurred.
     numbers: Lock<HashMap<String, u64>>,
-    way: Way,
+    mode: Mode,
 }
 
 #[derive(Debug)]
-enum Way {
+enum Mode {
     /// Decisions are random, and every fault is recorded.
     Noted {
         file: PathBuf,
@@ -88,25 +88,25 @@ impl Scheduler {
     /// # Errors
     /// Fails if the schedule cannot be read, or if the system lacks a resource that a search needs.
     pub(crate) fn for_run(spec: &RunSpec, own: Option<&str>) -> io::Result<Option<Arc<Scheduler>>> {
-        let way = match &spec.play {
+        let mode = match &spec.play {
             // On the real clock, the same decisions do not reproduce the same run.
             _ if spec.clock == Clock::Real => return Ok(None),
             Play::Chance => match own {
-                Some(text) => Way::Played(played(text)?),
+                Some(text) => Mode::Played(played(text)?),
                 None => return Ok(None),
             },
             Play::Noted(file) => match own {
                 // The test's own schedule already lists everything that would be recorded.
                 Some(text) => {
                     fs::write(file, text)?;
-                    Way::Played(played(text)?)
+                    Mode::Played(played(text)?)
                 }
-                None => Way::Noted { file: file.clone(), decisions: Lock::default() },
+                None => Mode::Noted { file: file.clone(), decisions: Lock::default() },
             },
-            Play::Schedule(file) => Way::Played(Played::new(Schedule::open(file)?)),
-            Play::Search(order) => Way::Searched(Box::new(Search::new(order.clone())?)),
+            Play::Schedule(file) => Mode::Played(Played::new(Schedule::open(file)?)),
+            Play::Search(order) => Mode::Searched(Box::new(Search::new(order.clone())?)),
         };
-        Ok(Some(Arc::new(Scheduler { numbers: Lock::default(), way })))
+        Ok(Some(Arc::new(Scheduler { numbers: Lock::default(), mode })))
     }
 
     /// Counts an occurrence of `what`, and returns the count including this one.
@@ -119,33 +119,33 @@ impl Scheduler {
 
     /// Returns the placeholder name for all messages once a search has injected all its faults. A
     /// search spends most of its time in that phase, and naming messages would take a tenth of it.
-    fn nameless(&self) -> Option<Arc<str>> {
-        match &self.way {
-            Way::Searched(search) if search.is_spent() => Some(search.nameless.clone()),
+    fn placeholder_name(&self) -> Option<Arc<str>> {
+        match &self.mode {
+            Mode::Searched(search) if search.is_spent() => Some(search.nameless.clone()),
             _ => None,
         }
     }
 
     /// Returns whether a fault may still be injected into a server.
     pub(crate) fn has_faults_left(&self) -> bool {
-        self.steers() && self.nameless().is_none()
+        self.steers() && self.placeholder_name().is_none()
     }
 
     /// Returns whether the run has no faults except those that this scheduler chooses.
     pub(crate) fn steers(&self) -> bool {
-        !matches!(self.way, Way::Noted { .. })
+        !matches!(self.mode, Mode::Noted { .. })
     }
 
     /// Returns the fault that hits a server at this point, if any.
     pub(crate) fn fault_at(&self, moment: &str) -> Option<Fault> {
-        if let Way::Searched(search) = &self.way {
+        if let Mode::Searched(search) = &self.mode {
             search.changed();
-            search.branch(moment, search::SERVER);
+            search.branch(moment, search::SERVER_FAULTS);
         }
-        let listed = |verb| match &self.way {
-            Way::Noted { .. } => None,
-            Way::Played(played) => played.listed(moment, verb),
-            Way::Searched(search) => search.listed(moment, verb),
+        let listed = |verb| match &self.mode {
+            Mode::Noted { .. } => None,
+            Mode::Played(played) => played.listed(moment, verb),
+            Mode::Searched(search) => search.listed(moment, verb),
         };
         let crash = listed(Verb::Crash).map(|time| Fault::Crash(Some(time)));
         let crash = crash.or_else(|| listed(Verb::NewDisk).map(Fault::NewDisk));
@@ -154,7 +154,7 @@ impl Scheduler {
 
     /// Records that servers save to disks, which can be replaced.
     pub(crate) fn have_disks(&self) {
-        if let Way::Searched(search) = &self.way {
+        if let Mode::Searched(search) = &self.mode {
             search.have_disks();
         }
     }
@@ -166,24 +166,24 @@ impl Scheduler {
 
     /// Returns the schedule that the run follows, if any.
     pub(crate) fn played(&self) -> Option<&Played> {
-        match &self.way {
-            Way::Played(played) => Some(played),
-            Way::Searched(search) => Some(&search.ground),
-            Way::Noted { .. } => None,
+        match &self.mode {
+            Mode::Played(played) => Some(played),
+            Mode::Searched(search) => Some(&search.base_schedule),
+            Mode::Noted { .. } => None,
         }
     }
 
     /// Returns the time at which a search begins, or `None` if the test determines it.
     pub(crate) fn searches_from(&self) -> Option<Duration> {
-        match &self.way {
-            Way::Searched(search) => search.start(),
-            Way::Noted { .. } | Way::Played(_) => None,
+        match &self.mode {
+            Mode::Searched(search) => search.start(),
+            Mode::Noted { .. } | Mode::Played(_) => None,
         }
     }
 
     /// Records that an entry of the timetable happens now.
     pub(crate) fn begins(&self, due: &Due) {
-        if let Way::Searched(search) = &self.way {
+        if let Mode::Searched(search) = &self.mode {
             search.changed();
         }
         if let Some(played) = self.played() {
@@ -195,23 +195,23 @@ impl Scheduler {
     pub(crate) fn may_inject(&self, kind: &str, server: &str) -> bool {
         let number = self.number(format!("{kind} of {server}"));
         let about = format!("{kind} {number} of {server}");
-        match &self.way {
-            Way::Noted { decisions, .. } => {
+        match &self.mode {
+            Mode::Noted { decisions, .. } => {
                 decisions.lock().push(Decision::new(about, Verb::Happens, Duration::ZERO));
                 true
             }
-            Way::Played(played) => played.may_inject(&about),
-            Way::Searched(search) => search.ground.may_inject(&about),
+            Mode::Played(played) => played.may_inject(&about),
+            Mode::Searched(search) => search.base_schedule.may_inject(&about),
         }
     }
 
     /// Allows these faults from now on. Returns how long it takes for all delayed messages to
     /// arrive.
     pub(crate) fn open(&self, allowed: AllowedFaults) -> Duration {
-        match &self.way {
-            Way::Noted { .. } => Duration::ZERO,
-            Way::Played(played) => played.latest(),
-            Way::Searched(search) => {
+        match &self.mode {
+            Mode::Noted { .. } => Duration::ZERO,
+            Mode::Played(played) => played.latest(),
+            Mode::Searched(search) => {
                 search.open(allowed);
                 search.latest()
             }
@@ -220,7 +220,7 @@ impl Scheduler {
 
     /// From now on, only runs that have already had a fault get more.
     pub(crate) fn nothing_new(&self) {
-        if let Way::Searched(search) = &self.way {
+        if let Mode::Searched(search) = &self.mode {
             search.nothing_new();
         }
     }
@@ -228,9 +228,9 @@ impl Scheduler {
     /// Ends the run with this outcome. In a search, this returns only in the process that began the
     /// search, with the outcome of the whole search.
     pub(crate) fn ended(&self, failure: Option<Failure>) -> Option<Failure> {
-        match &self.way {
-            Way::Searched(search) => return search.ended(failure),
-            Way::Noted { file, decisions } => {
+        match &self.mode {
+            Mode::Searched(search) => return search.ended(failure),
+            Mode::Noted { file, decisions } => {
                 let noted = Schedule::new(std::mem::take(&mut *decisions.lock()));
                 if let Err(error) = fs::write(file, noted.to_string()) {
                     eprintln!(
@@ -239,29 +239,29 @@ impl Scheduler {
                     );
                 }
             }
-            Way::Played(played) => played.ended(),
+            Mode::Played(played) => played.ended(),
         }
         failure
     }
 
     /// Returns the schedule that the run follows, one decision per line.
     pub(crate) fn schedule(&self) -> Vec<String> {
-        match &self.way {
-            Way::Played(played) => played.lines(),
-            Way::Noted { .. } | Way::Searched(_) => Vec::new(),
+        match &self.mode {
+            Mode::Played(played) => played.lines(),
+            Mode::Noted { .. } | Mode::Searched(_) => Vec::new(),
         }
     }
 }
 
 impl labrpc::Chooser for Scheduler {
     fn name(&self, from: &str, to: &str, method: &str, bytes: &[u8]) -> Arc<str> {
-        if let Some(nameless) = self.nameless() {
+        if let Some(nameless) = self.placeholder_name() {
             return nameless;
         }
         let method = method.rsplit('.').next().unwrap_or(method);
         let number = self.number(format!("{method} from {from} to {to}"));
         let name: Arc<str> = format!("{method} {number} from {from} to {to}").into();
-        if let Way::Searched(search) = &self.way {
+        if let Mode::Searched(search) = &self.mode {
             search.sent(&name, (from, to, method), bytes);
         }
         name
@@ -286,29 +286,29 @@ impl labrpc::Chooser for Scheduler {
             Chance::Again => Verb::Again,
             Chance::Fails => Verb::Fails,
         };
-        match &self.way {
-            Way::Noted { decisions, .. } => {
+        match &self.mode {
+            Mode::Noted { decisions, .. } => {
                 if let Some(time) = draw.drawn.filter(|_| draw.drawn != draw.calm) {
                     decisions.lock().push(Decision::new(about, verb, time));
                 }
                 draw.drawn
             }
-            Way::Played(played) => match played.listed(&about, verb) {
+            Mode::Played(played) => match played.listed(&about, verb) {
                 None if verb == Verb::Takes => played.slow(request).or(draw.calm),
                 listed => listed.or(draw.calm),
             },
-            Way::Searched(search) => {
+            Mode::Searched(search) => {
                 // This is the first decision about any message that has a reachable recipient.
-                if verb == Verb::Lost && search.is_news(request) {
+                if verb == Verb::Lost && search.may_find_new_state(request) {
                     let faults = match is_reply {
-                        true => search::REPLY,
-                        false if about.contains(" from client ") => search::CLIENTS,
-                        false => search::REQUEST,
+                        true => search::REPLY_FAULTS,
+                        false if about.contains(" from client ") => search::CLIENT_REQUEST_FAULTS,
+                        false => search::REQUEST_FAULTS,
                     };
                     search.branch(&about, faults);
                 }
                 match search.listed(&about, verb) {
-                    None if verb == Verb::Takes => search.ground.slow(request).or(draw.calm),
+                    None if verb == Verb::Takes => search.base_schedule.slow(request).or(draw.calm),
                     listed => listed.or(draw.calm),
                 }
             }

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_said_before_a_change_is_news_after_it() {
+    fn a_message_is_not_a_repeat_after_a_state_change() {
         assert_eq!(repeated(&["1 a", "1 a", "1 a", "-", "1 a", "1 a"]), [1, 2, 5]);
         assert_eq!(repeated(&["1 a", "1 b", "1 a"]), [0; 0]);
         // The other receiver has heard something new in the meantime, which may affect this one

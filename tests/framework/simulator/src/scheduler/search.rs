@@ -46,7 +46,7 @@ use crate::{
     lock::Lock,
     record,
     system::{
-        board::Board,
+        board::SharedSearchState,
         fork::{self, Side},
     },
 };
@@ -55,45 +55,50 @@ use crate::{
 type Faults = &'static [(Verb, u64)];
 
 /// A delay long enough for the servers to move on and finish the next election.
-const LATE: u64 = 800;
+const LONG_DELAY: u64 = 800;
 /// A delay long enough for other requests to be answered, but too short for a waiting caller to
 /// time out.
-const SOON: u64 = 300;
+const SHORT_DELAY: u64 = 300;
 /// An outage long enough for the other servers to elect a leader and make progress.
-const LONG: u64 = 1000;
+const LONG_OUTAGE: u64 = 1000;
 
 /// The faults of a request.
-pub(super) const REQUEST: Faults = &[(Verb::Lost, 0), (Verb::Waits, LATE), (Verb::Again, LATE)];
+pub(super) const REQUEST_FAULTS: Faults =
+    &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY), (Verb::Again, LONG_DELAY)];
 /// The faults of a client's request. A duplicate may also arrive while the client is waiting for
 /// the reply to its next request.
-pub(super) const CLIENTS: Faults =
-    &[(Verb::Lost, 0), (Verb::Waits, LATE), (Verb::Again, SOON), (Verb::Again, LATE)];
+pub(super) const CLIENT_REQUEST_FAULTS: Faults = &[
+    (Verb::Lost, 0),
+    (Verb::Waits, LONG_DELAY),
+    (Verb::Again, SHORT_DELAY),
+    (Verb::Again, LONG_DELAY),
+];
 /// The faults of a reply.
-pub(super) const REPLY: Faults = &[(Verb::Lost, 0), (Verb::Waits, LATE)];
+pub(super) const REPLY_FAULTS: Faults = &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY)];
 /// The faults of a server. After the short crash, it still receives the others' messages from the
 /// same term. During the long crash, they move on without it.
-pub(super) const SERVER: Faults = &[
+pub(super) const SERVER_FAULTS: Faults = &[
     (Verb::Crash, 20),
-    (Verb::Crash, LONG),
+    (Verb::Crash, LONG_OUTAGE),
     (Verb::NewDisk, 20),
-    (Verb::NewDisk, LONG),
-    (Verb::Cut, LONG),
+    (Verb::NewDisk, LONG_OUTAGE),
+    (Verb::Cut, LONG_OUTAGE),
 ];
 
 #[derive(Debug)]
 pub(super) struct Search {
     order: SearchOrder,
     /// The base schedule that every run follows, before and after the search begins.
-    pub(super) ground: Played,
+    pub(super) base_schedule: Played,
     until: Instant,
-    board: Board,
-    here: Lock<Here>,
+    board: SharedSearchState,
+    here: Lock<ProcessState>,
     pub(super) nameless: Arc<str>,
 }
 
 /// The state of the search that is specific to this process.
 #[derive(Debug)]
-struct Here {
+struct ProcessState {
     /// The faults so far.
     faults: Vec<Decision>,
     /// The number of faults still to inject.
@@ -117,7 +122,7 @@ impl Search {
             None => Schedule::default(),
         };
         let until = Instant::now() + Duration::from_secs_f64(order.seconds);
-        let here = Here {
+        let here = ProcessState {
             faults: Vec::new(),
             left: order.faults,
             allowed: AllowedFaults::None,
@@ -126,8 +131,15 @@ impl Search {
             first: 0,
             repeated: Repeated::default(),
         };
-        let (ground, board) = (Played::new(schedule), Board::new()?);
-        Ok(Search { order, ground, until, board, here: Lock::new(here), nameless: "".into() })
+        let (base_schedule, board) = (Played::new(schedule), SharedSearchState::new()?);
+        Ok(Search {
+            order,
+            base_schedule,
+            until,
+            board,
+            here: Lock::new(here),
+            nameless: "".into(),
+        })
     }
 
     /// Returns the time from which faults are possible, or `None` if the test determines it.
@@ -137,7 +149,7 @@ impl Search {
 
     /// Returns whether the search's start time is still in the future.
     fn is_early(&self) -> bool {
-        self.start().is_some_and(|start| self.ground.now() < start)
+        self.start().is_some_and(|start| self.base_schedule.now() < start)
     }
 
     pub(super) fn open(&self, allowed: AllowedFaults) {
@@ -154,7 +166,7 @@ impl Search {
     /// Returns whether messages no longer need names, because this process has injected all its
     /// faults and the base schedule refers to no message.
     pub(super) fn is_spent(&self) -> bool {
-        !self.ground.needs_names() && self.here.lock().left == 0
+        !self.base_schedule.needs_names() && self.here.lock().left == 0
     }
 
     /// Records that a request with these bytes was sent.
@@ -167,7 +179,7 @@ impl Search {
 
     /// Returns whether this request or its reply may find the servers in a different state than
     /// earlier ones did.
-    pub(super) fn is_news(&self, request: &str) -> bool {
+    pub(super) fn may_find_new_state(&self, request: &str) -> bool {
         !self.here.lock().repeated.contains(request)
     }
 
@@ -185,14 +197,14 @@ impl Search {
 
     /// Returns the longest message delay in this run.
     pub(super) fn latest(&self) -> Duration {
-        self.ground.latest().max(super::latest(&self.here.lock().faults))
+        self.base_schedule.latest().max(super::latest(&self.here.lock().faults))
     }
 
     pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
         let mut here = self.here.lock();
         let fault = here.faults.iter().find(|fault| fault.verb == verb && fault.about == about);
         let time = fault.map(|fault| fault.time);
-        time.or_else(|| self.ground.listed(about, verb).inspect(|_| here.repeated.change()))
+        time.or_else(|| self.base_schedule.listed(about, verb).inspect(|_| here.repeated.change()))
     }
 
     /// Branches at a point where one of these faults is possible. Returns once for each fault, each
@@ -213,10 +225,10 @@ impl Search {
             _ => true,
         };
         // Skip faults that the base schedule already lists.
-        let is_open = |verb| is_possible(verb) && self.ground.listed(about, verb).is_none();
+        let is_open = |verb| is_possible(verb) && self.base_schedule.listed(about, verb).is_none();
         for &(verb, ms) in faults.iter().filter(|(verb, _)| is_open(*verb)) {
             let fault = Decision::new(about, verb, Duration::from_millis(ms));
-            if !self.is_wanted(&mut here, &fault) {
+            if !self.should_try(&mut here, &fault) {
                 continue;
             }
             if self.is_over() {
@@ -228,7 +240,7 @@ impl Search {
                     here.repeated.change();
                     here.left -= 1;
                     if here.left == 0 {
-                        fork::is_last();
+                        fork::start_wall_time_limit();
                     }
                     return;
                 }
@@ -242,7 +254,7 @@ impl Search {
     }
 
     /// Returns whether this process is responsible for trying this fault.
-    fn is_wanted(&self, here: &mut Here, fault: &Decision) -> bool {
+    fn should_try(&self, here: &mut ProcessState, fault: &Decision) -> bool {
         let is_first = here.faults.is_empty();
         here.first += u64::from(is_first);
         if is_first && here.first % self.order.shares != self.order.share {
@@ -262,19 +274,19 @@ impl Search {
 
     /// Exits a child process because the search is over. The process that began the search runs to
     /// the end, so that it can send the record.
-    fn leave(&self, here: &Here) {
+    fn leave(&self, here: &ProcessState) {
         if !here.faults.is_empty() {
             fork::exit();
         }
     }
 
-    fn wait(&self, child: libc::pid_t, here: &Here, fault: Decision) {
+    fn wait(&self, child: libc::pid_t, here: &ProcessState, fault: Decision) {
         match fork::wait(child) {
             Ok(None) => {}
             Ok(Some(signal)) => {
                 let mut faults = here.faults.clone();
                 faults.push(fault);
-                self.found(faults, died(signal));
+                self.found(faults, failure_from_signal(signal));
             }
             Err(error) => {
                 eprintln!("error: the search cannot continue: {error}");
@@ -351,7 +363,7 @@ impl Search {
 }
 
 /// Returns the failure of a run that was killed by a signal.
-fn died(signal: i32) -> Failure {
+fn failure_from_signal(signal: i32) -> Failure {
     let (kind, message) = match signal {
         libc::SIGVTALRM => {
             (FailureKind::Hang, "time stands still: a loop that never waits".to_owned())

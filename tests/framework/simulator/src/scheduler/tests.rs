@@ -20,7 +20,7 @@ async fn a_schedule_hits_servers_after_saves() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_schedule_hits_servers_at_moments() {
+async fn a_schedule_hits_servers_at_given_times() {
     let lines = [
         "crash for 5 ms",
         "new disk after 5 ms",
@@ -48,7 +48,7 @@ async fn a_schedule_hits_servers_at_moments() {
 /// A slow server is slow in both directions and only for the given time, and no other server is
 /// slow.
 #[tokio::test(start_paused = true)]
-async fn a_slow_server_hears_and_is_heard_late() {
+async fn messages_to_and_from_a_slow_server_are_delayed() {
     let sim = Sim::playing("2 at 10 ms: slow for 100 ms\n");
     let scheduler = sim.shared.scheduler.as_ref().expect("it is played");
     let takes = || {
@@ -81,7 +81,7 @@ async fn faults_of_the_test_happen_as_listed() {
 
 /// A schedule is followed only on the virtual clock, where it gives the same run every time.
 #[test]
-fn on_the_real_clock_chance_decides() {
+fn faults_are_random_on_the_real_clock() {
     let spec = RunSpec { clock: Clock::Real, ..Sim::unwatched(1).shared.spec.clone() };
     assert!(
         Scheduler::for_run(&spec, Some("x 1 from 0 to 1: lost")).expect("a schedule").is_none()
@@ -91,7 +91,7 @@ fn on_the_real_clock_chance_decides() {
 /// A random run can be replayed, because both the message faults and the test's server faults are
 /// recorded. For a test with its own schedule, that schedule is the record.
 #[test]
-fn every_fault_is_written_down() {
+fn every_fault_is_recorded() {
     let file = std::env::temp_dir().join(format!("lab-noted-{}", std::process::id()));
     let spec = RunSpec { play: Play::Noted(file.clone()), ..Sim::unwatched(1).shared.spec.clone() };
     let noted = || fs::read_to_string(&file).expect("it is there");
@@ -139,8 +139,8 @@ fn search(faults: usize) -> SearchOrder {
 /// Returns a search with this base schedule.
 fn searching(order: SearchOrder, schedule: &str) -> Scheduler {
     let mut search = Search::new(order).expect("the system gives what it needs");
-    search.ground = played(schedule).expect("a schedule");
-    Scheduler { numbers: Lock::default(), way: Way::Searched(Box::new(search)) }
+    search.base_schedule = played(schedule).expect("a schedule");
+    Scheduler { numbers: Lock::default(), mode: Mode::Searched(Box::new(search)) }
 }
 
 /// Returns the decision for a request to which `chance` would otherwise happen at random.
@@ -158,7 +158,7 @@ fn next(scheduler: &Scheduler, chance: Chance) -> (Arc<str>, Option<Duration>) {
 /// A search tries an identical message again after anything that may have changed a server. The
 /// test sends three identical messages, with a change before the last.
 #[tokio::test(start_paused = true)]
-async fn what_happens_to_servers_makes_equal_messages_news() {
+async fn a_server_event_makes_identical_messages_worth_searching() {
     let changes: [fn(&Scheduler); 5] = [
         |_| (),
         |scheduler| assert_eq!(scheduler.fault_at("0 after save 1"), None),
@@ -171,8 +171,8 @@ async fn what_happens_to_servers_makes_equal_messages_news() {
         let repeated = [(); 2].map(|()| next(&scheduler, Chance::Lost).0);
         change(&scheduler);
         let last = next(&scheduler, Chance::Lost).0;
-        let Way::Searched(search) = &scheduler.way else { panic!("it searches") };
-        let news = [&repeated[0], &repeated[1], &last].map(|name| search.is_news(name));
+        let Mode::Searched(search) = &scheduler.mode else { panic!("it searches") };
+        let news = [&repeated[0], &repeated[1], &last].map(|name| search.may_find_new_state(name));
         assert_eq!(news, [true, false, number > 0], "change {number}");
     }
 }
@@ -210,7 +210,7 @@ async fn a_test_waits_for_the_latest_message() {
 /// A search that ran out of time is not reported as complete, and a lack of machine resources is
 /// not reported as a finding. The test ends a search's first run in each of these ways.
 #[tokio::test(start_paused = true)]
-async fn a_search_says_what_it_knows() {
+async fn a_search_reports_its_results() {
     let fails = |kind| {
         let sim = Sim::unwatched(1);
         sim.note_failure(kind, "it fails".to_owned(), "", 0);

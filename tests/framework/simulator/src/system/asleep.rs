@@ -14,38 +14,38 @@ const IDLE_SHARE: u32 = 100;
 /// The amount of CPU work that is timed to see whether a CPU is available.
 const SAMPLE: Duration = Duration::from_millis(5);
 /// No CPU is available if that work takes this many times as long in wall time.
-const SCARCE: u32 = 10;
+const CONTENDED_SLOWDOWN: u32 = 10;
 
 /// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time
 /// in the last `interval`.
 ///
 /// The kernel normally reports this. If `/proc` is inaccessible, as it is during grading, the
 /// answer is inferred from CPU usage. In doubt, the threads count as awake.
-pub(crate) fn are_all_others(spent: Duration, interval: Duration) -> bool {
-    reported_by_kernel().unwrap_or_else(|| spent < interval / IDLE_SHARE && is_processor_free())
+pub(crate) fn all_other_threads_sleep(spent: Duration, interval: Duration) -> bool {
+    reported_by_kernel().unwrap_or_else(|| spent < interval / IDLE_SHARE && is_cpu_available())
 }
 
 /// Returns whether the thread, given as its folder in `/proc`, is waiting for something other than
 /// a CPU or a disk. Returns `None` if its state is unavailable.
-pub(crate) fn is(thread: &Path) -> Option<bool> {
+pub(crate) fn is_asleep(thread: &Path) -> Option<bool> {
     let stat = fs::read_to_string(thread.join("stat")).ok()?;
     stat.rsplit_once(") ").map(|(_, state)| state.starts_with('S'))
 }
 
 fn reported_by_kernel() -> Option<bool> {
     let threads = fs::read_dir("/proc/self/task").ok()?;
-    let awake = threads.flatten().filter(|thread| is(&thread.path()) == Some(false)).count();
+    let awake = threads.flatten().filter(|thread| is_asleep(&thread.path()) == Some(false)).count();
     // The calling thread is awake. If even that is not reported, the states are unavailable.
     (awake > 0).then_some(awake == 1)
 }
 
 /// Returns whether this thread gets a CPU when it needs one, in which case the others would too.
-fn is_processor_free() -> bool {
+fn is_cpu_available() -> bool {
     let (start, before) = (Instant::now(), cpu::of_this_thread());
     while cpu::of_this_thread() - before < SAMPLE {
         std::hint::spin_loop();
     }
-    start.elapsed() < SAMPLE * SCARCE
+    start.elapsed() < SAMPLE * CONTENDED_SLOWDOWN
 }
 
 #[cfg(test)]
@@ -58,7 +58,7 @@ mod tests {
     /// spinning thread, however little CPU time it gets, and then the same thread asleep. Other
     /// tests may run and finish concurrently.
     #[test]
-    fn a_thread_that_wants_the_processor_is_awake() {
+    fn a_thread_waiting_for_a_cpu_is_not_asleep() {
         let (begun, has_begun) = mpsc::channel();
         let (stop, stopped) = mpsc::channel::<()>();
         let (end, ended) = mpsc::channel::<()>();

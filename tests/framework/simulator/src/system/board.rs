@@ -10,7 +10,7 @@ use std::{
 
 /// A handle to memory that is shared with all processes forked from this one.
 #[derive(Debug)]
-pub(crate) struct Board(NonNull<Shared>);
+pub(crate) struct SharedSearchState(NonNull<Shared>);
 
 #[derive(Debug, Default)]
 struct Shared {
@@ -20,12 +20,12 @@ struct Shared {
 }
 
 // SAFETY: the pointer refers only to atomics, and the memory is never unmapped.
-unsafe impl Send for Board {}
+unsafe impl Send for SharedSearchState {}
 // SAFETY: as above.
-unsafe impl Sync for Board {}
+unsafe impl Sync for SharedSearchState {}
 
-impl Board {
-    pub(crate) fn new() -> io::Result<Board> {
+impl SharedSearchState {
+    pub(crate) fn new() -> io::Result<SharedSearchState> {
         let (access, kind) =
             (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
         // SAFETY: this maps new memory at an address that the system chooses.
@@ -38,7 +38,7 @@ impl Board {
             NonNull::new(memory.cast::<Shared>()).ok_or_else(|| io::Error::other("no memory"))?;
         // SAFETY: the memory is large enough, page-aligned, and not yet shared.
         unsafe { place.write(Shared::default()) };
-        Ok(Board(place))
+        Ok(SharedSearchState(place))
     }
 
     fn shared(&self) -> &Shared {
@@ -81,7 +81,7 @@ mod tests {
     /// If several processes find a failure at the same time, only one reports it.
     #[test]
     fn a_search_is_ended_once() {
-        let board = Board::new().expect("there is memory");
+        let board = SharedSearchState::new().expect("there is memory");
         assert_eq!(
             [board.is_over(), board.end(), board.end(), board.is_over()],
             [false, true, false, true]

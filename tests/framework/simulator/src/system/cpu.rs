@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn work_takes_processor_time() {
+    fn work_uses_cpu_time() {
         for clock in [time, of_this_thread] {
             let before = clock();
             while clock() == before {

@@ -8,10 +8,10 @@
 use std::{io, ptr, time::Duration};
 
 /// More CPU seconds than any run of a bounded scenario needs.
-const COMPUTES_MAX: libc::time_t = 1;
+const CPU_SECONDS_MAX: libc::time_t = 1;
 /// The limit on wall time, which catches a blocked run that uses no CPU time. It is long because
 /// the machine may be busy.
-const LASTS_MAX: Duration = Duration::from_secs(60);
+const WALL_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// Which side of a fork this process is on.
 pub(crate) enum Side {
@@ -37,7 +37,7 @@ fn limit() {
     let never = libc::timeval { tv_sec: 0, tv_usec: 0 };
     let most = libc::itimerval {
         it_interval: never,
-        it_value: libc::timeval { tv_sec: COMPUTES_MAX, tv_usec: 0 },
+        it_value: libc::timeval { tv_sec: CPU_SECONDS_MAX, tv_usec: 0 },
     };
     // SAFETY: the arguments are integers and a pointer that is valid throughout the call.
     unsafe {
@@ -49,9 +49,9 @@ fn limit() {
 
 /// Starts the limit on wall time. This process will not wait for any more children, so from now on
 /// it blocks only through its own fault.
-pub(crate) fn is_last() {
+pub(crate) fn start_wall_time_limit() {
     // SAFETY: the only argument is an integer.
-    unsafe { libc::alarm(LASTS_MAX.as_secs() as libc::c_uint) };
+    unsafe { libc::alarm(WALL_TIME_MAX.as_secs() as libc::c_uint) };
 }
 
 /// Waits for a child. Returns the signal that killed it, if any.

@@ -41,9 +41,9 @@ mod signal {
     /// loop may spend nearly all its time in the allocator.
     const ATTEMPTS_MAX: usize = 20_000;
     /// The time limit for all attempts together.
-    const PATIENCE: Duration = Duration::from_secs(3);
+    const TIMEOUT: Duration = Duration::from_secs(3);
     /// The interval for polling whether the signal has arrived.
-    const PAUSE: Duration = Duration::from_micros(50);
+    const POLL_INTERVAL: Duration = Duration::from_micros(50);
 
     /// The test thread's IDs in the C library and in the kernel.
     static THREAD: OnceLock<(libc::pthread_t, c_int)> = OnceLock::new();
@@ -71,16 +71,18 @@ mod signal {
         let (mut seen, start) = (None, Instant::now());
         for arrived in 0..ATTEMPTS_MAX {
             // Check on every attempt, because on a busy machine the thread may be briefly awake.
-            IS_ASLEEP
-                .store(crate::system::asleep::is(&thread_in_proc) == Some(true), Ordering::Release);
+            IS_ASLEEP.store(
+                crate::system::asleep::is_asleep(&thread_in_proc) == Some(true),
+                Ordering::Release,
+            );
             // SAFETY: the test's thread does not exit until this thread has ended the process, or
             // until it has reported the run itself.
             unsafe { libc::pthread_kill(thread, SIGNAL) };
             while ARRIVED.load(Ordering::Acquire) <= arrived {
-                if start.elapsed() > PATIENCE {
+                if start.elapsed() > TIMEOUT {
                     return seen;
                 }
-                sleep(PAUSE);
+                sleep(POLL_INTERVAL);
             }
             let taken = STACK.try_lock().ok().and_then(|mut stack| stack.take());
             // Between two tasks the stack has only tokio's frames, so try again.

@@ -93,8 +93,9 @@ impl Page {
         // The two halves take about equally long and the user waits for both, so run them in
         // parallel.
         let page = thread::scope(|scope| {
-            let judged = scope
-                .spawn(|| (judged(trace, &order), spans::spans(order.iter().copied(), &lanes)));
+            let judged = scope.spawn(|| {
+                (with_analysis(trace, &order), spans::spans(order.iter().copied(), &lanes))
+            });
             let page = Page::of_events(trace, &order, &lanes, said);
             let ((suspects, folds), spans) =
                 judged.join().expect("no event is too odd to be looked at");
@@ -127,7 +128,7 @@ impl Page {
 }
 
 /// Finds the suspect events and the ranges of repeated events.
-fn judged(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
+fn with_analysis(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
     let suspects = suspects::suspects(trace, order);
     let folds = folds(order, &suspects.iter().map(|suspect| suspect.at).collect::<Vec<_>>());
     (suspects, folds)

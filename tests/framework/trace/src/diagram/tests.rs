@@ -78,7 +78,7 @@ fn time_never_goes_back() {
 /// Clients come first, then the groups, each with its shards. A server that only receives messages
 /// also has a lane.
 #[test]
-fn lanes_stand_in_groups() {
+fn lanes_are_ordered_by_group() {
     let page = page(&[
         server(0, "server-101-0", "CRASH", "start"),
         server(0, "server-100-1", "CRASH", "start"),
@@ -97,7 +97,7 @@ fn lanes_stand_in_groups() {
 /// Covers the five stages of a message, the reason for a loss, an unknown sender, and a call whose
 /// start is missing.
 #[test]
-fn calls_are_put_together() {
+fn the_events_of_a_call_form_one_message() {
     let page = page(&[
         send(0, 7, "0", "1"),
         message(1, 7, "deliver"),
@@ -122,7 +122,7 @@ fn calls_are_put_together() {
 /// A candidacy ends with the election, leadership ends with a newer term or a crash, and an
 /// unfinished span has no end.
 #[test]
-fn roles_and_faults_last() {
+fn roles_and_faults_become_spans() {
     let page = page(&[
         raft(0, "0", "VOTE", "candidate", "candidate", 1),
         raft(1, "0", "LEADER", "elected", "leader", 1),
@@ -165,7 +165,7 @@ fn operations_last_from_call_to_return() {
 
 /// Text from a trace never becomes markup, and template markers inside it are not replaced.
 #[test]
-fn texts_cannot_break_out() {
+fn text_cannot_escape_the_script_element() {
     let hostile = "</script><script>throw 1</script>/*SCRIPT*/<!--";
     let text =
         html(&trace(&[server(0, hostile, "CRASH", hostile).to_string()]), None).expect("a page");

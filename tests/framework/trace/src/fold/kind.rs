@@ -48,7 +48,7 @@ impl Kinds {
         let mut hasher = DefaultHasher::new();
         event.fields.hash(&LEFT_OUT, &NUMBERS_LEFT_OUT, &mut hasher);
         if let Some(reason) = event.text(Name::Why) {
-            in_general(reason).hash(&mut hasher);
+            without_digits(reason).hash(&mut hasher);
         }
         if let Some(call) = event.number(Name::Call) {
             if event.name() == "send" {
@@ -87,7 +87,7 @@ impl Kinds {
 }
 
 /// Removes the digits from a reason, because reasons mention terms and indexes.
-fn in_general(reason: &str) -> String {
+fn without_digits(reason: &str) -> String {
     reason.chars().filter(|character| !character.is_ascii_digit()).collect()
 }
 

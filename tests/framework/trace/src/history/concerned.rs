@@ -25,14 +25,15 @@ pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
                     What::IsAnswered { key, .. } => Some(key),
                     _ => None,
                 });
-            read.or_else(|| longest_open(trace, index)).map(|key| Subject::Key(key.to_owned()))
+            read.or_else(|| longest_pending_key(trace, index))
+                .map(|key| Subject::Key(key.to_owned()))
         }
         _ => None,
     }
 }
 
 /// Returns the key of the call that has been pending longest at this event.
-fn longest_open(trace: &Trace, index: usize) -> Option<&str> {
+fn longest_pending_key(trace: &Trace, index: usize) -> Option<&str> {
     let mut open: Vec<(&str, &str)> = Vec::new();
     for event in &trace.events[..index] {
         match event.what() {

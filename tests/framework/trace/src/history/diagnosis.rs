@@ -113,7 +113,7 @@ impl Evidence<'_> {
     fn wrong_read(&self, read: &Call<'_>) -> Option<Diagnosis> {
         let diagnosis = match wrong_read::fault(&self.calls, read)? {
             Fault::Lost { write, base } => self.lost(write, base, read),
-            Fault::Doubled(write) => self.doubled(write, read),
+            Fault::Doubled(write) => self.diagnose_duplicate_write(write, read),
             Fault::Foreign(write) => {
                 let mut findings = Findings::default();
                 self.describe_call(read, &mut findings);

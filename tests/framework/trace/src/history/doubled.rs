@@ -6,12 +6,12 @@ use super::{
     calls::{Call, fields_text},
     contents::{Entry, contains, contains_string, group_of},
     evidence::{Evidence, Findings, Restore, group_name, server_name, snapshot_name},
-    lost::DISTINCT,
+    lost::DISTINCTIVE_LENGTH,
 };
 
 impl Evidence<'_> {
     /// Diagnoses a read that shows `write` to have been applied more than once.
-    pub(super) fn doubled(&self, write: &Call<'_>, read: &Call<'_>) -> Diagnosis {
+    pub(super) fn diagnose_duplicate_write(&self, write: &Call<'_>, read: &Call<'_>) -> Diagnosis {
         let mut findings = Findings::default();
         self.describe_call(write, &mut findings);
         let mut entries = self.entries_of(write);
@@ -68,8 +68,9 @@ impl Evidence<'_> {
         let answer = read.answer.as_ref()?;
         // The value's text from the first copy to the second appears only in a state that has both.
         let (first, last) = (answer.output.find(&*write.value), answer.output.rfind(&*write.value));
-        let span =
-            first.zip(last).filter(|(first, last)| first < last && write.value.len() >= DISTINCT);
+        let span = first
+            .zip(last)
+            .filter(|(first, last)| first < last && write.value.len() >= DISTINCTIVE_LENGTH);
         let span =
             span.map(|(first, last)| &answer.output.as_bytes()[first..last + write.value.len()]);
         let mut snapshots = self
@@ -139,7 +140,8 @@ impl Evidence<'_> {
                     (first.index..last.index).contains(&index)
                 })
         };
-        // The witness may have got its state from any server of the group that applied both entries.
+        // The witness may have got its state from any server of the group that applied both
+        // entries.
         let mut restores = self.restores(server);
         if group_of(server) != group_of(first.server) {
             restores = self.restores(last.server);

@@ -136,7 +136,8 @@ impl<'a> Evidence<'a> {
                 .replied
                 .filter(|_| !call.is_write())
                 .map_or(until, |at| at.event.min(until));
-            // If the server has replied and is asked again, later entries belong to the later attempt.
+            // If the server has replied and is asked again, later entries belong to the later
+            // attempt.
             let mut retries =
                 call.attempts[position + 1..].iter().filter(|retry| retry.to == attempt.to);
             let retry = retries

@@ -13,7 +13,7 @@ use super::{
 use crate::{Message, Name, What, gid_of, seconds};
 
 /// A call that has been pending for this many microseconds counts as stuck.
-const LONG: u64 = 1_000_000;
+const STUCK_AFTER: u64 = 1_000_000;
 
 /// How many stuck calls are examined.
 const CALLS_MAX: usize = 10;
@@ -59,7 +59,7 @@ impl Evidence<'_> {
     /// wait, so one whose cause is known is preferred.
     pub(super) fn hang(&self) -> Option<Diagnosis> {
         let is_open = |call: &&Call<'_>| {
-            !call.has_ended(self.end.event) && call.at.micros + LONG <= self.end.micros
+            !call.has_ended(self.end.event) && call.at.micros + STUCK_AFTER <= self.end.micros
         };
         let mut diagnoses =
             self.calls.iter().filter(is_open).take(CALLS_MAX).map(|call| self.hang_of(call));
@@ -107,8 +107,8 @@ impl<'e> Hang<'e> {
     fn follow_client(&mut self) -> End {
         let (evidence, call) = (self.evidence, self.call);
         let is_pending = |attempt: &&Attempt<'_>| {
-            attempt.ended.is_none()
-                && attempt.delivered.is_some_and(|at| at.micros + LONG <= evidence.end.micros)
+            let is_old = |at: Moment| at.micros + STUCK_AFTER <= evidence.end.micros;
+            attempt.ended.is_none() && attempt.delivered.is_some_and(is_old)
         };
         if let Some(attempt) = call.attempts.last().filter(is_pending) {
             return self.follow_handler(attempt);
@@ -449,9 +449,9 @@ impl<'e> Hang<'e> {
         let last_reply = calls.clone().filter_map(|message| message.returned).max();
         calls.rfind(|message| {
             message.replied.or(message.dropped).is_none()
-                && message
-                    .delivered
-                    .is_some_and(|at| evidence.moment(at).micros + LONG <= evidence.end.micros)
+                && message.delivered.is_some_and(|at| {
+                    evidence.moment(at).micros + STUCK_AFTER <= evidence.end.micros
+                })
                 && (last_reply < Some(self.recently.event) || message.sent > self.recently.event)
         })
     }

@@ -12,10 +12,10 @@ use super::{
 use crate::gid_of;
 
 /// A text of this length is unlikely to appear in a payload by chance.
-pub(super) const DISTINCT: usize = 5;
+pub(super) const DISTINCTIVE_LENGTH: usize = 5;
 
 /// A committed write that a read lacks.
-struct Trail<'e> {
+struct LostWrite<'e> {
     evidence: &'e Evidence<'e>,
     write: &'e Call<'e>,
     read: &'e Call<'e>,
@@ -38,7 +38,7 @@ impl<'e> Evidence<'e> {
         read: &Call<'_>,
     ) -> Diagnosis {
         if let Some(base) = base.filter(|base| self.is_logged_around(base, write)) {
-            return self.doubled(base, read);
+            return self.diagnose_duplicate_write(base, read);
         }
         let mut findings = Findings::default();
         self.describe_call(write, &mut findings);
@@ -185,7 +185,8 @@ impl<'e> Evidence<'e> {
         ))
     }
 
-    /// Checks whether a read was answered without a committed entry or a confirmation of the leader.
+    /// Checks whether a read was answered without a committed entry or a confirmation of the
+    /// leader.
     pub(super) fn unconfirmed_read(
         &self,
         read: &Call<'_>,
@@ -249,7 +250,8 @@ impl<'e> Evidence<'e> {
         let is_source =
             |source: &&Attempt<'_>| source.to == first.server && source.delivered <= Some(first.at);
         let source = read.attempts.iter().rfind(is_source)?;
-        // The server must still have had the value, and the first entry must not have been rejected.
+        // The server must still have had the value, and the first entry must not have been
+        // rejected.
         let is_intact = self.restores(attempt.to).is_empty()
             || self
                 .snapshots_of(attempt.to)
@@ -274,7 +276,7 @@ impl<'e> Evidence<'e> {
     }
 
     /// Prepares the search for a committed write. Returns `None` if it cannot be recognized.
-    fn trail(&'e self, write: &'e Call<'e>, read: &'e Call<'e>) -> Option<Trail<'e>> {
+    fn trail(&'e self, write: &'e Call<'e>, read: &'e Call<'e>) -> Option<LostWrite<'e>> {
         let acknowledged = write.answered_at()?;
         let group = group_of(write.answered_by()?);
         let entries = self.entries_of(write).into_iter().filter(|entry| entry.committed.is_some());
@@ -293,9 +295,10 @@ impl<'e> Evidence<'e> {
             of_key.iter().rposition(|put| put.op == "Put" && put.at < write.at).unwrap_or(0);
         let first = of_key[last_put..].iter().find(|call| !call.value.is_empty());
         let anchors = first.into_iter().map(|call| &*call.value).chain([&*write.value]);
-        let anchors = anchors.enumerate().filter(|(at, text)| *at == 0 || text.len() >= DISTINCT);
+        let anchors =
+            anchors.enumerate().filter(|(at, text)| *at == 0 || text.len() >= DISTINCTIVE_LENGTH);
         let anchors = anchors.map(|(_, text)| text).collect();
-        Some(Trail { evidence: self, write, read, entry, reader, marker, anchors })
+        Some(LostWrite { evidence: self, write, read, entry, reader, marker, anchors })
     }
 
     /// Returns text that shows this write in a payload. If its value is short or also goes to
@@ -303,12 +306,12 @@ impl<'e> Evidence<'e> {
     pub(super) fn marker(&self, write: &Call<'_>) -> Option<String> {
         let writes = || self.calls.iter().filter(|call| call.is_write());
         let is_shared = writes().any(|other| other.key != write.key && other.value == write.value);
-        if write.value.len() >= DISTINCT && !is_shared {
+        if write.value.len() >= DISTINCTIVE_LENGTH && !is_shared {
             return Some(write.value.to_string());
         }
         let of_key: Vec<&Call<'_>> = writes().filter(|call| call.key == write.key).collect();
         let (mut marker, mut first) = (write.value.to_string(), write);
-        while first.op == "Append" && marker.len() < write.value.len() + DISTINCT {
+        while first.op == "Append" && marker.len() < write.value.len() + DISTINCTIVE_LENGTH {
             let overlaps = |other: &&Call<'_>| {
                 other.at != first.at
                     && !other.has_ended(first.at.event)
@@ -330,7 +333,7 @@ impl<'e> Evidence<'e> {
     }
 }
 
-impl<'e> Trail<'e> {
+impl<'e> LostWrite<'e> {
     fn has_write(&self, bytes: &[u8]) -> bool {
         contains(bytes, self.marker.as_bytes())
     }
@@ -383,7 +386,8 @@ impl<'e> Trail<'e> {
         if self.evidence.logged_configurations(entry.server).is_empty() {
             return transfers.next();
         }
-        // Other messages may hold the key too: a late copy of an earlier transfer, or a whole store.
+        // Other messages may hold the key too: a late copy of an earlier transfer, or a whole
+        // store.
         let ((num, left), shards) = (self.departure(entry)?, &self.evidence.shards);
         let step =
             shards.moves(shards.of_key(self.write.key)).into_iter().find(|step| step.num >= num)?;
@@ -399,7 +403,7 @@ impl<'e> Trail<'e> {
     }
 
     /// Returns whether a snapshot or a read shows that the server had the write during this time.
-    fn is_seen_on(&self, server: &str, during: Range<Moment>) -> bool {
+    fn is_observed_on(&self, server: &str, during: Range<Moment>) -> bool {
         let mut reads = self.evidence.calls.iter().filter(|call| {
             call.key == self.write.key
                 && call.answered_by() == Some(server)
@@ -739,7 +743,7 @@ impl<'e> Trail<'e> {
         }
         // If the server has the write later, its state was only behind the snapshot's index.
         let is_behind = snapshot.index == Some(entry.index)
-            || self.is_seen_on(snapshot.server, snapshot.at..observer.1);
+            || self.is_observed_on(snapshot.server, snapshot.at..observer.1);
         if let Some(cause) =
             (!is_behind).then(|| self.diverged(entry, snapshot, findings)).flatten()
         {
@@ -761,7 +765,7 @@ impl<'e> Trail<'e> {
             .evidence
             .calls
             .iter()
-            .filter(|call| call.is_write() && call.value.len() >= DISTINCT);
+            .filter(|call| call.is_write() && call.value.len() >= DISTINCTIVE_LENGTH);
         let values: Vec<&[u8]> = writes.map(|call| call.value.as_bytes()).collect();
         let mut snapshots = self
             .evidence
@@ -828,7 +832,7 @@ impl<'e> Trail<'e> {
         {
             // A server that starts empty loses all older data, and never shows the write again.
             if (restore.is_restart && self.keeps_older_data())
-                || self.is_seen_on(server, restore.at..until)
+                || self.is_observed_on(server, restore.at..until)
             {
                 return None;
             }

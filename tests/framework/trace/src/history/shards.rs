@@ -17,7 +17,7 @@ struct Configuration {
 }
 
 /// A message that carries a shard's data.
-struct Carried<'a> {
+struct ShardMessage<'a> {
     micros: u64,
     event: usize,
     from: &'a str,
@@ -38,7 +38,7 @@ pub(super) struct Shards<'a> {
     configurations: BTreeMap<u64, Configuration>,
     /// For each group and configuration, when the group first learned of it and on which server.
     heard: BTreeMap<(u64, u64), (u64, usize, &'a str)>,
-    carried: Vec<Carried<'a>>,
+    carried: Vec<ShardMessage<'a>>,
 }
 
 impl<'a> Shards<'a> {
@@ -62,7 +62,14 @@ impl<'a> Shards<'a> {
                     shards.heard.entry((gid, num)).or_insert((micros, event, server));
                 }
                 What::Carries { to, shard, keys, .. } => {
-                    shards.carried.push(Carried { micros, event, from: server, to, shard, keys });
+                    shards.carried.push(ShardMessage {
+                        micros,
+                        event,
+                        from: server,
+                        to,
+                        shard,
+                        keys,
+                    });
                 }
                 _ => {}
             }
@@ -136,7 +143,7 @@ impl<'a> Shards<'a> {
             before = owner;
         }
         let carried = self.carried.iter().filter(|carried| carried.shard == shard);
-        lines.extend(carried.map(|Carried { micros, event, from, to, keys, .. }| {
+        lines.extend(carried.map(|ShardMessage { micros, event, from, to, keys, .. }| {
             let text =
                 format!("the contents of shard {shard} come from {from} to {to} (keys {keys})");
             Line { micros: *micros, event: *event, text, is_step: true }

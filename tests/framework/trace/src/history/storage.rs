@@ -6,7 +6,7 @@ use super::{
     Diagnosis,
     contents::{Entry, Snapshot, contains, group_of},
     evidence::{Evidence, Findings, group_name, server_name, shown, snapshot_name},
-    lost::DISTINCT,
+    lost::DISTINCTIVE_LENGTH,
 };
 use crate::gid_of;
 
@@ -150,7 +150,7 @@ impl Evidence<'_> {
             };
             let foreign = self.calls.iter().filter(|call| {
                 call.op == "Put"
-                    && call.value.len() >= DISTINCT
+                    && call.value.len() >= DISTINCTIVE_LENGTH
                     && self.shards.owner(u64::MAX, self.shards.of_key(call.key)) != gid
                     && contains(&snapshot.bytes, call.value.as_bytes())
             });

@@ -14,7 +14,7 @@ use super::{
 const RULE: &str = "Leader Append-Only (Figure 3, §5.3)";
 
 /// A leader's log as it was last seen.
-struct Seen {
+struct LeaderLog {
     term: u64,
     last_index: u64,
     tail: Vec<(u64, u64)>,
@@ -22,7 +22,7 @@ struct Seen {
 
 #[derive(Default)]
 pub(super) struct LeaderAppendOnly {
-    logs: PerServer<Seen>,
+    logs: PerServer<LeaderLog>,
     /// A spare buffer, kept from the previous tail for reuse.
     spare: Vec<(u64, u64)>,
 }
@@ -40,7 +40,7 @@ impl LeaderAppendOnly {
         let (server, term, last_index) = (state.server, state.term, state.last_index());
         let mut tail = std::mem::take(&mut self.spare);
         tail.extend(state.tail());
-        let before = self.logs.insert(state.who.server, Seen { term, last_index, tail })?;
+        let before = self.logs.insert(state.who.server, LeaderLog { term, last_index, tail })?;
         let violation = overwritten(server, &before, self.logs.get(state.who.server)?);
         self.spare = before.tail;
         self.spare.clear();
@@ -53,8 +53,8 @@ impl LeaderAppendOnly {
 }
 
 /// Checks whether `server` truncated or overwrote its log while leading the same term.
-fn overwritten(server: &str, before: &Seen, now: &Seen) -> Option<Violation> {
-    let Seen { term, last_index, .. } = *now;
+fn overwritten(server: &str, before: &LeaderLog, now: &LeaderLog) -> Option<Violation> {
+    let LeaderLog { term, last_index, .. } = *now;
     if before.term != term {
         return None;
     }

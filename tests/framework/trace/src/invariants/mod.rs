@@ -167,7 +167,7 @@ impl Invariants {
     pub fn state(&mut self, server: &str, term: u64, is_leader: bool) -> Option<Violation> {
         let who = self.names.of(server);
         self.monotonic
-            .said(&who, server, term)
+            .record_term(&who, server, term)
             .or_else(|| is_leader.then(|| self.election_safety.leader(&who, server, term))?)
     }
 

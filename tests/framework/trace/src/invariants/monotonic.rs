@@ -25,7 +25,12 @@ pub(super) struct Monotonic {
 
 impl Monotonic {
     /// Records that `server` reports `term`.
-    pub(super) fn said(&mut self, who: &ServerIndex, server: &str, term: u64) -> Option<Violation> {
+    pub(super) fn record_term(
+        &mut self,
+        who: &ServerIndex,
+        server: &str,
+        term: u64,
+    ) -> Option<Violation> {
         let before = self.said.insert(who.server, term)?;
         self.term_goes_back(who, server, before, term)
     }

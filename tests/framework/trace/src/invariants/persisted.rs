@@ -147,7 +147,7 @@ impl Persisted {
         }
         match state.what {
             // In a recorded run, a crash may have come between the announcement and the save.
-            What::ComesUp if !self.is_recorded => self.comes_up(state),
+            What::ComesUp if !self.is_recorded => self.check_restart(state),
             What::Leads { .. } => self.elected(state),
             What::Commits { index, .. } => self.committed(state, index),
             _ => None,
@@ -169,7 +169,7 @@ impl Persisted {
     }
 
     /// Checks that a server starts with the state that its last incarnation saved.
-    fn comes_up(&mut self, state: &State<'_>) -> Option<Violation> {
+    fn check_restart(&mut self, state: &State<'_>) -> Option<Violation> {
         let storage = self.storages.get_mut(state.who.server)?;
         let (saved, left) = (storage.durable(), std::mem::take(&mut storage.left));
         let State { server, term, voted_for, .. } = *state;
@@ -209,7 +209,7 @@ impl Persisted {
         })?;
         let Support { servers, held, durable, .. } = support;
         let what = format!("server {server} leads term {term} with {held} of {servers} votes");
-        judged(
+        check_majority(
             what,
             support,
             format!("{durable} of them are in storage, and would survive a crash"),
@@ -223,7 +223,7 @@ impl Persisted {
         let what = format!(
             "server {server} commits entry {index}, which {held} of {servers} servers have"
         );
-        judged(
+        check_majority(
             what,
             support,
             format!("{durable} of them have it in storage, where it would survive a crash"),
@@ -266,7 +266,7 @@ struct Support {
 
 /// Checks that the action described by `what` has a majority. `saved` describes how many servers
 /// have saved it.
-fn judged(what: String, support: Support, saved: String) -> Option<Violation> {
+fn check_majority(what: String, support: Support, saved: String) -> Option<Violation> {
     let Support { held, durable, majority, .. } = support;
     if durable >= majority {
         return None;

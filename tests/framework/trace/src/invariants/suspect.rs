@@ -13,7 +13,7 @@ use protocol::{Clock, Failure};
 use crate::{Event, Trace, What, invariants::Invariants};
 
 /// The prefix of a finding that only repeats the test's failure.
-static NOTICED: &str = "here the test noticed: ";
+static TEST_FAILURE_PREFIX: &str = "here the test noticed: ";
 
 /// A bad event and the reason why it is bad.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub fn first_bad(trace: &Trace) -> Option<Finding> {
 /// observation (`…, at 1.276 s`), which may be long before the test noticed.
 pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
     let earlier = || {
-        let mut lines = found.why.strip_prefix(NOTICED)?.lines();
+        let mut lines = found.why.strip_prefix(TEST_FAILURE_PREFIX)?.lines();
         let first = lines.next()?;
         // A heuristic's guess does not show that any event is wrong.
         let cause =
@@ -99,7 +99,9 @@ fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
 
 fn failure(trace: &Trace) -> Option<Finding> {
     trace.events.iter().enumerate().find_map(|(event, fields)| match fields.what() {
-        What::Fails { why, .. } => Some(Finding { event, why: format!("{NOTICED}{why}") }),
+        What::Fails { why, .. } => {
+            Some(Finding { event, why: format!("{TEST_FAILURE_PREFIX}{why}") })
+        }
         _ => None,
     })
 }

@@ -97,7 +97,7 @@ fn election_safety() {
 }
 
 #[test]
-fn what_servers_say_of_themselves_is_checked_too() {
+fn states_reported_by_servers_are_checked_too() {
     let mut invariants = Invariants::default();
     assert_eq!(invariants.state("0", 1, true), None);
     assert_eq!(invariants.state("1", 1, false), None);
@@ -201,7 +201,7 @@ fn terms_and_commit_index_never_go_back() {
 /// A crashed server's further in-memory actions are ignored. Here its events continue, followed by
 /// those of its next incarnation.
 #[test]
-fn a_crashed_server_is_not_heard() {
+fn events_of_a_crashed_server_are_ignored() {
     let up = |incarnation: u64| {
         raft(("TERM", "comes up"), "0", 2, "follower", 0, "", json!({"life": incarnation}))
     };
@@ -349,7 +349,7 @@ fn fresh_reads() {
 /// A lost append is quoted as it was written. Three appends begin alike, and a read lacks the
 /// second.
 #[test]
-fn a_lost_append_is_named_whole() {
+fn a_lost_append_is_quoted_in_full() {
     let append = |text| [("a", "call", "Append", text), ("a", "return", "Append", "")];
     let read = [("b", "call", "Get", ""), ("b", "return", "Get", "x 1 yx 3 y")];
     let in_turn = [append("x 1 y"), append("x 2 y"), append("x 3 y"), read].concat();

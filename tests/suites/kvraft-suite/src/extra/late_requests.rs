@@ -14,12 +14,12 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// How often a test polls for a condition.
-const LOOK_INTERVAL: Duration = Duration::from_millis(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// After this time, a late request has either been executed or never will be.
-const CARRIED_OUT: Duration = Duration::from_millis(200);
+const EXECUTED_WITHIN: Duration = Duration::from_millis(200);
 
 /// Runs a call while holding back its first attempt on `end`.
-async fn first_kept<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -> T {
+async fn hold_first_attempt<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -> T {
     let before = cfg.net().kept(end);
     cfg.net().keep_requests(end, 0);
     let mut call = pin!(call);
@@ -30,7 +30,7 @@ async fn first_kept<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -
                 cfg.net().keep_no_requests(end);
                 return done;
             }
-            () = sleep(LOOK_INTERVAL) => {
+            () = sleep(POLL_INTERVAL) => {
                 if cfg.net().kept(end) > before {
                     cfg.net().keep_no_requests(end);
                 }
@@ -40,10 +40,10 @@ async fn first_kept<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -
 }
 
 /// Delivers the held requests one at a time.
-async fn let_arrive(cfg: &Config, end: &str) {
+async fn deliver_held_requests(cfg: &Config, end: &str) {
     while cfg.net().kept(end) > 0 {
         cfg.net().deliver_kept_all_the_same(end, 1);
-        sleep(CARRIED_OUT).await;
+        sleep(EXECUTED_WITHIN).await;
     }
 }
 
@@ -62,16 +62,16 @@ async fn late_requests_3a(sim: Sim) {
     for round in 0..6 {
         let leader = cfg.leader().unwrap_or(0);
         let end = cfg.clerk_end(late.number(), leader);
-        first_kept(&cfg, &end, late.get("k")).await;
+        hold_first_attempt(&cfg, &end, late.get("k")).await;
         let text = element(0, round);
-        first_kept(&cfg, &end, late.append("k", &text)).await;
+        hold_first_attempt(&cfg, &end, late.append("k", &text)).await;
         value += &text;
-        let_arrive(&cfg, &end).await;
+        deliver_held_requests(&cfg, &end).await;
         other.check("k", &value).await;
-        first_kept(&cfg, &end, late.put("k", "an old one")).await;
+        hold_first_attempt(&cfg, &end, late.put("k", "an old one")).await;
         value = format!("of round {round} ");
         other.put("k", &value).await;
-        let_arrive(&cfg, &end).await;
+        deliver_held_requests(&cfg, &end).await;
         other.check("k", &value).await;
     }
     cfg.finish();
@@ -98,7 +98,7 @@ async fn late_after_snapshot_3b(sim: Sim) {
         cfg.net().keep_requests(&end, 0);
         let call = tokio::spawn(async move { late.append("k", &text).await });
         while cfg.net().kept(&end) == 0 {
-            sleep(LOOK_INTERVAL).await;
+            sleep(POLL_INTERVAL).await;
         }
         cfg.partition(&others, &[lagging]);
         cfg.connect_client(number, &others);
@@ -109,9 +109,9 @@ async fn late_after_snapshot_3b(sim: Sim) {
             majority.put(&(i % 5).to_string(), &"x".repeat(BYTES_MAX / 4)).await;
         }
         cfg.connect_all();
-        lead(&cfg, lagging).await;
+        make_leader(&cfg, lagging).await;
         cfg.net().deliver_kept_all_the_same(&end, 1);
-        sleep(CARRIED_OUT).await;
+        sleep(EXECUTED_WITHIN).await;
         client.check("k", &value).await;
         cfg.connect_all();
     }
@@ -124,14 +124,14 @@ const LEADS_WITHIN: Duration = Duration::from_secs(60);
 
 /// Cuts off each leader in turn until `wanted` leads and has applied as much as the others. Skips
 /// the test if that does not happen.
-async fn lead(cfg: &Config, wanted: usize) {
+async fn make_leader(cfg: &Config, wanted: usize) {
     let mut client = cfg.make_client(&cfg.all());
     let start = Instant::now();
     while start.elapsed() < LEADS_WITHIN {
         cfg.connect_all();
         client.put("probe", "").await;
         // Give old leaders time to learn of the new one.
-        sleep(CARRIED_OUT).await;
+        sleep(EXECUTED_WITHIN).await;
         let Some(leader) = cfg.leader() else { continue };
         if leader == wanted {
             return;

@@ -1,5 +1,5 @@
-//! Extra tests that are each defined by a [`FaultMix`]. Clients work on five keys while faults happen,
-//! and the history must be linearizable.
+//! Extra tests that are each defined by a [`FaultMix`]. Clients work on five keys while faults
+//! happen, and the history must be linearizable.
 
 use std::{
     sync::{Arc, atomic::AtomicBool, atomic::Ordering},
@@ -24,14 +24,15 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: clients use random keys while one server at a time crashes and restarts. Every second
 /// crash hits the leader.
 async fn single_crashes_3a(sim: Sim) {
-    run(sim, FaultMix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ANY }).await;
+    run(sim, FaultMix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ALL_FAULTS })
+        .await;
 }
 
 /// Goal: every request is executed once, however often and however late it arrives (§8).
 /// Method: five clients use five keys under random faults, and the history must be linearizable.
 /// Error: duplicates are not identified by client and serial number, or an old request is executed.
 async fn random_faults_3a(sim: Sim) {
-    run(sim, ANY).await;
+    run(sim, ALL_FAULTS).await;
 }
 
 /// Goal: every request is executed once with snapshots too, which contain the session table and the
@@ -41,11 +42,11 @@ async fn random_faults_3a(sim: Sim) {
 /// Error: the session table and the data are not saved together, or a restored server loses or
 /// repeats an operation.
 async fn random_faults_3b(sim: Sim) {
-    run(sim, FaultMix { raft_state_bytes_max: Some(1000), ..ANY }).await;
+    run(sim, FaultMix { raft_state_bytes_max: Some(1000), ..ALL_FAULTS }).await;
 }
 
 /// Any fault may happen; no snapshots.
-const ANY: FaultMix = FaultMix {
+const ALL_FAULTS: FaultMix = FaultMix {
     servers: 3,
     clients: 5,
     raft_state_bytes_max: None,
@@ -82,7 +83,7 @@ enum Fault {
 }
 
 const KEYS: u64 = 5;
-const FAULTS_FOR: Duration = Duration::from_secs(20);
+const FAULT_DURATION: Duration = Duration::from_secs(20);
 
 async fn run(sim: Sim, mix: FaultMix) {
     let cfg =
@@ -142,7 +143,7 @@ async fn crashes(cfg: &Config, rounds: usize) {
 
 async fn one_of(cfg: &Config, faults: &[Fault]) {
     let start = Instant::now();
-    while start.elapsed() < FAULTS_FOR {
+    while start.elapsed() < FAULT_DURATION {
         let victim = one_below(cfg, cfg.servers());
         match faults[one_below(cfg, faults.len())] {
             Fault::Crash => cfg.shutdown_server(victim),

@@ -27,7 +27,7 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 const CLIENTS: usize = 5;
-const FAULTS_FOR: Duration = Duration::from_secs(10);
+const FAULT_DURATION: Duration = Duration::from_secs(10);
 /// The buffer size of one client's connection, for commands and replies in flight.
 const WIRE_BYTES: usize = 1 << 16;
 
@@ -50,12 +50,12 @@ async fn redis_3b(sim: Sim) {
 }
 
 /// The Redis front end of a running server, and its connections.
-type Open = (KvDoor, JoinSet<io::Result<()>>);
+type RunningFrontEnd = (KvDoor, JoinSet<io::Result<()>>);
 
 /// All servers, as their clients see them.
-struct Doors {
+struct FrontEnds {
     cfg: Config,
-    open: Lock<Vec<Option<Open>>>,
+    open: Lock<Vec<Option<RunningFrontEnd>>>,
     is_over: AtomicBool,
     answered: AtomicUsize,
     /// The number of the next client. A client that does not know the outcome of a command
@@ -65,7 +65,7 @@ struct Doors {
 
 async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begun();
-    let doors = Arc::new(Doors {
+    let doors = Arc::new(FrontEnds {
         open: Lock::new(cfg.all().iter().map(|_| None).collect()),
         cfg: cfg.clone(),
         is_over: AtomicBool::new(false),
@@ -75,7 +75,7 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     cfg.all().into_iter().for_each(|i| doors.open(i));
     let clients: Vec<_> = (0..CLIENTS).map(|me| tokio::spawn(client(doors.clone(), me))).collect();
     let start = Instant::now();
-    while start.elapsed() < FAULTS_FOR {
+    while start.elapsed() < FAULT_DURATION {
         doors.fault();
         sleep(Duration::from_millis(cfg.random_fault(1500))).await;
         doors.repair();
@@ -92,7 +92,7 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     cfg.finish();
 }
 
-impl Doors {
+impl FrontEnds {
     fn open(&self, i: usize) {
         let (server, (_, group)) = (self.cfg.server(i), self.cfg.next_clerk(&self.cfg.all()));
         let store = KvStore::new(server.raft().clone(), &Arc::new(server.services()), group);
@@ -135,7 +135,7 @@ impl Doors {
 }
 
 /// Puts, appends and gets on five keys.
-async fn client(doors: Arc<Doors>, mut me: usize) {
+async fn client(doors: Arc<FrontEnds>, mut me: usize) {
     let (cfg, log) = (&doors.cfg, doors.cfg.log());
     cfg.sim().scatter().await;
     let mut connection = None;

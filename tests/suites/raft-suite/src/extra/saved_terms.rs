@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Longer than it takes to save and reply, and shorter than any election timeout.
-const ANSWERED_MS: u64 = 100;
+const REPLIED_WITHIN_MS: u64 = 100;
 
 /// Goal: a newer term is saved even if the entries in the same request are refused (Figure 2,
 /// State).
@@ -32,7 +32,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
         cfg.net().keep_requests(&end, 1);
         cfg.link(leader, behind, true);
         if cfg.comes_about(|| cfg.alive(behind).get_state().0 >= term).await {
-            must_survive(
+            check_term_survives_crash(
                 &cfg,
                 behind,
                 term,
@@ -65,7 +65,13 @@ async fn reply_saves_term_2c(sim: Sim) {
         cfg.link(behind, leader, true);
         if is_kept && cfg.campaigns_beyond(behind, term - 1).await {
             cfg.net().deliver_kept_all_the_same(&end, 1);
-            must_survive(&cfg, behind, term, "a reply, and then answered an old leader").await;
+            check_term_survives_crash(
+                &cfg,
+                behind,
+                term,
+                "a reply, and then answered an old leader",
+            )
+            .await;
             played += 1;
         }
         cfg.heal();
@@ -100,8 +106,8 @@ async fn leave_behind(cfg: &Config, behind: usize) -> (usize, Term) {
 
 /// Crashes the server after it has replied in `term`, and checks that it restarts in at least that
 /// term. `source` describes how it learned of the term.
-async fn must_survive(cfg: &Config, server: usize, term: Term, source: &str) {
-    cfg.sleep_ms(ANSWERED_MS).await;
+async fn check_term_survives_crash(cfg: &Config, server: usize, term: Term, source: &str) {
+    cfg.sleep_ms(REPLIED_WITHIN_MS).await;
     cfg.start_server(server);
     let (found, _) = cfg.alive(server).get_state();
     let message = format!(

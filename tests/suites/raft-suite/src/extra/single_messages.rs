@@ -63,7 +63,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         cfg.require_leader(&[0, 1, 2]).await;
         cfg.crash(behind);
         let others = [behind + 1, behind + 2];
-        let newer = elections(&cfg, &others, 10).await;
+        let newer = force_elections(&cfg, &others, 10).await;
         others.iter().for_each(|&i| cfg.disconnect(i));
         cfg.sleep_ms(2000).await;
         cfg.start_server(behind);
@@ -88,7 +88,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
 
 /// Restarts these servers `count` times, waiting for a leader each time. Returns the last leader's
 /// term.
-async fn elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
+async fn force_elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
     let mut last = 0;
     for _ in 0..count {
         servers.iter().for_each(|&i| cfg.start_server(i));
@@ -230,7 +230,7 @@ async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<
     let Some((second_index, _, true)) = cfg.start_on(leader, second.clone()) else {
         return Vec::new();
     };
-    if !commits(cfg, leader, follower, second_index, term).await {
+    if !deliver_until_committed(cfg, leader, follower, second_index, term).await {
         return Vec::new();
     }
     // Requests that announce the commit stay held, because they were sent later.
@@ -241,7 +241,13 @@ async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<
 
 /// Lets requests through one by one until the leader has committed `index`, so that it cannot tell
 /// the follower about the commit.
-async fn commits(cfg: &Config, leader: usize, follower: usize, index: Index, term: Term) -> bool {
+async fn deliver_until_committed(
+    cfg: &Config,
+    leader: usize,
+    follower: usize,
+    index: Index,
+    term: Term,
+) -> bool {
     let end = cfg.end_of(leader, follower);
     let start = Instant::now();
     while start.elapsed() < ELECTION_TIMEOUT && cfg.alive(follower).get_state().0 == term {

@@ -86,7 +86,7 @@ async fn only_snapshots_arrive_2d(sim: Sim) {
 
 /// A lower bound on election timeouts, because the lab page allows at most ten heartbeats per
 /// second.
-const QUIET: Duration = Duration::from_millis(100);
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
 /// Returns how many requests `behind` has received.
 async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Term) -> usize {
@@ -103,7 +103,7 @@ async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Te
         let known = cfg.alive(behind).get_state().0;
         // If it has received nothing for a while, it may start an election, and the check no longer
         // applies.
-        let Some(at) = heard_at.filter(|at| at.elapsed() < QUIET) else {
+        let Some(at) = heard_at.filter(|at| at.elapsed() < ELECTION_TIMEOUT_MIN) else {
             if known > term {
                 break;
             }

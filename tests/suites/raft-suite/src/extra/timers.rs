@@ -117,7 +117,7 @@ async fn voter_hears_leader_2a(sim: Sim) {
 
 /// A lower bound on election timeouts, because the lab page allows at most ten heartbeats per
 /// second.
-const QUIET: Duration = Duration::from_millis(100);
+const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
 /// Goal: granting a vote resets the voter's election timer (Figure 2, *Followers*).
 /// Method: one server repeatedly votes for a candidate, which never receives the replies. The third
@@ -148,7 +148,9 @@ async fn vote_puts_election_off_2a(sim: Sim) {
         if now == before {
             continue;
         }
-        if let Some((term, at)) = voted.filter(|(_, at): &(u64, Instant)| at.elapsed() < QUIET) {
+        if let Some((term, at)) =
+            voted.filter(|(_, at): &(u64, Instant)| at.elapsed() < ELECTION_TIMEOUT_MIN)
+        {
             let ago = at.elapsed().as_millis();
             sim.check(
                 now == asked,

@@ -101,8 +101,9 @@ async fn stale_leader_4a(sim: Sim) {
 async fn leader_crash_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let stop = Arc::new(AtomicBool::new(false));
-    let clerks: Vec<_> =
-        (1..=CLERKS).map(|gid| tokio::spawn(come_and_go(cfg.clone(), gid, stop.clone()))).collect();
+    let clerks: Vec<_> = (1..=CLERKS)
+        .map(|gid| tokio::spawn(join_and_leave(cfg.clone(), gid, stop.clone())))
+        .collect();
     let (mut rng, mut ck) = (sim.rng("faults"), cfg.make_client(&cfg.all()));
     for _ in 0..8 {
         ck.newest().await;
@@ -125,7 +126,7 @@ async fn leader_crash_4a(sim: Sim) {
 }
 
 /// Joins and leaves until stopped, ending with a join. Returns the number of changes.
-async fn come_and_go(cfg: Config, gid: Gid, stop: Arc<AtomicBool>) -> u64 {
+async fn join_and_leave(cfg: Config, gid: Gid, stop: Arc<AtomicBool>) -> u64 {
     cfg.sim().scatter().await;
     let mut ck = cfg.make_client(&cfg.all());
     ck.join(numbered(gid, &["a"])).await;

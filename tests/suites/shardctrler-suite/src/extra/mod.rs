@@ -24,7 +24,7 @@ pub(super) fn cases() -> Vec<Case> {
     [
         division::CASES,
         requests::CASES,
-        OF_THE_REFERENCE,
+        REFERENCE_ONLY_CASES,
         history::CASES,
         faults::CASES,
         preempted::CASES,
@@ -34,7 +34,7 @@ pub(super) fn cases() -> Vec<Case> {
 }
 
 /// Tests of behaviour that the course does not require.
-const OF_THE_REFERENCE: &[Case] = cases! {
+const REFERENCE_ONLY_CASES: &[Case] = cases! {
     "4A" Extra "TestRefusalsStrict4A" refusals_4a "Test: bad arguments change nothing (4A)";
     "4A" Extra "TestLaggingServerStrict4A" lagging_server_4a "Test: a lagging server gets all configurations in a snapshot (4A)";
 };

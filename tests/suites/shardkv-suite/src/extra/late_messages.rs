@@ -24,7 +24,7 @@ const STORM: Faults =
 /// poll per configuration on each side.
 const SETTLED_WITHIN: Duration = Duration::from_secs(6);
 /// How long the faults last.
-const FAULTS_FOR: Duration = Duration::from_secs(10);
+const FAULT_DURATION: Duration = Duration::from_secs(10);
 
 /// Goal: a leader that is cut off from its group does not answer a Get from its local state.
 /// Method: ten times, the leader that a client has just used is cut off from its group, but not
@@ -128,7 +128,7 @@ async fn run(sim: Sim, mix: FaultMix) {
     let clients = RandomOps::start(&cfg);
     cfg.net().faults(Some(mix.network));
     let start = Instant::now();
-    while start.elapsed() < FAULTS_FOR {
+    while start.elapsed() < FAULT_DURATION {
         script
             .next(&cfg, CONFIGURATIONS[cfg.random_fault(CONFIGURATIONS.len() as u64 - 1) as usize]);
         sleep(ms(cfg.random_fault(mix.pause_ms))).await;

@@ -11,7 +11,7 @@ fn texts(events: &[Value], subject: &Subject) -> Vec<String> {
 /// The history shows a client's unsuccessful requests, even if the call never returns. The test has
 /// a refusal, a lost reply and a pending request. Requests to the controller do not count.
 #[test]
-fn what_a_client_has_asked_in_vain_is_reported() {
+fn unsuccessful_attempts_of_a_client_are_reported() {
     let mut events = vec![hears(2, "server-100-0", 1), call(10, "client 3", "Get", "")];
     events.extend(asks(11, 1, "client 3", "server-100-0", true));
     events.extend(asks(21, 2, "client 3", "ctrler0", true));
@@ -29,7 +29,7 @@ fn what_a_client_has_asked_in_vain_is_reported() {
 /// events about this shard. The test has two answers from one group, and a solution's events for
 /// this shard and for another.
 #[test]
-fn of_a_shard_only_what_is_new_is_reported() {
+fn repeated_steps_of_a_shard_are_omitted() {
     let settled = |shard: u64| json!({"t": 50, "topic": "SHARD", "event": "frozen", "server": "server-100-0", "shard": shard, "why": "busy"});
     let mut events = moved();
     events.truncate(6);
@@ -48,7 +48,7 @@ fn of_a_shard_only_what_is_new_is_reported() {
 /// The history that leads to a failure ends at the failure, and only runs with shards have one. The
 /// test adds an event after the failure, and then repeats the run without configurations.
 #[test]
-fn the_way_ends_at_the_failure() {
+fn the_history_ends_at_the_failure() {
     let mut events = moved();
     events.extend(read_wrong(2, "server-100-0"));
     events.push(carried(95, "server-100-1", "server-101-0"));
@@ -68,7 +68,7 @@ fn the_way_ends_at_the_failure() {
 /// A vote's line names the candidate and the reason for a refusal. The test has a granted vote, one
 /// refused because of the log, and one refused for another reason.
 #[test]
-fn a_vote_reads_as_it_was_given() {
+fn a_vote_is_described_as_granted_or_refused() {
     let read = |is_granted: bool, why: Option<&str>| {
         let mut vote = json!({
             "t": 1, "topic": "VOTE", "event": "asked for a vote", "server": "0", "term": 4, "vote_granted": is_granted,
@@ -86,7 +86,7 @@ fn a_vote_reads_as_it_was_given() {
 
 /// The subject of a group's shard event is that shard.
 #[test]
-fn service_and_moves_are_about_their_shard() {
+fn serving_and_moving_appear_in_the_history_of_their_shard() {
     let served = json!({"t": 1, "topic": "SHARD", "event": "served", "gid": 100, "num": 1, "shard": 3, "owner": 100});
     let pulled =
         json!({"t": 2, "topic": "SHARD", "event": "pulled", "gid": 100, "num": 1, "shard": 4});

@@ -65,7 +65,7 @@ fn comes_up(term: u64, voted_for: Option<u64>, log: &str) -> Option<&'static str
 }
 
 #[test]
-fn a_server_comes_up_with_what_it_had_saved() {
+fn a_server_restarts_with_its_saved_state() {
     assert_eq!(comes_up(4, Some(1), "1:4 2:4"), None);
     assert_eq!(comes_up(4, Some(1), ""), None, "all of the log has gone into a snapshot");
     assert_eq!(comes_up(4, None, "1:4 2:4"), PERSISTED, "the vote is forgotten");
@@ -100,7 +100,7 @@ fn a_crash_on_threads_may_come_in_the_middle_of_a_step() {
 }
 
 #[test]
-fn who_takes_part_and_crashes_has_saved_something() {
+fn an_active_server_must_have_saved_before_it_crashes() {
     let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
     let crashes = |saves: u64, term: u64| {
         let mut invariants = Invariants::default();
@@ -169,7 +169,7 @@ fn a_save_counts_when_its_disk_has_it() {
 
 /// A save that was not synced when the power failed may or may not be on the disk.
 #[test]
-fn what_was_under_way_to_a_disk_may_survive() {
+fn an_unfinished_disk_write_may_survive_a_crash() {
     let comes_up = |term: u64| {
         let (mut invariants, counts) = (Invariants::default(), [0, 0].map(AtomicU64::new));
         let counts = Arc::new(counts);
@@ -208,7 +208,7 @@ fn what_was_under_way_to_a_disk_may_survive() {
 /// Half of the servers are not a majority, and servers of another group do not count. Two or three
 /// of four servers vote for one of them, next to an idle group.
 #[test]
-fn a_majority_is_more_than_half_of_the_own_group() {
+fn a_majority_is_counted_within_one_group() {
     let elected_by = |voters: &[&str]| {
         let mut invariants = Invariants::default();
         for server in ["0", "1", "2", "3", "other-0", "other-1", "other-2"] {
@@ -232,7 +232,7 @@ fn a_majority_is_more_than_half_of_the_own_group() {
 /// A server that never announces its saves is not blamed for losing them. Here such a server
 /// restarts in a later term.
 #[test]
-fn who_announces_no_save_may_come_up_in_any_term() {
+fn a_server_that_announces_no_save_may_restart_in_any_term() {
     let mut invariants = Invariants::default();
     invariants.storage("0", Arc::new(|| Seen::from(1)));
     let up = raft(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
