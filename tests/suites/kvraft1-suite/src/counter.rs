@@ -36,7 +36,8 @@ pub(crate) enum Command {
     Inc { padding: [u8; 32] },
     /// Changes nothing.
     Null,
-    /// Is submitted only to a leader without a majority, so it must never be applied.
+    /// The tests submit this command only to a leader without a majority, so it must never be
+    /// applied.
     Dec,
 }
 
@@ -113,8 +114,8 @@ impl Counters {
         self.leader.load(Relaxed)
     }
 
-    /// Submits a command to the connected ones of these servers until one executes it. Returns its
-    /// output, or `None` after [`SUBMIT_TIME`].
+    /// Submits a command to each connected server in `among` until a server executes it. Returns
+    /// its output, or `None` after [`SUBMIT_TIME`].
     pub(crate) async fn submit(&self, command: Command, among: &[usize]) -> Option<u64> {
         let (cluster, start) = (&self.group.cluster, Instant::now());
         while start.elapsed() < SUBMIT_TIME {

@@ -26,7 +26,7 @@ async fn basic_4a(sim: Sim) {
     counters.tester.end();
 }
 
-/// Increments a new counter, and checks all replies and all servers on the way.
+/// Increments a new counter, and checks each reply and all servers after each increment.
 async fn count_to(counters: &Counters, last: u64) {
     for expected in 1..=last {
         let value = counters.inc().await;
@@ -95,7 +95,8 @@ async fn restart_replay_4a(sim: Sim) {
     counters.tester.end();
 }
 
-/// After a restart, the old entries are applied again. None of them may be taken for a new request.
+/// After a restart, the old entries are applied again. None of them may be mistaken for a new
+/// request.
 async fn count_across_restart(counters: &Counters) {
     count_to(counters, 100).await;
     counters.group.shutdown();

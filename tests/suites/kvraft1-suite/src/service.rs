@@ -1,4 +1,5 @@
-//! The harness for the tests of the key/value service, and the body that most of them share.
+//! The harness for the tests of the key/value service, and the test function that most of them
+//! share.
 
 use std::{sync::Arc, time::Duration};
 
@@ -34,7 +35,7 @@ impl Server for KvServer {
     }
 }
 
-/// The size and the faults of a test.
+/// The numbers of clients and servers in a test, and the faults that it injects.
 #[derive(Clone, Copy)]
 pub(crate) struct Setup {
     clients: usize,

@@ -104,7 +104,7 @@ async fn unreliable_net(sim: Sim) {
     let tester = Tester::with_server(&sim, Unreliable, Latency::Jitter);
     let mut client = tester.client();
 
-    // A schedule may lose no replies at all, so the demand applies only to random faults.
+    // A schedule may lose no replies at all, so `ErrMaybe` is required only under random faults.
     let mut needs_maybe = !sim.is_steered();
     for version in 0..ROUNDS_MAX {
         if version >= ROUNDS && !needs_maybe {

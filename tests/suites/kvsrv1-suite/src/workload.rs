@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use crate::{Client, Tester};
 
-/// How many Puts have succeeded, and how many may have.
+/// How many Puts have succeeded, and how many returned `ErrMaybe`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PutCounts {
     ok: u64,
@@ -42,8 +42,8 @@ pub fn numbered_keys(count: usize) -> Vec<String> {
     (0..count).map(|number| format!("k{number}")).collect()
 }
 
-/// Starts the clients, which write to random ones of `keys` without a pause for `duration`. The
-/// future returns their total counts when each has finished its last Put.
+/// Starts the clients, which write to keys chosen at random from `keys` without a pause for
+/// `duration`. The future returns their total counts when each has finished its last Put.
 pub fn race_puts<C: KvClerk + 'static>(
     tester: &Tester,
     clients: Vec<Client<C>>,
@@ -79,7 +79,7 @@ async fn put_until<C: KvClerk>(
 }
 
 impl<C: KvClerk> Client<C> {
-    /// Alternates Put and Get until a Put has succeeded or may have. `version` is the latest
+    /// Alternates Put and Get until a Put succeeds or returns `ErrMaybe`. `version` is the latest
     /// version of the key that this client has seen.
     async fn put_once(&mut self, me: usize, key: &str, version: &mut Version) -> PutCounts {
         loop {

@@ -95,8 +95,8 @@ async fn bad_arguments(sim: Sim) {
     rig.passed();
 }
 
-/// Goal: two coordinators do not interfere with each other, and the files of a dead one are no
-/// obstacle. Method: the test tries every kind of socket and directory.
+/// Goal: two coordinators do not interfere with each other, and the files left by a dead
+/// coordinator do not block a new job. Method: the test tries every kind of socket and directory.
 async fn bad_places(sim: Sim) {
     let rig = Rig::new(&sim, "bad places");
     let socket = SOCKET;
@@ -118,7 +118,10 @@ async fn bad_places(sim: Sim) {
         rig.start_in(&elsewhere, "mrcoordinator", &words(&["--listen=../mr-socket", &text]));
     check_refused(&rig, second, &["../mr-socket is in use by another coordinator"]).await;
     live.kill().await;
-    rig.check(rig.exists(socket), "--- a killed coordinator cannot have removed its socket");
+    rig.check(
+        rig.exists(socket),
+        "--- the socket is missing, but a killed coordinator should have left it behind",
+    );
     let (coordinator, worker) = (rig.coordinator(&[]), rig.early_worker("wc", &[]));
     rig.end_well([coordinator, worker]).await;
     rig.check(!rig.merged().is_empty(), "--- there is no result");
@@ -127,7 +130,7 @@ async fn bad_places(sim: Sim) {
     check_refused(&rig, rig.coordinator(&[]), &["mr-socket exists and is not a socket"]).await;
     rig.check(
         fs::read(rig.folder().join(socket)).is_ok_and(|text| text == b"mine"),
-        "--- it was overwritten",
+        "--- the file mr-socket was overwritten",
     );
     if Path::new("/proc/self").exists() {
         // Even root cannot write there.
@@ -177,11 +180,11 @@ async fn bad_checkpoints(sim: Sim) {
         &["cannot write folder"],
     )
     .await;
-    rig.check(save.exists(), "--- it was removed");
+    rig.check(save.exists(), "--- the checkpoint file was removed");
     fs::write(&save, &bytes).expect("it can be written");
     let (coordinator, worker) = (again(&[]), rig.early_worker("wc", &[]));
     rig.end_well([coordinator, worker]).await;
-    rig.check(!rig.exists("save"), "--- the checkpoint of a job that is done was left");
+    rig.check(!rig.exists("save"), "--- the checkpoint was not removed when the job finished");
     rig.passed();
 }
 
@@ -206,7 +209,7 @@ async fn changed_input(sim: Sim) {
 }
 
 /// Goal: a task that no worker can complete ends the job, with the reason and without results.
-/// Method: an application that needs whole files is given pieces.
+/// Method: an application that needs whole files is given split files.
 async fn job_fails(sim: Sim) {
     let rig = Rig::new(&sim, "job fails");
     let coordinator = rig.coordinator(&["--split-bytes=100000", "--workers=2"]);

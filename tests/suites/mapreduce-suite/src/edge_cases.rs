@@ -20,7 +20,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// The time for a job of a few words, in which one task may have to time out after ten seconds.
 const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 
-/// A job completes if files, map outputs or partitions are empty. In the books, none of them is.
+/// A job completes if files, map outputs or partitions are empty. The official tests' input never
+/// produces these cases.
 async fn tiny_inputs(sim: Sim) {
     let rig = Rig::new(&sim, "tiny inputs");
     let files = [("empty", ""), ("one-word", "word"), ("no-letters", "1 2 3\n")];
@@ -47,7 +48,8 @@ const STOP_IN_MAP: &str = "mr-worker-stop-map";
 const STOP_IN_REDUCE: &str = "mr-worker-stop-reduce";
 /// The course's hash function sends at least one of these words to each of the ten partitions.
 const WORDS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
-/// How long to wait for the late worker to reach a reduce task. It need not get one.
+/// How long to wait for the late worker to reach a reduce task. It may never be given a reduce
+/// task.
 const LATE_WORKER_TIME_MAX: Duration = Duration::from_secs(3);
 
 const SCENARIO: &str = "\
@@ -74,7 +76,7 @@ async fn late_map_report(sim: Sim) {
         run_with_slow_worker(&rig, &files, &correct, SlowWorker::ReportsLate).await
     {
         let control = run_with_slow_worker(&rig, &files, &correct, SlowWorker::Dies).await;
-        // A summary shows only the first line.
+        // Summaries show only the first line of a failure, so that line must state the problem.
         let summary = match control {
             Ok(()) => format!(
                 "after a map task was reported late, in the reduce phase, {problem}; without that report the \
@@ -88,7 +90,7 @@ async fn late_map_report(sim: Sim) {
 }
 
 /// Runs a job in which one worker is too slow for the map task and another dies in a reduce task.
-/// Returns what is wrong with the end of the job.
+/// Returns an error if the job does not finish or its output is wrong.
 async fn run_with_slow_worker(
     rig: &Rig,
     files: &[String],

@@ -1,5 +1,5 @@
-//! A test for machines with several file systems, which most have. It applies to any solution, and
-//! is quick enough to run whenever the official tests pass.
+//! A test that needs a second file system, which most machines have. It applies to any solution,
+//! and is quick enough to run whenever the official tests pass.
 
 use std::time::Duration;
 

@@ -110,7 +110,7 @@ async fn checkpoint_spares_work(sim: Sim) {
         (files..=files + 2).contains(&calls),
         &format!("--- {calls} map calls for {files} files"),
     );
-    check_counted(&rig, calls, "as many as files of map calls are left");
+    check_counted(&rig, calls, "one for each marker file that the map calls created");
     rig.check_clean();
     rig.passed();
 }
@@ -189,7 +189,7 @@ impl StoppedWorkerOutcome {
     /// first worker resumed.
     fn was_taken_over(&self, rig: &Rig) {
         let (waited, expected) = (self.waited, TASK_TIME_MAX..WOKEN_AFTER);
-        rig.check(expected.contains(&waited), &format!("--- the result came after {waited:?}"));
+        rig.check(expected.contains(&waited), &format!("--- the result appeared {waited:?} after the worker was stopped, which is too early or too late"));
         check_counted(
             rig,
             self.files + 1,
@@ -218,7 +218,7 @@ async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> StoppedWorkerOut
     };
     let (waited, ()) = tokio::join!(ended, going_on);
     let status = coordinator.exit().await;
-    rig.check(status.success(), &format!("--- the coordinator: {status}"));
+    rig.check(status.success(), &format!("--- the coordinator failed with {status}"));
     rig.end_well([other, sleeper]).await;
     StoppedWorkerOutcome { waited, files }
 }

@@ -153,7 +153,7 @@ async fn strangers(sim: Sim) {
         wire.write_all(says).await.expect("it listens");
         check_refused(&rig, worker, &[expected]).await;
     }
-    let _step = rig.round("a silent one");
+    let _step = rig.round("a peer that stays silent");
     let silent = UnixListener::bind(rig.folder().join("silent")).expect("a socket can be made");
     let mut worker = rig.start("mrworker", &words(&["--threads=1", "--coordinator=silent", "wc"]));
     let (wire, _) = silent.accept().await.expect("a worker comes");
@@ -171,7 +171,7 @@ async fn strangers(sim: Sim) {
     drop(closing.accept().await.expect("a worker comes"));
     check_refused(&rig, worker, &["no coordinator at closing: the other side hung up"]).await;
 
-    let _step = rig.round("a coordinator with a visitor");
+    let _step = rig.round("another program connects to the coordinator");
     let coordinator = rig.coordinator(&[]);
     let socket = rig.folder().join(SOCKET);
     rig.until("the coordinator listens", || socket.exists()).await;
@@ -210,7 +210,7 @@ async fn signals(sim: Sim) {
         }
     }
     {
-        let _step = rig.round("some results");
+        let _step = rig.round("a signal after some results were written");
         let mut coordinator = rig.coordinator(&[]);
         let worker = rig.early_worker("early_exit", &["--threads=1"]);
         let has_result = || rig.names().iter().any(|name| name.starts_with("mr-out-"));
@@ -248,7 +248,7 @@ async fn workers_counted(sim: Sim) {
         let reduce = output.lines().find(|line| line.starts_with("reduce: "));
         rig.check(
             reduce.is_some_and(|line| line.ends_with(expected)),
-            &format!("--- no `{expected}` in: {output}"),
+            &format!("--- `{expected}` is missing from the coordinator's output: {output}"),
         );
         rig.end_well(workers).await;
     }

@@ -83,7 +83,8 @@ async fn job_count(sim: Sim) {
     let coordinator = rig.coordinator_ahead(2).await;
     let background = rig.worker("jobcount");
     rig.worker("jobcount").exit().await;
-    // These two find the job done or no coordinator at all. Either way, they must exit at once.
+    // These two workers find the job done or no coordinator at all. Either way, they must exit at
+    // once.
     let mut late = [rig.worker("jobcount"), rig.worker("jobcount")];
     for worker in &mut late {
         worker.exit().await;
@@ -120,6 +121,9 @@ async fn early_exit(sim: Sim) {
     let correct: Vec<String> = rig.files.iter().map(|file| format!("{file} 1")).collect();
     rig.check(first == correct, "--- early_exit output is not one line for each file");
     let slow = rig.files.iter().any(|file| file.contains("sherlock") || file.contains("tom"));
-    rig.check(!slow || sim.now() > Duration::from_secs(4), "--- the slow tasks were not slow");
+    rig.check(
+        !slow || sim.now() > Duration::from_secs(4),
+        "--- the job ended too soon for its slow reduce tasks to have run",
+    );
     rig.passed();
 }

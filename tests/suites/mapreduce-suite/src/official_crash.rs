@@ -32,7 +32,7 @@ async fn crash(sim: Sim) {
         done.store(true, Ordering::Relaxed);
         rig.check(
             status.success(),
-            &format!("--- the coordinator: {status}: {}", coordinator.output()),
+            &format!("--- the coordinator failed with {status}: {}", coordinator.output()),
         );
     };
     join4(ended, replace(&rig, &done), replace(&rig, &done), replace(&rig, &done)).await;

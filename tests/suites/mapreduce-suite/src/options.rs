@@ -82,7 +82,10 @@ async fn summary(sim: Sim) {
         &format!("--- the summary is {output}"),
     );
     let written: u64 = rig.merged().iter().map(|line| line.len() as u64 + 1).sum();
-    rig.check(number("output_bytes") == Some(written), &format!("--- {written} bytes in {output}"));
+    rig.check(
+        number("output_bytes") == Some(written),
+        &format!("--- the summary should report {written} output bytes: {output}"),
+    );
     rig.end_well([worker]).await;
     if number("attempts") == Some(0) {
         rig.sim.skip("this scheduler does not count its attempts, which is optional");
@@ -106,19 +109,21 @@ async fn large_file(sim: Sim) {
         let worker = rig.early_worker("wc", &[]);
         let status = coordinator.exit().await;
         let output = coordinator.output();
-        rig.check(status.success(), &format!("--- the coordinator: {status}: {output}"));
+        rig.check(status.success(), &format!("--- the coordinator failed with {status}: {output}"));
         let count = |words: &str| output.matches(words).count();
         rig.check(
             count(advice) == notes && count("note: ") == notes,
-            &format!("--- the advice in: {output}"),
+            &format!(
+                "--- the note about --split-bytes is missing, repeated or unexpected in: {output}"
+            ),
         );
         rig.check(
             count(&format!("\"maps\":{maps},")) == 1,
-            &format!("--- not {maps} map tasks: {output}"),
+            &format!("--- expected {maps} map tasks in the summary: {output}"),
         );
         rig.check(
             count(&format!("map: {maps} tasks done (17.0 MB at ")) == 1,
-            &format!("--- the speed in: {output}"),
+            &format!("--- expected one line with the speed of the map phase in: {output}"),
         );
         rig.end_well([worker]).await;
     }
@@ -127,8 +132,8 @@ async fn large_file(sim: Sim) {
 
 /// How long a coordinator may wait for workers that do not know that the job is over.
 const GRACE_MAX: f64 = 1.0;
-/// At least one of this many jobs must end sooner. A busy machine may delay some, but a systematic
-/// delay affects all.
+/// At least one of this many jobs must end sooner than `GRACE_MAX`. A busy machine may delay some
+/// jobs, but a systematic delay affects all of them.
 const JOBS: usize = 5;
 
 /// Goal: a coordinator exits as soon as all workers know that the job is over. It waits a second
@@ -166,7 +171,7 @@ async fn stay(rig: &Rig, expected: &str) -> f64 {
     let end = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs_f64();
     rig.check(
         status.success(),
-        &format!("--- the coordinator: {status}: {}", coordinator.output()),
+        &format!("--- the coordinator failed with {status}: {}", coordinator.output()),
     );
     rig.end_well(workers).await;
     let entries = journal::read(&file);

@@ -115,13 +115,13 @@ async fn chained_jobs(sim: Sim) {
         .flat_map(|reduce| read(reduce).lines().map(str::to_owned).collect::<Vec<_>>())
         .collect();
     lines.sort_unstable();
-    rig.check(lines == ["one 1", "three 1", "two 1"], &format!("--- {lines:?}"));
+    rig.check(lines == ["one 1", "three 1", "two 1"], &format!("--- wrong output: {lines:?}"));
     rig.passed();
 }
 
 /// Goal: `mr-out-*` matches only the results of the latest job, and none of the user's files is
 /// lost. Method: the test runs a job with ten reduce tasks, creates a file with such a name, edits
-/// a result, and then runs a job with three.
+/// a result, and then runs a job with three reduce tasks.
 async fn earlier_results(sim: Sim) {
     let rig = Rig::new(&sim, "earlier results");
     let first = rig.write_input("first", "a b c d e f g h i j\n");
@@ -149,14 +149,14 @@ async fn earlier_results(sim: Sim) {
     let is_explained = refused.output().contains("is a file of an earlier job");
     rig.check(
         code == Some(1) && is_explained && files(&rig) == before,
-        "--- an input that would be removed",
+        "--- a job whose input would be removed was not refused with an explanation",
     );
     let job = rig.coordinator_of(&[second], &["--reducers=3"]);
     rig.end_well([job, rig.early_worker("wc", &[])]).await;
     let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
     let own = expected.map(|(name, text)| (name.to_owned(), text.as_bytes().to_vec())).into();
     let lines = results_among(&rig, &own);
-    rig.check(lines == ["k 1", "l 1", "m 1", "n 1"], &format!("--- {lines:?}"));
+    rig.check(lines == ["k 1", "l 1", "m 1", "n 1"], &format!("--- wrong output: {lines:?}"));
     rig.check(!rig.exists("mr-out-3"), "--- a result of the earlier job is left");
     rig.passed();
 }
@@ -196,7 +196,7 @@ async fn kept_results(sim: Sim) {
             let found = ["old-mr-out-0", "mr-out-0"].map(read);
             rig.check(
                 found == ["one 1\n", "two 1\n"],
-                &format!("--- the kept result, and the new one: {found:?}"),
+                &format!("--- wrong contents of old-mr-out-0 (the kept result) and mr-out-0 (the new result): {found:?}"),
             );
             fs::remove_file(&kept).or_else(|_| fs::remove_dir_all(&kept)).expect("it is there");
             rig.names()
@@ -233,7 +233,7 @@ async fn killed_among_files(sim: Sim) {
         }
         rig.end_well(way.start(&rig, &inputs)).await;
         let lines = results_among(&rig, &own);
-        rig.check(lines == correct, &format!("--- {lines:?}"));
+        rig.check(lines == correct, &format!("--- wrong output: {lines:?}"));
     }
     rig.passed();
 }
@@ -293,7 +293,7 @@ async fn other_directory(sim: Sim) {
     rig.check_merged("wc", &correct);
     rig.check(
         fs::read_dir(&elsewhere).expect("it is there").count() == 0,
-        "--- files in the worker's directory",
+        "--- the worker left files in the directory in which it was started",
     );
     rig.passed();
 }

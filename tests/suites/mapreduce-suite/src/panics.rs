@@ -1,6 +1,6 @@
-//! What a panic looks like from outside: lines on standard error.
+//! Detects a panic of another process from the lines on its standard error.
 
-/// What follows a panic's message, once per process.
+/// The start of the note that Rust prints after the first panic message of a process.
 const ADVICE: &str = "note: run with `RUST_BACKTRACE";
 const BACKTRACE: &str = "stack backtrace:";
 const MARKER: &str = " panicked at ";
@@ -45,7 +45,7 @@ pub(super) fn in_log(text: &str) -> Option<Panic> {
     text.lines().find_map(|line| listener.hear(line)).or_else(|| listener.end())
 }
 
-/// `thread 'main' (1234) panicked at mapreduce/src/worker.rs:94:9:`
+/// Parses a line such as `thread 'main' (1234) panicked at mapreduce/src/worker.rs:94:9:`
 fn panic_in(line: &str) -> Option<Panic> {
     let (thread, place) = line.split_once(MARKER)?;
     let mut place = place.trim_end_matches(':').rsplitn(3, ':');
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_panic_is_distinguished_from_other_complaints() {
+    fn a_panic_is_distinguished_from_other_error_messages() {
         assert_eq!(in_log("error: a worker panicked at noon\nmap: 8 tasks done\n"), None);
         let panic = |message: &str| {
             Some(Panic { file: "mapreduce/src/a.rs".into(), line: 7, message: message.into() })

@@ -40,13 +40,13 @@ pub struct Rig {
     root: TempDir,
     /// The paths of the input files, as they are passed to the programs.
     pub files: Vec<String>,
-    /// Whether they are the course's books, whose answers are known.
+    /// Whether the input files are the course's books, for which the correct output is known.
     pub real_books: bool,
     started: ProcessList,
 }
 
 impl Rig {
-    /// Sets up the books and announces the test.
+    /// Sets up the input files and prints the test's title.
     pub fn new(sim: &Sim, name: &'static str) -> Self {
         Self::in_folder(sim, name, tempfile::tempdir().expect("a temporary directory can be made"))
     }
@@ -145,7 +145,8 @@ impl Rig {
         )
     }
 
-    /// Starts a new round of a test. Earlier rounds are left out of the report if this one fails.
+    /// Starts a new round, which is one of several jobs or cases in a test. If this round fails,
+    /// the report omits the processes of earlier rounds.
     #[track_caller]
     pub fn round(&self, what: impl Display) -> Step {
         self.started.forget_ended();

@@ -18,7 +18,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// How long a worker may keep running after the job is done. A worker that polls once a second
-/// needs three seconds if the coordinator waits for one more.
+/// needs three seconds if the coordinator also waits a second before it exits.
 const LEAVE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Goal: the course's books give the same results as with the course's programs. Method: the test
@@ -48,12 +48,12 @@ async fn known_answers(sim: Sim) {
         let sizes = run(&rig, "wc", 1).await;
         rig.check(
             sizes == [2190, 2177, 2173, 2215, 2233, 2209, 2248, 2194, 2251, 2217],
-            "--- partitions differ",
+            "--- the numbers of lines per output file differ from the known ones",
         );
         let indexed = rig.sequential("indexer").await;
         rig.check(
             indexed.len() == 22_107 && indexed[0] == format!("A 8 {}", rig.files.join(",")),
-            "--- the index",
+            "--- the output of the indexer is wrong",
         );
         let facts = rig.sequential("nocrash").await;
         let sizes = "c 138885 139054 412665 441033 453168 540174 581863 594262";
@@ -169,20 +169,20 @@ async fn workers_leave_in_time(sim: Sim) {
         let status = worker.exit_within(left).await;
         rig.check(
             status.is_some_and(|status| status.success()),
-            &format!("--- a worker: {status:?}"),
+            &format!("--- a worker did not exit successfully in time: {status:?}"),
         );
     }
     let status = coordinator.exit_within(LEAVE_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.success()),
-        &format!("--- the coordinator: {status:?}"),
+        &format!("--- the coordinator did not exit successfully in time: {status:?}"),
     );
-    // A worker that comes too late learns that at once.
+    // A worker that starts after the job has ended must exit at once.
     let mut late = rig.worker("wc");
     let status = late.exit_within(LEAVE_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- a late worker: {status:?}"),
+        &format!("--- a worker started after the job did not exit as expected: {status:?}"),
     );
     rig.check(late.output().contains("no coordinator at mr-socket"), &late.output());
     rig.passed();

@@ -193,7 +193,7 @@ impl ProcessRecord {
         let text = fs::read_to_string(&self.log).ok()?;
         let last = match panics::in_log(&text) {
             Some(panic) => format!("panicked at {}:{}", panic.file, panic.line),
-            None => output_tail(&text).unwrap_or("(has said nothing)").to_owned(),
+            None => output_tail(&text).unwrap_or("(no output)").to_owned(),
         };
         let last = last.chars().take(OUTPUT_TAIL_MAX).collect::<String>();
         Some(format!("{} {}{how}: {last}", self.program, self.pid))

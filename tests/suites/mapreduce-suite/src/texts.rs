@@ -125,7 +125,8 @@ async fn not_text(sim: Sim) {
     rig.passed();
 }
 
-/// Much longer than starting a program takes, and much shorter than reading such a file.
+/// The time limit for a refusal: much longer than a program needs to start, and much shorter than
+/// reading a file of 5 GB takes.
 const REFUSAL_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Goal: a job that exceeds the limits stated in `--help` is refused at once. Method: the test uses

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reduce_before_its_maps_is_named() {
+    fn reports_a_reduce_task_assigned_before_all_maps_are_done() {
         let (map, reduce) = (Task::Map(0), Task::Reduce(0));
         let early = entries(&[(101.0, 7, Event::Reported(map)), (102.0, 7, Event::Given(reduce))]);
         let rule = JobProgress::new(&early)
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unassigned_task_is_named() {
+    fn reports_a_task_that_was_not_reassigned() {
         let map = Task::Map(1);
         let described = |end: Option<(f64, u32, Event)>| {
             let given = (103.25, 7, Event::Given(map));

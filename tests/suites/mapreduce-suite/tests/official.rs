@@ -1,5 +1,5 @@
-//! The official tests by their names: `cargo test -p mapreduce-suite crash`, or an editor's *Run*.
-//! Their code is in `src`, next to this folder.
+//! Runs the official tests by name, with `cargo test -p mapreduce-suite crash` or an editor's *Run*
+//! button. Their code is in `src`, next to this folder.
 
 runner::official! {
     env!("CARGO_BIN_EXE_mapreduce-suite");

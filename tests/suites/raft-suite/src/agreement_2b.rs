@@ -95,7 +95,7 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     sim.check(
         accepted,
         format!(
-            "leader rejected Start()\nserver {leader} was the leader, but is not in term {term}"
+            "leader rejected Start()\nserver {leader} was the leader, but now reports term {term} and that it is not the leader"
         ),
     );
     let details = format!(
@@ -106,15 +106,15 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     let (count, _) = cfg.n_committed(index);
     let details = cfg.logs().whereabouts(index);
     sim.check(count == 0, format!("{count} committed but no majority\n{details}"));
-    // Repair. The disconnected majority may have chosen a leader from among themselves, forgetting
-    // index 2.
+    // Reconnect the followers. The disconnected majority may have chosen a leader from among
+    // themselves, forgetting index 2.
     (1..=3).for_each(|k| cfg.connect(leader + k));
     let leader2 = cfg.check_one_leader().await;
     let (index2, term2, accepted) = cfg.start_on(leader2, 30).expect("the leader is alive");
     sim.check(
         accepted,
         format!(
-            "leader2 rejected Start()\nserver {leader2} was the leader, but is not in term {term2}"
+            "leader2 rejected Start()\nserver {leader2} was the leader, but now reports term {term2} and that it is not the leader"
         ),
     );
     let details =
@@ -196,7 +196,7 @@ pub(crate) async fn rejoin_2b(sim: Sim) {
     cfg.disconnect(leader2);
     cfg.connect(leader1);
     cfg.one(104, 2, true).await;
-    // All together now.
+    // Reconnect all servers.
     cfg.connect(leader2);
     cfg.one(105, servers, true).await;
     cfg.end("");
@@ -231,7 +231,7 @@ pub(crate) async fn backup_2b(sim: Sim) {
     (0..servers).for_each(|i| cfg.disconnect(i));
     [leader1, leader1 + 1, other].into_iter().for_each(|i| cfg.connect(i));
     commit_fifty(&cfg, 3).await;
-    // Now everyone.
+    // Reconnect all servers.
     (0..servers).for_each(|i| cfg.connect(i));
     cfg.one(cfg.big(), servers, true).await;
     cfg.end("");

@@ -18,20 +18,20 @@ use super::{
 /// How the service behind one server takes snapshots (2D). Times are in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
-    /// It takes a snapshot when `index + 1` is a multiple of this.
+    /// The service takes a snapshot when `index + 1` is a multiple of this.
     pub interval: Index,
-    /// It waits up to this long before it takes a message.
+    /// The service waits up to this long before it receives a message from the apply channel.
     pub before_message: u64,
-    /// It waits up to this long between applying a command and taking the snapshot that ends with
-    /// it. Half of the time it applies nothing meanwhile. Otherwise it keeps applying, so the
-    /// snapshot may be outdated when Raft receives it.
+    /// The service waits up to this long between applying a command and taking the snapshot that
+    /// ends with it. Half of the time it applies nothing meanwhile. Otherwise it keeps applying, so
+    /// the snapshot may be outdated when Raft receives it.
     pub before_snapshot: u64,
-    /// The percentage of snapshots that it passes to Raft twice.
+    /// The percentage of snapshots that the service passes to Raft twice.
     pub twice: u64,
 }
 
 impl Pace {
-    /// The pace in the official tests.
+    /// The snapshot interval and delays of the official tests.
     pub const OFFICIAL: Pace =
         Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }

@@ -18,19 +18,19 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" World "TestWorldElection2A" election_2a "Test (2A): a bounded scenario, from the first election on";
-    "2A" World "TestWorldPair2A" pair_2a "Test (2A): a bounded scenario, where only two of three servers are up";
-    "2B" World "TestWorldAppend2B" append_2b "Test (2B): a bounded scenario, with some commands";
-    "2B" World "TestWorldDivergent2B" divergent_2b "Test (2B): a bounded scenario, where two logs have diverged";
-    "2B" World "TestWorldPair2B" pair_2b "Test (2B): a bounded scenario, where only two of three servers are up";
-    "2C" World "TestWorldVotes2C" votes_2c "Test (2C): a bounded scenario, where voters crash";
-    "2C" World "TestWorldCrashes2C" crashes_2c "Test (2C): a bounded scenario, where all servers crash";
-    "2D" World "TestWorldSnapshots2D" snapshots_2d "Test (2D): a bounded scenario, with a snapshot for a server that was away";
+    "2A" World "TestWorldElection2A" election_2a "Test (2A): a short scenario for fault search: the first election";
+    "2A" World "TestWorldPair2A" pair_2a "Test (2A): a short scenario for fault search: only two of three servers are up";
+    "2B" World "TestWorldAppend2B" append_2b "Test (2B): a short scenario for fault search: a few commands";
+    "2B" World "TestWorldDivergent2B" divergent_2b "Test (2B): a short scenario for fault search: two logs have diverged";
+    "2B" World "TestWorldPair2B" pair_2b "Test (2B): a short scenario for fault search: only two of three servers are up";
+    "2C" World "TestWorldVotes2C" votes_2c "Test (2C): a short scenario for fault search: voters crash";
+    "2C" World "TestWorldCrashes2C" crashes_2c "Test (2C): a short scenario for fault search: all servers crash";
+    "2D" World "TestWorldSnapshots2D" snapshots_2d "Test (2D): a short scenario for fault search: a reconnected server needs a snapshot";
 };
 
 /// Tests for hand-written schedules. `lab explore` does not search them.
 pub(super) const STAGE: &[Case] = cases! {
-    "2C" Extra slow "TestFigure8Stage2C" figure8_stage_2c "Test (2C): a stage for Figure 8";
+    "2C" Extra slow "TestFigure8Stage2C" figure8_stage_2c "Test (2C): five servers for replaying Figure 8 from a schedule";
 };
 
 pub(super) const SERVERS: usize = 3;

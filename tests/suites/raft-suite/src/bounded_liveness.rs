@@ -18,9 +18,9 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" World "TestWorldDeposed2A" deposed_2a "Test (2A): a bounded scenario, where a new leader gets late messages";
-    "2B" World "TestWorldBusy2B" busy_2b "Test (2B): a bounded scenario, where a busy leader must stay in office";
-    "2D" World "TestWorldLag2D" lag_2d "Test (2D): a bounded scenario, where replies refer to an old snapshot";
+    "2A" World "TestWorldDeposed2A" deposed_2a "Test (2A): a short scenario for fault search: a new leader gets late messages";
+    "2B" World "TestWorldBusy2B" busy_2b "Test (2B): a short scenario for fault search: a busy leader must stay in office";
+    "2D" World "TestWorldLag2D" lag_2d "Test (2D): a short scenario for fault search: replies refer to an old snapshot";
 };
 
 /// Longer than the heartbeat interval of a leader that sends the maximum of ten per second.
@@ -91,8 +91,8 @@ async fn busy_2b(sim: Sim) {
 /// Longer than the election timeout of any solution that elects a leader within five seconds.
 const LATE: Duration = Duration::from_secs(2);
 
-/// Returns whether `leader` keeps its role and term for `time` while the replies of `late` are
-/// held.
+/// Returns whether `leader` keeps its role and term for `time` while the network holds back the
+/// replies of server `late`.
 async fn stays(cfg: &Config, leader: usize, late: usize, time: Duration, is_busy: bool) -> bool {
     let end = cfg.end_of(leader, late);
     let (before, until) = (cfg.alive(leader).get_state(), Instant::now() + time);

@@ -163,8 +163,8 @@ impl Config {
         (0..self.servers()).filter_map(|i| self.raft(i)).any(|raft| raft.get_state().0 > start)
     }
 
-    /// Gets one command through: submits it to a server that says it leads, and waits until
-    /// `expected` servers have delivered it. With `retry`, a command that does not get through in
+    /// Commits one command: submits it to a server that claims to be the leader, and waits until
+    /// `expected` servers have delivered it. With `retry`, a command that is not delivered within
     /// two seconds is submitted again, and may end up in the log twice. Returns the index.
     #[track_caller]
     pub fn one(

@@ -41,7 +41,8 @@ impl Submitters {
     }
 }
 
-/// Submits and watches until stopped; returns the values it saw committed.
+/// Submits commands and waits for each to commit, until `stop` is set. Returns the values that this
+/// client saw committed.
 async fn submit(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
     cfg.sim().scatter().await;
     let mut seen = Vec::new();
@@ -61,7 +62,7 @@ async fn submit(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
     seen
 }
 
-/// Waits a little for `index` to be committed; returns the value if it is ours.
+/// Waits a little for `index` to be committed; returns the committed value if it equals `value`.
 async fn watch(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
     for pause in [10, 20, 50, 100, 200] {
         let (count, committed) = cfg.n_committed(index);
@@ -102,8 +103,8 @@ impl Config {
                     self.crash(i);
                 }
             }
-            // Short enough for some changes between elections, long enough for some elections
-            // between changes.
+            // This pause is short enough that several faults can happen during one election, but
+            // long enough that some elections finish between faults.
             self.sleep_ms(700).await;
         }
     }

@@ -46,7 +46,7 @@ pub(super) struct Shared {
     baseline: Lock<Baseline>,
 }
 
-/// The counters at `begin`.
+/// The values of the counters when `begin` was called.
 #[derive(Default)]
 struct Baseline {
     title: String,
@@ -166,7 +166,7 @@ impl Config {
         self.shared.cluster.is_connected(i % self.servers())
     }
 
-    /// Connects a server with all connected ones.
+    /// Connects a server to all other connected servers.
     pub fn connect(&self, i: usize) {
         self.shared.cluster.connect(i % self.servers());
     }

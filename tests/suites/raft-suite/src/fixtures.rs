@@ -47,14 +47,14 @@ async fn no_service_2a(sim: Sim) {
     future::pending::<()>().await;
 }
 
-/// A test that goes on for ever while the servers live on.
+/// A test that never ends, while its servers keep running.
 async fn no_answer_2a(sim: Sim) {
     let _cfg = Config::make(&sim, 3, true, false).begun();
     let (_sender, answer) = oneshot::channel::<()>();
     drop(answer.await);
 }
 
-/// Services that take nothing from their apply channels.
+/// Runs services that never read their apply channels.
 async fn nobody_applies_2b(sim: Sim) {
     sim.begin(sim.title());
     let net = sim.network();
@@ -63,7 +63,8 @@ async fn nobody_applies_2b(sim: Sim) {
     for (i, (raft, _)) in servers.iter().enumerate() {
         net.add_server(i, Server::new().with(raft.service()));
     }
-    // The first is offered to the service; the second has to wait until that is taken.
+    // The first command is offered to the service. The second must wait until the service has
+    // received the first.
     for command in [1, 2] {
         while !servers.iter().any(|(raft, _)| raft.start(bytes::Bytes::from(vec![command])).2) {
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -74,7 +75,7 @@ async fn nobody_applies_2b(sim: Sim) {
     drop(answer.await);
 }
 
-/// A test that looks at what servers say of themselves, and they say nothing.
+/// A test that needs `status()`, and is skipped because the server reports no status.
 async fn skipped_2a(sim: Sim) {
     sim.begin(sim.title());
     silent(&sim).needs_status(&sim);
@@ -96,7 +97,7 @@ fn silent(sim: &Sim) -> Cluster<()> {
     servers
 }
 
-/// A check that fails while a server says nothing of itself: its `status()` is not written yet.
+/// Fails a check while a server reports no status, because its `status()` is not written yet.
 async fn no_status_2a(sim: Sim) {
     sim.begin(sim.title());
     let servers = silent(&sim);

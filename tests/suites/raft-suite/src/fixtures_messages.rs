@@ -11,7 +11,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2B" Fixture "TestFixtureIndex2B" index "Test (2B): an index that is not the next one";
 };
 
-/// Two followers without any connection, called as tests do: by how far they are from the leader.
+/// Waits for a leader among two disconnected followers. As in other tests, their IDs are given as
+/// offsets from the leader's ID.
 async fn leader(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let leader = cfg.check_one_leader().await;
@@ -19,7 +20,7 @@ async fn leader(sim: Sim) {
     cfg.require_leader(&[leader + 1, leader + 2, leader + 4]).await;
 }
 
-/// A leader that nobody hears.
+/// Submits a command to a leader that cannot reach its followers.
 async fn agreement(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let leader = cfg.check_one_leader().await;
@@ -27,7 +28,7 @@ async fn agreement(sim: Sim) {
     cfg.one(7, 3, false).await;
 }
 
-/// The first command is expected as the fifth.
+/// Expects the first command at index 5.
 async fn index(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let got = cfg.one(7, 3, false).await;

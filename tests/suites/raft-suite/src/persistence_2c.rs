@@ -74,7 +74,7 @@ async fn persist2_2c(sim: Sim) {
         cfg.restart(leader1 + 3);
         cfg.one(10 + index, servers - 2, true).await;
         index += 1;
-        // These two were never restarted.
+        // These two servers were never restarted.
         cfg.connect(leader1 + 4);
         cfg.connect(leader1);
     }
@@ -83,7 +83,8 @@ async fn persist2_2c(sim: Sim) {
 }
 
 /// Goal: a leader persists its own appends.
-/// Method: it crashes together with a follower, and returns with the server that lacks an entry.
+/// Method: the leader crashes together with a follower, and returns with the server that lacks an
+/// entry.
 pub(crate) async fn persist3_2c(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     cfg.one(101, 3, true).await;

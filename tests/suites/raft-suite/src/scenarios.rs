@@ -31,9 +31,9 @@ pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
 pub(super) fn accepted(cfg: &Config, leader: usize, command: u64) -> (Index, Term) {
     match cfg.start_on(leader, command) {
         Some((index, term, true)) => (index, term),
-        Some((_, term, false)) => {
-            cfg.sim().fail(format!("server {leader} does not lead any more, in term {term}"))
-        }
+        Some((_, term, false)) => cfg
+            .sim()
+            .fail(format!("server {leader} is no longer the leader; its current term is {term}")),
         None => cfg.sim().fail(format!("server {leader} is dead")),
     }
 }
@@ -117,7 +117,8 @@ async fn commit_prefix(sim: Sim) {
     let (leader, term) = cfg.require_leader(&awake).await;
     sim.check(leader != third, format!("server {third} leads term {term} with the shorter log"));
     let stored = || status(&cfg, third)?.last_index.ge(&last).then_some(());
-    cfg.eventually("the third server stores what the leader has inherited", stored).await;
+    cfg.eventually("the third server stores the leader's entries from the older term", stored)
+        .await;
     sim.scene(format!(
         "{leader} leads term {term}; {third} has stored {first} to {last} too: that is three of five"
     ));

@@ -54,7 +54,7 @@ async fn two_leaders(sim: Sim) {
     let commit_index = status(&cfg, old).map_or(0, |status| status.commit_index);
     sim.check(
         commit_index < index,
-        format!("server {old}, all alone, has committed index {commit_index}"),
+        format!("server {old} has committed index {commit_index} although it is disconnected"),
     );
     sim.scene(format!(
         "both accept a command for index {index}; the four commit theirs, {old} commits nothing"
@@ -118,7 +118,7 @@ async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config)
             return;
         }
     }
-    cfg.sim().fail(format!("{what}: not in {ELECTIONS_MAX} elections"));
+    cfg.sim().fail(format!("the case \"{what}\" did not occur in {ELECTIONS_MAX} elections"));
 }
 
 /// Restarts all servers. The candidate loses its connection to one voter, and wins with the other's
@@ -222,8 +222,8 @@ async fn vote_is_in_flight(cfg: &Config) -> bool {
     true
 }
 
-/// Like `vote_is_in_flight`, but the vote arrives after the candidate has started another term, in which
-/// it does not count. Returns whether this happened.
+/// Like `vote_is_in_flight`, except that the vote arrives after the candidate has started another
+/// term, in which it does not count. Returns whether this happened.
 async fn vote_arrives_too_late(cfg: &Config) -> bool {
     cfg.net().long_reordering(true);
     let election = election_of_two(cfg).await;

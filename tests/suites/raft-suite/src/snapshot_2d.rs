@@ -47,7 +47,8 @@ pub(crate) async fn snapshot_install_un_crash_2d(sim: Sim) {
 }
 
 /// Goal: logs are trimmed, lagging servers get snapshots, nothing is lost or repeated.
-/// Method: thirty rounds of entries while one server, in every third round the leader, is away.
+/// Method: in each of thirty rounds, entries are committed while one server may be disconnected or
+/// crashed. In every third round, that server is the leader.
 async fn snapshots(sim: Sim, removal: Removal, reliable: bool) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, reliable, true).begun();
@@ -59,7 +60,8 @@ async fn snapshots(sim: Sim, removal: Removal, reliable: bool) {
             std::mem::swap(&mut victim, &mut sender);
         }
         remove_server(&cfg, victim, removal).await;
-        // This may be enough for a snapshot. If the sender is not the leader, nothing happens.
+        // These commands may be enough to trigger a snapshot. If the sender is not the leader,
+        // nothing happens.
         for _ in 0..5 + cfg.random(9) {
             cfg.start_on(sender, cfg.big());
         }

@@ -45,7 +45,7 @@ impl Config {
             self.connect(leader);
             self.one(self.big(), self.servers(), true).await;
         }
-        self.sim().skip(format!("server {wanted} has not won one of {ELECTIONS_MAX} elections"))
+        self.sim().skip(format!("server {wanted} won none of {ELECTIONS_MAX} elections, but the test needs it as the leader"))
     }
 
     /// Submits `count` commands to the leader at once. Returns `None` if it is no longer the
@@ -60,7 +60,8 @@ impl Config {
     }
 
     /// Waits up to one election timeout for `found` to hold. Returns false if it does not, in which
-    /// case the scene cannot be played. Use it for behaviour that is usual but not required.
+    /// case the test cannot set up the situation that it needs. Use it for behaviour that is usual
+    /// but not required.
     pub(super) async fn comes_about(&self, found: impl Fn() -> bool) -> bool {
         self.comes_about_within(ELECTION_TIMEOUT, found).await
     }
@@ -83,8 +84,8 @@ impl Config {
         true
     }
 
-    /// Skips the test if none of its scenes could be played to the end, because a run that tested
-    /// nothing must not count as a pass.
+    /// Skips the test if none of its attempts (`scenes` counts the successful ones) reached the
+    /// situation under test, because a run that tested nothing must not count as a pass.
     pub(super) fn must_have_played(&self, scenes: usize) {
         if scenes == 0 {
             self.sim()

@@ -106,7 +106,7 @@ async fn persist2_3c(sim: Sim) {
 
         [0, 3, 4].into_iter().for_each(|offset| cfg.crash(leader + offset));
         [1, 2].into_iter().for_each(|offset| cfg.restart(leader + offset));
-        // These two lack the last entry, and are not a majority.
+        // These two servers lack the last entry, and are not a majority.
         tokio::time::sleep(ELECTION_TIMEOUT).await;
         cfg.restart(leader + 3);
         cfg.one(command + 2, servers - 2, true).await;

@@ -114,7 +114,7 @@ async fn regression1(sim: Sim) {
     setup.net.enable("c", false);
     let early = start_twenty_calls(&sim, &client);
     sleep(Duration::from_millis(100)).await;
-    // The limit is 30 ms from the enabling, so start the clock before it.
+    // The 30 ms count from the moment the end is enabled, so read the clock before that.
     let start = Instant::now();
     setup.net.enable("c", true);
     handler2(&sim, &client, 99).await;

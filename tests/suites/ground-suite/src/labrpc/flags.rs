@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestFlagsReadOnce" flags_read_once "";
 };
 
-/// The shortest time for which a reply is held back.
+/// The shortest delay of a reply that long reordering delays.
 const MIN_REPLY_DELAY: Duration = Duration::from_millis(200);
 
 /// Goal: the network reads the end, the server and the modes when it accepts a request. While the
@@ -133,13 +133,13 @@ async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Step 5.7. A held reply arrives even if the end is disabled and the server is deleted.
+/// Step 5.7. A delayed reply arrives even if the end is disabled and the server is deleted.
 async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
     let _step = sim.step("a delayed reply survives a disconnection");
     let setup = Setup::make(sim.network(), 200);
     setup.net.long_reordering(true);
     let calls: Vec<_> = (0..200).map(|id| setup.mark(id)).collect();
-    // After half the shortest hold, all handlers have run and the prompt replies have arrived.
+    // After half of `MIN_REPLY_DELAY`, all handlers have run and the prompt replies have arrived.
     sleep(MIN_REPLY_DELAY / 2).await;
     setup.net.enable("end", false);
     setup.net.delete_server("server");

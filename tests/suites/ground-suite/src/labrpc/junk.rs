@@ -1,4 +1,4 @@
-//! The service of the official tests, and a network around it.
+//! The RPC service that the official tests call, and a network that hosts it.
 
 use std::{fmt::Display, sync::Arc, time::Duration};
 

@@ -11,13 +11,13 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestKeptRequests" kept_requests "";
 };
 
-/// Longer than any request takes that is not held back, and longer than the caller of a held
-/// request waits.
+/// A wait that is long enough for a normal request to be delivered, and for the call of a held-back
+/// request to fail.
 const DELIVERY_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// Goal: a test can hold back the requests of one end and deliver them later, oldest first, without
 /// affecting other requests.
-/// Method: the handler marks each request that is delivered.
+/// Method: the handler records each request that is delivered.
 async fn kept_requests(sim: Sim) {
     requests_past_the_limit_are_held(&sim).await;
     a_disabled_end_holds_no_requests(&sim).await;

@@ -27,7 +27,7 @@ pub trait Probe {
     async fn wait(id: usize);
 }
 
-/// A client of a probe.
+/// A client of a `ProbeServer`.
 pub type Client = ProbeClient<ClientEnd<ProbeRequest, ProbeResponse>>;
 
 /// The server object. Clones share the same server.

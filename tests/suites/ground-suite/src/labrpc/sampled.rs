@@ -24,9 +24,10 @@
 //! it needs 200,000 calls.
 //!
 //! Delays also have bounds, which no sample may exceed. Both bounds must be hit exactly if they are
-//! likely enough. The rarest are those of the long dead delay, which are expected 14 times each and
-//! missed once in 1.6 million runs. The longest hold of 2199 ms needs two draws with a chance of
-//! one in 2000 each, so the test only requires a hold above 2160 ms, which is expected 27 times.
+//! likely enough. The rarest are those of the long dead delay (the time until a call to an
+//! unreachable server fails, with long delays on), which are expected 14 times each and missed once
+//! in 1.6 million runs. The longest hold of 2199 ms needs two draws with a chance of one in 2000
+//! each, so the test only requires a hold above 2160 ms, which is expected 27 times.
 //!
 //! # What the clock adds
 //!
@@ -196,8 +197,8 @@ async fn check_reordering(sim: &Sim) {
         min == 200 && (2160..=2199).contains(&max),
         format!("replies are held back for {min} to {max} ms, expected 200 to 2160 … 2199"),
     );
-    // The hold is 200 + U{0..U{0..1999}}. The mean of the inner draw is 999.5, and that of the
-    // outer draw is half of that.
+    // The reply's delay in milliseconds is 200 + U{0..U{0..1999}}. The mean of the inner draw is
+    // 999.5, and that of the outer draw is half of that.
     check_mean(sim, "time held back", held.into_iter(), 699.75);
 }
 

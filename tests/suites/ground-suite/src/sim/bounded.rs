@@ -1,5 +1,5 @@
-//! Bounded scenarios with known bugs, for testing `lab explore` and `lab shrink`. They use no lab
-//! code.
+//! Bounded scenarios (tests so short that every fault can be tried) with known bugs, for testing
+//! `lab explore` and `lab shrink`. They use no lab code.
 
 use std::sync::{
     Arc,
@@ -97,7 +97,7 @@ async fn two_lost_replies(sim: Sim) {
 }
 
 /// Never fails. A search should treat the second and third calls as repeats of the first, and the
-/// fourth is explicitly marked as nothing new.
+/// fourth is explicitly marked as not worth exploring.
 async fn repetitions(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
