@@ -120,8 +120,8 @@ async fn checkpoint_spares_work(sim: Sim) {
 /// backup.
 async fn stopped_worker(sim: Sim) {
     let rig = Rig::new(&sim, "stopped worker");
-    let stopped = stop_one(&rig, 1, &[]).await;
-    stopped.was_taken_over(&rig);
+    let stopped = run_with_stopped_worker(&rig, 1, &[]).await;
+    stopped.check_taken_over(&rig);
     rig.passed();
 }
 
@@ -135,16 +135,16 @@ async fn no_half_output(sim: Sim) {
     let workers = [(); 3].map(|()| rig.early_worker("early_exit", &["--threads=1"]));
     let mut seen: BTreeMap<String, Vec<u8>> = BTreeMap::new();
     while coordinator.exit_within(Duration::from_millis(5)).await.is_none() {
-        look_at_results(&rig, &mut seen);
+        check_results_unchanged(&rig, &mut seen);
     }
-    look_at_results(&rig, &mut seen);
+    check_results_unchanged(&rig, &mut seen);
     rig.check(!seen.is_empty(), "--- there is no result");
     rig.end_well(workers).await;
     rig.check_clean();
     rig.passed();
 }
 
-fn look_at_results(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
+fn check_results_unchanged(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
     for name in rig.names().into_iter().filter(|name| name.starts_with("mr-out-")) {
         let Ok(now) = std::fs::read(rig.folder().join(&name)) else { continue };
         let before = seen.entry(name.clone()).or_insert_with(|| now.clone());
@@ -162,9 +162,9 @@ fn look_at_results(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
 /// none, the test is skipped and says so.
 async fn straggler(sim: Sim) {
     let rig = Rig::new(&sim, "straggler");
-    let stopped = stop_one(&rig, 2, &["--timeout=100"]).await;
+    let stopped = run_with_stopped_worker(&rig, 2, &["--timeout=100"]).await;
     if stopped.waited < WOKEN_AFTER {
-        stopped.was_taken_over(&rig);
+        stopped.check_taken_over(&rig);
     } else {
         rig.sim.skip("no task was given to a second worker; backup tasks are optional (§3.6)");
     }
@@ -187,7 +187,7 @@ const TASK_TIME_MAX: Duration = Duration::from_secs(5);
 impl StoppedWorkerOutcome {
     /// Checks that another worker produced the result, later than a task may take and before the
     /// first worker resumed.
-    fn was_taken_over(&self, rig: &Rig) {
+    fn check_taken_over(&self, rig: &Rig) {
         let (waited, expected) = (self.waited, TASK_TIME_MAX..WOKEN_AFTER);
         rig.check(expected.contains(&waited), &format!("--- the result appeared {waited:?} after the worker was stopped, which is too early or too late"));
         check_counted(
@@ -200,7 +200,11 @@ impl StoppedWorkerOutcome {
 
 /// Runs a job over `files` files, in which a worker is stopped for twenty seconds during a map
 /// task.
-async fn stop_one(rig: &Rig, files: usize, options: &[&str]) -> StoppedWorkerOutcome {
+async fn run_with_stopped_worker(
+    rig: &Rig,
+    files: usize,
+    options: &[&str],
+) -> StoppedWorkerOutcome {
     let mut coordinator = rig.coordinator_of(&rig.files[..files], options);
     let sleeper = rig.early_worker("jobcount", &["--threads=1"]);
     let own = format!("mr-worker-jobcount-{}-0", sleeper.pid());

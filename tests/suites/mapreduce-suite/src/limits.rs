@@ -121,7 +121,7 @@ async fn names_of_bytes(sim: Sim) {
 }
 
 /// Returns the arguments for a worker that connects to `place`.
-fn visitor(place: &str) -> Vec<String> {
+fn worker_arguments(place: &str) -> Vec<String> {
     words(&["--threads=1", "--retry=60", &format!("--coordinator={place}"), "wc"])
 }
 
@@ -135,7 +135,7 @@ async fn strangers(sim: Sim) {
         let _step = rig.round(place);
         check_refused(
             &rig,
-            rig.start("mrworker", &visitor(place)),
+            rig.start("mrworker", &worker_arguments(place)),
             &["it exists and is not a socket"],
         )
         .await;
@@ -148,7 +148,7 @@ async fn strangers(sim: Sim) {
     for (place, says, expected) in cases {
         let _step = rig.round(place);
         let listener = UnixListener::bind(rig.folder().join(place)).expect("a socket can be made");
-        let worker = rig.start("mrworker", &visitor(place));
+        let worker = rig.start("mrworker", &worker_arguments(place));
         let (mut wire, _) = listener.accept().await.expect("a worker comes");
         wire.write_all(says).await.expect("it listens");
         check_refused(&rig, worker, &[expected]).await;

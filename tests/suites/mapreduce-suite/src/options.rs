@@ -145,7 +145,7 @@ async fn ends_when_all_know(sim: Sim) {
     let mut stays = Vec::new();
     for job in 0..JOBS {
         let _step = rig.round(format!("job {job}"));
-        stays.push(stay(&rig, "--workers=2").await);
+        stays.push(seconds_until_exit(&rig, "--workers=2").await);
     }
     if stays.iter().all(|stay| *stay >= GRACE_MAX) {
         rig.sim.skip(format!(
@@ -153,7 +153,7 @@ async fn ends_when_all_know(sim: Sim) {
         ));
     }
     let _step = rig.round("a worker that does not come");
-    let stay = stay(&rig, "--workers=3").await;
+    let stay = seconds_until_exit(&rig, "--workers=3").await;
     rig.check(
         stay >= GRACE_MAX,
         &format!("--- the coordinator exited after only {stay:.3} seconds, although a worker had not connected"),
@@ -163,7 +163,7 @@ async fn ends_when_all_know(sim: Sim) {
 
 /// Runs a job with two workers, and returns how many seconds its coordinator keeps running after
 /// the last report.
-async fn stay(rig: &Rig, expected: &str) -> f64 {
+async fn seconds_until_exit(rig: &Rig, expected: &str) -> f64 {
     let file = rig.folder().join("../journal-of-mine");
     let mut coordinator = rig.coordinator(&[expected, "--journal=../journal-of-mine"]);
     let workers = ["--threads=1", "--threads=20"].map(|threads| rig.early_worker("wc", &[threads]));

@@ -22,7 +22,7 @@ pub(super) struct Listener {
 
 impl Listener {
     /// Processes one more line. Returns a panic once its message is complete.
-    pub(super) fn hear(&mut self, line: &str) -> Option<Panic> {
+    pub(super) fn process_line(&mut self, line: &str) -> Option<Panic> {
         let line = line.trim_end();
         match &mut self.coming {
             None => self.coming = panic_in(line),
@@ -42,7 +42,7 @@ impl Listener {
 /// Returns the first panic in a process's complete output.
 pub(super) fn in_log(text: &str) -> Option<Panic> {
     let mut listener = Listener::default();
-    text.lines().find_map(|line| listener.hear(line)).or_else(|| listener.end())
+    text.lines().find_map(|line| listener.process_line(line)).or_else(|| listener.end())
 }
 
 /// Parses a line such as `thread 'main' (1234) panicked at mapreduce/src/worker.rs:94:9:`

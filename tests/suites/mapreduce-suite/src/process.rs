@@ -93,7 +93,7 @@ impl Process {
     /// Kills the process as `kill -9` does, and waits until it is gone.
     pub async fn kill(mut self) {
         self.child.kill().await.expect("our own process can be killed");
-        self.place.settled();
+        self.place.record_killed();
     }
 
     /// Waits until the process has exited, and returns its status.
@@ -133,12 +133,12 @@ async fn listen(stderr: ChildStderr, mut log: File, sim: Sim, place: ProcessHand
     let (mut line, mut listener) = (Vec::new(), Listener::default());
     while lines.read_until(b'\n', &mut line).await.is_ok_and(|length| length > 0) {
         log.write_all(&line).expect("the log can be written");
-        if let Some(panic) = listener.hear(&String::from_utf8_lossy(&line)) {
+        if let Some(panic) = listener.process_line(&String::from_utf8_lossy(&line)) {
             sim.note_failure(FailureKind::Panic, panic.message, &panic.file, panic.line);
         }
         line.clear();
     }
-    place.is_silent();
+    place.record_outputs_closed();
     if let Some(panic) = listener.end() {
         sim.note_failure(FailureKind::Panic, panic.message, &panic.file, panic.line);
     }

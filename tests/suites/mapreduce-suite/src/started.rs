@@ -62,12 +62,12 @@ impl ProcessHandle {
     }
 
     /// Records that the test killed the process.
-    pub(super) fn settled(&self) {
+    pub(super) fn record_killed(&self) {
         self.set(End::Settled);
     }
 
     /// Records that the process has closed its outputs.
-    pub(super) fn is_silent(&self) {
+    pub(super) fn record_outputs_closed(&self) {
         self.list.0.lock()[self.index].is_silent = true;
     }
 

@@ -68,7 +68,7 @@ async fn busy_2b(sim: Sim) {
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
-    some_on(&cfg, leader, MANY);
+    submit_commands(&cfg, leader, MANY);
     let last = cfg.one(cfg.big(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
     let has_all = || (cfg.n_committed(last).0 == SERVERS).then_some(());
@@ -77,12 +77,12 @@ async fn busy_2b(sim: Sim) {
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
     let late = (leader + 1) % SERVERS;
-    if stays(&cfg, leader, late, 2 * LATE, false).await {
+    if keeps_leading(&cfg, leader, late, 2 * LATE, false).await {
         let message = format!(
             "server {leader} is no longer the leader of term {term}: server {late}, whose replies are delayed, \
              gets heartbeats from an idle leader, but not while commands arrive (§5.2)"
         );
-        sim.check(stays(&cfg, leader, late, LATE, true).await, message);
+        sim.check(keeps_leading(&cfg, leader, late, LATE, true).await, message);
     }
     cfg.one(cfg.big(), SERVERS, true).await;
     cfg.end("");
@@ -93,19 +93,25 @@ const LATE: Duration = Duration::from_secs(2);
 
 /// Returns whether `leader` keeps its role and term for `time` while the network holds back the
 /// replies of server `late`.
-async fn stays(cfg: &Config, leader: usize, late: usize, time: Duration, is_busy: bool) -> bool {
+async fn keeps_leading(
+    cfg: &Config,
+    leader: usize,
+    late: usize,
+    time: Duration,
+    is_busy: bool,
+) -> bool {
     let end = cfg.end_of(leader, late);
     let (before, until) = (cfg.alive(leader).get_state(), Instant::now() + time);
     cfg.net().hold_replies(&end);
     while Instant::now() < until && cfg.alive(leader).get_state() == before {
-        some_on(cfg, leader, usize::from(is_busy));
+        submit_commands(cfg, leader, usize::from(is_busy));
         cfg.sleep_ms(20).await;
     }
     cfg.net().release(&end);
     cfg.alive(leader).get_state() == before
 }
 
-fn some_on(cfg: &Config, server: usize, commands: usize) {
+fn submit_commands(cfg: &Config, server: usize, commands: usize) {
     for _ in 0..commands {
         cfg.start_on(server, cfg.big());
     }
@@ -124,13 +130,13 @@ async fn lag_2d(sim: Sim) {
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
-    some_on(&cfg, leader, INTERVAL - 2);
+    submit_commands(&cfg, leader, INTERVAL - 2);
     cfg.one(cfg.big(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(HEARTBEAT_MS).await;
     for commands in [INTERVAL - 2, 1] {
-        (0..SERVERS).for_each(|i| some_on(&cfg, i, commands));
+        (0..SERVERS).for_each(|i| submit_commands(&cfg, i, commands));
         cfg.sleep_ms(50).await;
     }
     cfg.sleep_ms(1000).await;

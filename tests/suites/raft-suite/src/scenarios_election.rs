@@ -92,8 +92,10 @@ async fn cut_off_candidate(sim: Sim) {
     let watch = cfg.watch_election_safety();
     repeat_until_seen(&cfg, "a vote is not needed", async |cfg| lost_vote_is_not_needed(cfg).await)
         .await;
-    repeat_until_seen(&cfg, "the candidate loses a vote it needs", async |cfg| needed(cfg).await)
-        .await;
+    repeat_until_seen(&cfg, "the candidate loses a vote it needs", async |cfg| {
+        needed_vote_is_lost(cfg).await
+    })
+    .await;
     repeat_until_seen(&cfg, "the vote is on its way already", async |cfg| {
         vote_is_in_flight(cfg).await
     })
@@ -157,7 +159,7 @@ fn link(cfg: &Config, one: usize, other: usize, enabled: bool) {
 
 /// Cuts off the leader, and then the candidate before the one vote that it needs is cast. Returns
 /// whether this happened.
-async fn needed(cfg: &Config) -> bool {
+async fn needed_vote_is_lost(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
     let given = voted_for(cfg, voter) == Some(candidate);
     cfg.disconnect(candidate);

@@ -119,7 +119,7 @@ async fn threaded_starts_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     for round in 0..3 {
-        let questions = ask_on(&cfg);
+        let questions = start_query_thread(&cfg);
         cfg.net().reliable(round % 3 > 0);
         let answers = start_at_once(&cfg, leader, 96).await;
         questions.end().await;
@@ -140,7 +140,7 @@ async fn threaded_crashes_2c(sim: Sim) {
     let watch = cfg.watch_election_safety();
     cfg.require_leader(&[0, 1, 2]).await;
     for round in 0..6 {
-        let questions = ask_on(&cfg);
+        let questions = start_query_thread(&cfg);
         let starts = tokio::spawn({
             let cfg = cfg.clone();
             async move { start_at_once(&cfg, round, 16).await }
@@ -165,7 +165,7 @@ async fn threaded_snapshots_2d(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, true).begun();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     for _ in 0..4 {
-        let questions = ask_on(&cfg);
+        let questions = start_query_thread(&cfg);
         let answers = start_at_once(&cfg, leader, 24).await;
         check_indices_are_unique(&cfg, &answers);
         check_commands_are_at_their_indices(&cfg, leader, &answers).await;
@@ -180,7 +180,7 @@ struct QueryThread {
     thread: JoinHandle<()>,
 }
 
-fn ask_on(cfg: &Config) -> QueryThread {
+fn start_query_thread(cfg: &Config) -> QueryThread {
     let (cfg, stop) = (cfg.clone(), Arc::new(AtomicBool::new(false)));
     let stopped = stop.clone();
     let thread = spawn_blocking(move || {
