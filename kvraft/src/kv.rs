@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_is_the_whole_map() {
+    fn restoring_a_snapshot_replaces_the_whole_map() {
         let mut kv = Kv::default();
         kv.apply(Command::Put { key: "a".into(), value: "1".into() });
         kv.apply(Command::Put { key: "b".into(), value: String::new() });

@@ -6,7 +6,8 @@ use std::collections::BTreeMap;
 use labgob::{DecodeError, Decoder, EncodeError, Tag};
 use serde::{Deserialize, Serialize};
 
-/// The type tag of the map in a snapshot. It names `HashMap`, because existing snapshots do.
+/// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
+/// snapshots contain that tag.
 const VALUES: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 

@@ -140,7 +140,7 @@ mod tests {
         Bytes::from_static(id.as_bytes())
     }
 
-    fn three() -> (Waiting<u8, &'static str>, [Receiver; 3]) {
+    fn three_waiters() -> (Waiting<u8, &'static str>, [Receiver; 3]) {
         let mut waiting = Waiting::new();
         let mut wait = |index, term, id| waiting.wait((index, term), entry(id), Some(index as u8));
         let receivers = [wait(4, 2, "40"), wait(5, 2, "50"), wait(7, 3, "70")];
@@ -154,21 +154,21 @@ mod tests {
 
     #[test]
     fn the_command_at_its_index_is_answered() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(4, &entry("40"), "four");
         assert_eq!(answers(&mut receivers), [Some(Ok("four")), None, None]);
     }
 
     #[test]
     fn another_command_at_the_index_fails_the_caller() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(4, &entry("41"), "not four");
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
     }
 
     #[test]
     fn only_the_submitted_entry_has_a_cached_command() {
-        let (mut waiting, _receivers) = three();
+        let (mut waiting, _receivers) = three_waiters();
         assert_eq!(waiting.command(4, &entry("41")), None);
         assert_eq!(waiting.command(5, &entry("40")), None);
         assert_eq!(waiting.command(4, &entry("40")), Some(4));
@@ -176,42 +176,42 @@ mod tests {
 
     #[test]
     fn an_index_without_a_caller_changes_nothing() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(3, &entry("30"), "three");
         assert_eq!(answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn a_snapshot_that_jumps_over_an_index_ends_the_wait() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.skipped(5);
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), Some(Err(NotLeader)), None]);
     }
 
     #[test]
     fn a_new_term_ends_the_waits_of_older_ones_only() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(3, true);
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), Some(Err(NotLeader)), None]);
     }
 
     #[test]
     fn stepping_down_within_a_term_ends_its_waits() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(3, false);
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 
     #[test]
     fn a_report_about_an_earlier_term_affects_no_caller() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(1, false);
         assert_eq!(answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn reusing_an_index_fails_the_callers_from_there_on() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         let mut replaced = waiting.wait((5, 4), entry("51"), None);
         assert_eq!(answers(&mut receivers), [None, Some(Err(NotLeader)), Some(Err(NotLeader))]);
         waiting.applied(5, &entry("51"), "new five");
@@ -220,7 +220,7 @@ mod tests {
 
     #[test]
     fn a_killed_server_answers_all_callers() {
-        let (mut waiting, mut receivers) = three();
+        let (mut waiting, mut receivers) = three_waiters();
         waiting.closed();
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }

@@ -99,7 +99,7 @@ fn the_configuration_file_may_use_other_encodings() {
 
 /// A data directory is refused while another server uses it, and if it belongs to another cluster.
 #[test]
-fn a_folder_belongs_to_one_server() {
+fn a_data_directory_in_use_or_of_another_cluster_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     let data = folder.path().to_str().expect("UTF-8");
     let arguments = ["--id", "0", "--peers", "127.0.0.1:0", "--data", data];

@@ -59,12 +59,12 @@ fn an_absent_group_cannot_leave_nor_get_a_shard() {
 }
 
 #[test]
-fn a_group_cannot_leave_twice_at_once() {
+fn a_leave_cannot_list_a_group_twice() {
     check_refused(leave(&[1, 1]), Refusal::Absent(1));
 }
 
 #[test]
-fn gid_0_is_no_group() {
+fn gid_0_is_rejected() {
     check_refused(join(&[0]), Refusal::NoGroup);
     check_refused(join(&[0, 3]), Refusal::NoGroup);
     check_refused(leave(&[0]), Refusal::NoGroup);
@@ -124,7 +124,7 @@ fn a_gid_can_be_used_again_and_history_stays_as_it_was() {
 }
 
 #[test]
-fn numbers_have_no_gaps_and_too_large_ones_mean_the_newest() {
+fn numbers_have_no_gaps_and_a_too_large_one_selects_the_newest() {
     let mut ctrler = two_groups();
     ctrler.apply(Command::Move { shard: 0, gid: 1 }).expect("a good move");
     assert_eq!(ctrler.apply(join(&[1])), Err(Refusal::Present(1)));

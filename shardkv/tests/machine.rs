@@ -12,7 +12,7 @@ const A: u64 = 100;
 const B: u64 = 101;
 
 /// Returns two groups at configuration 1, which assigns all shards to A.
-fn two() -> (ShardKv, ShardKv) {
+fn two_groups() -> (ShardKv, ShardKv) {
     let (mut a, mut b) = (ShardKv::new(A), ShardKv::new(B));
     for group in [&mut a, &mut b] {
         group.apply(Command::Reconfigure(config(1, [A; 10])));
@@ -37,14 +37,14 @@ fn install(to: &mut ShardKv, from: &ShardKv, id: HandOver) {
 
 #[test]
 fn the_first_owner_begins_with_an_empty_shard() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     assert_eq!(get(&mut a, KEY).as_deref(), Some(""));
     assert_eq!(get(&mut b, KEY), None);
 }
 
 #[test]
 fn configurations_are_taken_one_by_one_and_once() {
-    let (mut a, _) = two();
+    let (mut a, _) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     let before = a.clone();
     for num in [0, 1, 3] {
@@ -55,7 +55,7 @@ fn configurations_are_taken_one_by_one_and_once() {
 
 #[test]
 fn a_shard_is_served_by_its_old_group_up_to_the_change_and_by_the_new_one_from_its_arrival_on() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
@@ -65,7 +65,7 @@ fn a_shard_is_served_by_its_old_group_up_to_the_change_and_by_the_new_one_from_i
 
 #[test]
 fn shards_arrive_one_by_one() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     reconfigure([&mut a, &mut b], 2, B);
     install(&mut b, &a, id(2));
     assert!(serves(&b, 0) && !serves(&b, 1));
@@ -73,7 +73,7 @@ fn shards_arrive_one_by_one() {
 
 #[test]
 fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     let bytes = a.bytes();
     reconfigure([&mut a, &mut b], 2, B);
@@ -93,7 +93,7 @@ fn a_client_command_exposes_its_client_and_serial_number() {
 
 #[test]
 fn a_repeated_message_changes_nothing() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     reconfigure([&mut a, &mut b], 2, B);
     let contents = pull(&a, id(2)).expect("the source has the shard");
     let late = Command::Install { id: id(2), contents };
@@ -112,7 +112,7 @@ fn a_repeated_message_changes_nothing() {
 
 #[test]
 fn the_next_owner_recognises_a_retry() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
     install(&mut b, &a, id(2));
@@ -122,7 +122,7 @@ fn the_next_owner_recognises_a_retry() {
 
 #[test]
 fn a_request_at_the_wrong_group_is_not_remembered() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
     reconfigure([&mut a, &mut b], 2, B);
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
@@ -133,7 +133,7 @@ fn a_request_at_the_wrong_group_is_not_remembered() {
 
 #[test]
 fn a_shard_without_an_owner_is_kept_but_not_served() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, 0);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
@@ -151,7 +151,7 @@ fn a_shard_without_an_owner_is_kept_but_not_served() {
 
 #[test]
 fn a_shard_given_away_before_it_has_arrived_passes_through() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     for (num, gid) in [(2, B), (3, A), (4, B)] {
         reconfigure([&mut a, &mut b], num, gid);
@@ -166,7 +166,7 @@ fn a_shard_given_away_before_it_has_arrived_passes_through() {
 
 #[test]
 fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
     reconfigure([&mut a, &mut b], 3, 0);
@@ -178,7 +178,7 @@ fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
 
 #[test]
 fn a_snapshot_includes_unfinished_transfers() {
-    let (mut a, mut b) = two();
+    let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
     install(&mut b, &a, id(2));

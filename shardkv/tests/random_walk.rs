@@ -132,7 +132,7 @@ impl Groups {
     /// Assigns all shards to group 1, brings every group up to date, and completes all transfers.
     fn finish(&mut self) {
         self.configs.push(config(self.configs.len() as u64, [1; N_SHARDS]));
-        // Each round completes at least one step, so this many rounds are enough.
+        // Each iteration completes at least one step, so `STEPS` iterations are enough.
         for _ in 0..STEPS {
             for group in 0..GROUPS {
                 self.take_next(group);

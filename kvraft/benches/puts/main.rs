@@ -75,7 +75,8 @@ fn puts(c: &mut Criterion) {
     for clerks in [1, 64, 256, 1024] {
         let mut group = Group::new(clerks);
         bench.bench_function(BenchmarkId::from_parameter(clerks), |b| {
-            // Round up to whole rounds of all clerks, and scale the time back.
+            // Round `count` up to a multiple of the number of clerks, and scale the measured time
+            // down accordingly.
             b.iter_custom(|count| {
                 let rounds = count.div_ceil(clerks as u64);
                 group.put(rounds).mul_f64(count as f64 / (rounds * clerks as u64) as f64)
@@ -87,8 +88,8 @@ fn puts(c: &mut Criterion) {
 /// The number of clerks in the benchmarks that vary the size of the state.
 const CLERKS: u64 = 64;
 
-/// Measures puts on a group of the given size. The group is filled lazily, so that a run that skips
-/// this benchmark neither waits for the filling nor has it in its profile.
+/// Measures puts on a group of the given size. The group is filled lazily, so that filling it costs
+/// no time and does not appear in the profile when this benchmark is skipped.
 fn puts_of(bench: &mut BenchmarkGroup<'_, WallTime>, size: u64, fill: fn(u64, u64) -> Group) {
     let mut filled = None;
     bench.bench_function(BenchmarkId::from_parameter(size), |b| {

@@ -12,7 +12,7 @@ use toml::{Table, Value};
 
 use super::{Usage, settings::expand_tilde};
 
-const FLAG: &str = "--config";
+const CONFIG_FLAG: &str = "--config";
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 /// The command line combined with the configuration file.
@@ -53,7 +53,7 @@ pub(super) fn merge(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
     };
     // Arguments after `--` are not flags.
     let flags = command_line.split(|arg| arg == "--").next().unwrap_or_default();
-    let position = flags.iter().position(|arg| is_flag(FLAG, arg));
+    let position = flags.iter().position(|arg| is_flag(CONFIG_FLAG, arg));
     let path =
         position.and_then(|at| match flags[at].to_str().and_then(|arg| arg.split_once('=')) {
             Some((_, path)) => Some(path.into()),

@@ -52,7 +52,8 @@ impl Request<Command> {
         self.probe()
     }
 
-    /// If this request is large, returns a small probe that only the right server can answer.
+    /// If this request is large, returns a small probe that only the leader of the key's group can
+    /// answer.
     pub fn probe(&self) -> Option<Request<Command>> {
         // Lab 4 assigns keys to shards by their first byte.
         let command = Command::Get { key: self.command.key().chars().take(1).collect() };
@@ -79,7 +80,7 @@ impl<E: Clone> Group<E> {
         let longest =
             ANSWER_TIMEOUT + TIME_PER_MEGABYTE * (request.command.new_bytes() >> 20) as u32;
         // Without the box, every future of a clerk would reserve space for several copies of this
-        // one.
+        // future.
         let answer = Box::pin(ask(self.servers[self.leader].clone()));
         idle_timeout(longest, poll_blocking(answer)).await?.ok()?
     }
@@ -107,8 +108,9 @@ impl KvClerk {
         self.submit_any_size(command).await
     }
 
-    /// Like [`KvClerk::submit_any_size`], but waits for `turn` before it tries any server other
-    /// than the one that answered last. A large command always waits for `turn`.
+    /// Like [`KvClerk::submit_any_size`], but waits for the future `turn`, which keeps pipelined
+    /// commands in order, before it tries any server other than the one that answered last. A large
+    /// command always waits for `turn`.
     pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,

@@ -17,7 +17,7 @@ use tokio::{
 
 use super::Usage;
 
-/// The most concurrent clients, if the limit on open files allows that many.
+/// The maximum number of concurrent clients, if the limit on open files allows that many.
 const CLIENTS_MAX: usize = 10_000;
 
 /// Raises the limit on open files, and returns how many clients may connect. Clients get at most
@@ -43,7 +43,7 @@ pub(super) struct Port {
     party: Party,
     /// Whether clients may connect without TLS even if the server has certificates.
     allows_plaintext: bool,
-    /// The most concurrent clients.
+    /// The maximum number of concurrent clients.
     clients_max: usize,
 }
 

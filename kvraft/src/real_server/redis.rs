@@ -38,8 +38,8 @@ pub trait Store: Send + Sync + 'static {
     fn submit(clerk: &mut Self::Clerk, command: Command) -> impl Future<Output = String> + Send;
 
     /// Like [`Store::submit`], for a command in a pipeline. If [`Store::ASKS_HERE_FIRST`] is set,
-    /// the clerk must wait for `turn` before it tries another server, so that retries keep their
-    /// order.
+    /// the clerk must await the future `turn` before it tries another server, so that retries keep
+    /// their order.
     fn submit_in_turn(
         clerk: &mut Self::Clerk,
         command: Command,

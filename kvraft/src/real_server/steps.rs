@@ -78,7 +78,8 @@ impl Steps {
         let (refuses_writes, mut replied) = (limits.is_some(), 0);
         for step in self.steps.into_iter().skip(usize::from(refuses_writes)) {
             let bytes = reply_bytes(&step, values);
-            // A larger value from an older log can still be read by itself.
+            // An older log may contain a value that exceeds the reply limit. Such a value can still
+            // be read if it is the only one in the reply.
             let is_only_value = replied == 0 && step.values_returned() == 1;
             let answer = if replied + bytes > REPLY_BYTES_MAX && bytes > 0 && !is_only_value {
                 if !refuses_writes && !step.is_read() {
@@ -379,7 +380,7 @@ mod tests {
     }
 
     #[test]
-    fn a_condition_concerns_all_pairs_and_the_old_value_is_returned_either_way() {
+    fn a_set_condition_covers_all_keys_and_the_old_value_is_returned_either_way() {
         let values = &mut Values::default();
         assert_eq!(execute_one(values, set("k", "1", Condition::Present, false)), Frame::Null);
         assert_eq!(execute_one(values, set("k", "1", Condition::New, true)), Frame::Null);

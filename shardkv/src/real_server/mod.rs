@@ -229,7 +229,7 @@ mod tests {
     /// A controller that runs for years must not need ever more memory. The test sends rejected
     /// commands, because accepted ones create configurations that are kept.
     #[tokio::test(start_paused = true)]
-    async fn a_controller_has_a_short_log() {
+    async fn the_controller_compacts_its_log() {
         let (net, persister) = (Network::new(1, Latency::None), Persister::new());
         let end = net.make_end("controller");
         let server = shardctrler::start_server(vec![end.client()], 0, persister.clone());

@@ -59,7 +59,7 @@ type FirstSeen = BTreeMap<(HandOver, bool), Instant>;
 pub struct Transfers {
     server: ShardKvServer,
     first_seen: Arc<Mutex<FirstSeen>>,
-    /// Held while `bring` runs, so that its calls do not overlap.
+    /// A lock that is held while `bring` runs, so that its calls do not overlap.
     bring_lock: Arc<tokio::sync::Mutex<()>>,
 }
 

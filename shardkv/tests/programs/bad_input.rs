@@ -8,7 +8,7 @@ use crate::harness::{Group, Server, certificates, host, kvctl, kvctl_output, tls
 
 /// `kvctl` explains a missing address, an invalid one, and one where no server listens.
 #[test]
-fn a_missing_address_is_named() {
+fn kvctl_explains_a_missing_invalid_or_dead_address() {
     let dead_address = &*format!("{}:1", host());
     for (arguments, code, message) in [
         (&["get", "k"][..], 2, "--servers"),
@@ -35,7 +35,7 @@ fn a_missing_address_is_named() {
 /// If an address belongs to the wrong kind of server, `kvctl` says so at once. Its timeout here is
 /// longer than a test may take.
 #[test]
-fn the_reason_for_no_answer_is_named() {
+fn kvctl_explains_why_a_server_does_not_answer() {
     let host = host();
     let [ours, theirs] = certificates(&host);
     let (ours, theirs) = (tls_folder(&ours, &host), tls_folder(&theirs, &host));
@@ -97,7 +97,7 @@ fn invalid_redis_input_is_rejected() {
 
 /// A full store rejects writes, is reported as full, and keeps its data across a restart.
 #[test]
-fn a_store_that_is_full_says_so_and_can_be_read() {
+fn a_full_store_rejects_writes_but_can_be_read() {
     let mut group = Group::start("kvserver", &host(), 7000, &["--store-bytes-max", "20000"]);
     let client = redis::Client::open(format!("redis://{}", group.redis(0))).expect("an address");
     let mut connection = client.get_connection().expect("the client connects");
@@ -105,8 +105,8 @@ fn a_store_that_is_full_says_so_and_can_be_read() {
     let refused = (0..100)
         .find_map(|key| connection.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
     let (count, error) = refused.expect("a store of 20 kB has no room for 100");
-    // 19 values fit. A follower learns of a write slightly after the client, and may let one more
-    // pass.
+    // 19 values fit. A follower learns of a write slightly after the client, so it may accept one
+    // more write.
     assert!(count >= 19 && error.to_string().contains("OOM"), "{count}: {error}");
     assert!(group.wait_until_healthy().contains("full"));
     group.servers.iter_mut().for_each(Server::kill);

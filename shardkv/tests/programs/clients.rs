@@ -215,7 +215,7 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize
 /// Each client is connected to one follower. When the leader is killed, no write may be lost or
 /// duplicated.
 #[test]
-fn programs_at_one_server_do_not_notice_that_the_leader_dies() {
+fn clients_of_one_server_lose_no_write_when_the_leader_is_killed() {
     let mut group = Group::with_default_timeout("kvserver", &host(), 7000, &[]);
     let leader = group.kill_leader();
     group.restart(leader);
@@ -237,7 +237,7 @@ fn programs_at_one_server_do_not_notice_that_the_leader_dies() {
 /// The servers redirect instead of forwarding. Cluster-aware clients must find the next leader
 /// without losing a write.
 #[test]
-fn programs_that_know_the_cluster_find_the_next_leader() {
+fn cluster_aware_clients_find_the_next_leader() {
     let mut group =
         Group::with_default_timeout("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
     let addresses: Vec<String> = (0..3).map(|id| group.redis(id)).collect();

@@ -24,7 +24,7 @@ fn status(target: &[&str]) -> (String, String, Option<i32>) {
 /// `kvctl status` must fail if a server is down, and also if its replacement cannot reach its
 /// peers.
 #[test]
-fn a_server_that_is_dead_or_stays_behind_is_a_failure() {
+fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     let addresses = group.addresses();
     let target = ["--servers", &*addresses];
@@ -115,7 +115,7 @@ fn metrics_tell_how_full_a_store_is() {
 /// A certificate works for a host that is written as an IPv6 address in brackets, and both
 /// certificates have readable subject names.
 #[test]
-fn certificates_fit_addresses_and_have_names() {
+fn certificates_support_ipv6_addresses_and_have_subject_names() {
     let [folder, _] = certificates("[::1]");
     let own = tls_folder(&folder, "[::1]");
     for (file, name) in [("ca.pem", "the labs' cluster"), ("cert.pem", "::1")] {

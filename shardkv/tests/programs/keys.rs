@@ -32,7 +32,7 @@ fn data_survives_a_leader_change_and_a_restart() {
 /// On every server, commands behave as in Redis, accept arbitrary bytes, and keep their order in a
 /// pipeline.
 #[test]
-fn redis_clients_get_what_they_expect() {
+fn every_server_handles_binary_data_and_pipelines_like_redis() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
     for id in 0..3 {
         let mut client = connect(&group.redis(id));

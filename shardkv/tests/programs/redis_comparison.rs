@@ -10,7 +10,8 @@ use std::{
 
 use crate::harness::{Group, host};
 
-/// Sequences of commands, each sent on its own connection. A protocol error always comes last.
+/// Sequences of commands, each sent on its own connection. A command that causes a protocol error
+/// is always the last of its sequence.
 const CONVERSATIONS: &str = include_str!("redis_comparison.txt");
 
 /// A Redis server process, which is killed when this value is dropped.

@@ -15,7 +15,7 @@ fn copy(from: &Path, to: &Path) {
 
 /// The directory is first emptied, and then replaced by a copy that is valid but out of date.
 #[test]
-fn a_server_with_another_disk_catches_up() {
+fn a_server_with_an_empty_or_outdated_disk_catches_up() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
     let addresses = group.addresses();
     let put = |key: &str| kvctl_output(&["--servers", &addresses, "put", key, "value"]);

@@ -74,8 +74,8 @@ impl Lab4 {
     }
 }
 
-/// `kvctl join` rejects an invalid address, another group's, and one where no server listens. It
-/// waits for a group that is still starting.
+/// `kvctl join` rejects an invalid address, the address of another group, and an address where no
+/// server listens. It waits for a group that is still starting.
 #[test]
 fn only_a_group_that_answers_gets_shards() {
     let lab = Lab4::start();
@@ -138,7 +138,8 @@ fn shards_that_only_a_lost_group_had_start_empty() {
     lab.put_all_keys();
     let second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
     lab.ask(&["join", "2", &second.addresses()]);
-    // The status lists no transfers before they start either, so first wait for group 2 to serve.
+    // `kvctl status` also lists no transfers before they have started, so first wait until group 2
+    // serves its shards.
     lab.assert_all_keys();
     wait_until("group 1 has deleted its copies", || !lab.status().contains("shard "));
     drop(second);

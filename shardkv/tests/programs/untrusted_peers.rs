@@ -56,7 +56,7 @@ fn a_server_of_another_release_is_refused() {
 
 /// Idle and misbehaving clients must not use up the file descriptors that the storage needs.
 #[test]
-fn idle_clients_leave_files_for_the_storage() {
+fn idle_clients_cannot_use_up_the_file_descriptors() {
     let (host, folder) = (host(), tempfile::tempdir().expect("a folder"));
     let (address, redis) = (format!("{host}:7000"), format!("{host}:8000"));
     let kvserver = program("kvserver").get_program().to_owned();

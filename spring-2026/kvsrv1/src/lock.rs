@@ -16,7 +16,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 ///
 /// The lock is a key whose value is the ID of its holder. Of all clients that see the lock free at
 /// the same version, only one can write its ID. A client that gets [`Maybe`](crate::Error::Maybe)
-/// reads the key to find out whether it was the one.
+/// reads the key to find out whether its own write succeeded.
 pub struct Lock {
     name: String,
     id: String,
@@ -50,7 +50,8 @@ impl Lock {
         if let Ok((holder, version)) = clerk.get(&self.name).await
             && holder == self.id
         {
-            // Only the holder writes to a held lock, so even `Maybe` means that this took effect.
+            // Only the holder writes to a held lock, so even `Maybe` means that this Put took
+            // effect.
             clerk.put(&self.name, FREE, version).await.ok();
         }
     }

@@ -38,7 +38,8 @@ impl Clerk {
         loop {
             if let Some(group) = self.groups.owner(&self.config, key_to_shard(key)) {
                 match group.try_submit(request).await {
-                    // A silent group may have left for good, so that also calls for a new query.
+                    // A group that does not answer may have left for good, so query the
+                    // configuration again in that case too.
                     Some(Output::WrongGroup) | None => sleep(RETRY_PAUSE).await,
                     Some(output) => return output,
                 }
@@ -56,8 +57,8 @@ impl KvClerk for Clerk {
         }
     }
 
-    /// An unanswered attempt at the shard's previous group counts too, because its effect has moved
-    /// with the shard.
+    /// An unanswered attempt at the shard's previous group can also lead to `Maybe`, because its
+    /// effect has moved with the shard.
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let mut request =
             Request::new(Command::Put { key: key.into(), value: value.into(), version });

@@ -24,7 +24,7 @@ struct Record {
     next: Option<ShardConfig>,
 }
 
-/// Another controller has completed the change that this one was working on.
+/// Another controller has completed the change that this controller was working on.
 struct Superseded;
 
 /// A controller. It is a client with no state of its own, so any controller can replace any other.
@@ -65,8 +65,8 @@ impl ShardCtrler {
         if record.next.is_none() && record.current.num + 1 == new.num {
             self.try_write(&Record { next: Some(new), ..record }, version).await;
         }
-        // The result of that Put may be `Maybe`, but we need not know who has won. We complete the
-        // change that is in the record now, whoever has proposed it.
+        // The result of that Put may be `Maybe`, but we need not know whose proposal was stored. We
+        // complete the change that is in the record now, whoever has proposed it.
         self.init_controller().await;
     }
 
@@ -78,7 +78,7 @@ impl ShardCtrler {
                 return;
             }
         }
-        // If the version has changed, another controller has already done this.
+        // If the version has changed, another controller has already completed the change.
         self.try_write(&Record { current: next, next: None }, version).await;
     }
 
@@ -102,8 +102,9 @@ impl ShardCtrler {
 
     /// Retries a command until the shard's group in `config` has executed it.
     ///
-    /// A silent group may be down for a while, or it may have left for good because another
-    /// controller has completed the change. In the second case, the record has a new version.
+    /// A group that does not answer may be down for a while, or it may have left for good because
+    /// another controller has completed the change. In the second case, the record has a new
+    /// version.
     async fn send(
         &mut self,
         config: &ShardConfig,

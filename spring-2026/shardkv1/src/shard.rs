@@ -66,8 +66,8 @@ impl Shard {
         }
     }
 
-    /// Discards the keys that were frozen for this move. The number stays, so that late steps can
-    /// still be recognised.
+    /// Discards the keys that were frozen for this move. The configuration number is kept, so that
+    /// late steps can still be recognised.
     pub(crate) fn delete(&mut self, num: ConfigNum) {
         if num == self.num {
             self.state = State::Absent;

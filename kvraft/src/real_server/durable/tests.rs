@@ -122,7 +122,7 @@ fn entries_applied_during_a_snapshot_trigger_another() {
 
 /// If the log's limit is larger than the store's, the log must still be compacted.
 #[test]
-fn a_small_store_has_a_short_log() {
+fn the_log_is_compacted_when_the_store_limit_is_small() {
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
@@ -265,7 +265,7 @@ impl StateMachine for UncopyableCounter {
 
 /// A state machine that cannot be copied must still take snapshots and install them.
 #[tokio::test]
-async fn a_machine_without_copies_has_snapshots() {
+async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
     let folder = tempfile::tempdir().expect("a folder");
     let persister = Persister::open(folder.path(), "me").expect("a new folder");
     let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
@@ -333,7 +333,7 @@ async fn a_replaced_attempt_does_not_cause_a_second_entry() {
 
 /// A retry of the client's latest call is recognised even while an older call is pending.
 #[tokio::test]
-async fn the_next_call_can_be_repeated_too() {
+async fn a_retry_is_recognised_while_an_older_call_is_pending() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
     let next = Request { serial: 2, ..append() };

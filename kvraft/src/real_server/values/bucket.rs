@@ -46,7 +46,8 @@ fn two_byte_chars(text: &str) -> usize {
     text.bytes().filter(|byte| matches!(byte, 0xC2 | 0xC3)).count()
 }
 
-/// Describes an inline pair: the upper half of its key's hash, and the two lengths.
+/// Describes an inline pair: the upper half of its key's hash, and the lengths of its key and
+/// value.
 #[derive(Clone, Copy, Debug)]
 struct Pair {
     hash: u32,
@@ -82,7 +83,8 @@ impl Bucket {
         )
     }
 
-    /// Appends to a value if it is stored separately, and returns whether it is.
+    /// Appends to a value if it is stored separately, and returns `false` without appending if it
+    /// is not.
     pub(super) fn append_to_long(&mut self, key: &str, more: &str) -> bool {
         let value = self.long.get_mut(key);
         value.map(|value| Arc::make_mut(value).append(more)).is_some()

@@ -19,10 +19,11 @@ use bucket::Bucket;
 
 /// The number of buckets. With a million keys, each bucket holds about 61.
 pub(crate) const BUCKETS: u64 = 1 << 14;
-/// The most bytes that a snapshot needs for the two lengths of a pair.
+/// The maximum number of bytes that the lengths of one key and its value take in a snapshot.
 const PAIR_BYTES: usize = 10;
 
-/// The type tag of the map in a snapshot. It names `HashMap`, because existing snapshots do.
+/// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
+/// snapshots contain that tag.
 const VALUES: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 

@@ -123,7 +123,8 @@ async fn leave(
     Ok(config)
 }
 
-/// Returns whether a group has servers but none has a valid address, so that it can never have run.
+/// Returns whether a group has servers but none has a valid address. Such a group can never have
+/// run.
 fn has_only_invalid_addresses(servers: &[String]) -> bool {
     !servers.is_empty() && servers.iter().all(|server| real_server::address(server).is_err())
 }
@@ -158,7 +159,7 @@ mod tests {
 
     /// A typo in one address must not make `kvctl` abandon a group and its data.
     #[test]
-    fn one_valid_address_is_enough() {
+    fn a_group_with_one_valid_address_is_not_considered_invalid() {
         let has_only_invalid_addresses = |servers: &[&str]| {
             has_only_invalid_addresses(&servers.iter().map(ToString::to_string).collect::<Vec<_>>())
         };

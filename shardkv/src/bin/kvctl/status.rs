@@ -68,7 +68,7 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
         if !watch {
             let mut servers = lines.iter().flat_map(|line| &line.status);
             if !servers.clone().any(|server| server.role == "leader") {
-                // A server that lacks data may be the reason.
+                // There may be no leader because a server lacks data.
                 if let Some(problem) = servers.find_map(data_loss_problem) {
                     anyhow::bail!(problem);
                 }
@@ -126,7 +126,7 @@ async fn collect_status(
     Ok((lines, waiting))
 }
 
-/// Describes the problem of a server that has lost data, if it has.
+/// Returns a description of the problem if the server has lost data.
 fn data_loss_problem(server: &Status) -> Option<String> {
     let problem = match &*server.role {
         "waiting" | "learner" => "lacks data, and will not vote until it has caught up",

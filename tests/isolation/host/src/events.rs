@@ -1,4 +1,5 @@
-//! The events of the code under test, for the run's checks and its trace.
+//! Forwards the `tracing` events of the code under test to the test process, which checks and
+//! records them.
 
 use std::{
     fmt, mem,

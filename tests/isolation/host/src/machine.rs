@@ -1,5 +1,5 @@
-//! Replaces the machine for the code under test: the clock, and the call by which a runtime goes to
-//! sleep.
+//! Replaces two system services for the code under test: the clock, and the call by which a runtime
+//! goes to sleep.
 //!
 //! Both are C library functions, which a program overrides by defining them itself. The run's
 //! randomness is supplied in the same way (crate `simulator`, `entropy`).
@@ -28,7 +28,7 @@ pub(crate) fn set_clock(now: u64) {
     NOW.store(now, Ordering::Relaxed);
 }
 
-/// Overrides `clock_gettime(2)`. Every clock advances only when the run says so.
+/// Overrides `clock_gettime(2)`. Every clock advances only when the test process sends a new time.
 ///
 /// # Safety
 /// `time` must be valid for writes.
@@ -50,7 +50,8 @@ pub unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::
 /// There are no requirements, because the pointer argument is not used.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn epoll_wait(_: c_int, _: *mut c_void, _: c_int, timeout: c_int) -> c_int {
-    // A busy runtime polls now and then with a timeout of zero, which does not end the turn.
+    // A busy runtime polls now and then with a timeout of zero, which does not mean that it is
+    // idle.
     if timeout != 0 {
         outside::end_idle_turn(u32::try_from(timeout).ok());
     }

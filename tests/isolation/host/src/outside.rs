@@ -1,4 +1,5 @@
-//! The pipe to the run, which is this process's only connection to the outside.
+//! The pipe to the run (the test process). The pipe is this process's only connection to the
+//! outside.
 
 use std::{
     collections::BTreeMap,
@@ -32,15 +33,15 @@ static STATE: Mutex<State> = Mutex::new(State {
 
 struct State {
     line: Option<Connection<File, File>>,
-    /// The actions requested in this turn.
+    /// The actions that have been queued since the last message to the test process.
     actions: Vec<Action>,
-    /// The encoded trace events among those actions.
+    /// The encoded data of the trace events in `actions`.
     events: Vec<u8>,
-    /// The order that arrived while all tasks were waiting.
+    /// The message from the test process that arrived while all tasks were waiting.
     order: Option<Order>,
-    /// The waker of the task that executes orders.
+    /// The waker of the task that handles messages from the test process.
     waker: Option<Waker>,
-    /// The names of the servers that the ends are bound to.
+    /// The names of the servers that the endpoints are connected to.
     ends: Vec<Option<String>>,
     /// Calls that wait for an answer.
     calls: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
@@ -79,12 +80,12 @@ pub(crate) fn emit(site: u32, fields: &Fields) {
     events::write(&mut state.events, site, fields);
 }
 
-/// Waits for the first order.
+/// Waits for the first message from the test process.
 pub(crate) fn first_order() -> Order {
     receive(&mut state())
 }
 
-/// Ends the turn, and waits for the next one.
+/// Sends the queued actions to the test process, and blocks until its next message arrives.
 pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
     serve::report_changes();
     let mut state = state();
@@ -113,8 +114,8 @@ fn receive(state: &mut State) -> Order {
     }
 }
 
-/// Ends the turn because all tasks are waiting. `timer` is the time until the next timer, in
-/// milliseconds.
+/// Returns control to the test process because all tasks are waiting. `timer` is the time until the
+/// next timer, in milliseconds.
 pub(crate) fn end_idle_turn(timer: Option<u32>) {
     let order = end_turn_and_wait(timer.map_or(Wake::Never, Wake::After));
     let waker = {
@@ -125,7 +126,7 @@ pub(crate) fn end_idle_turn(timer: Option<u32>) {
     waker.into_iter().for_each(Waker::wake);
 }
 
-/// Polls for the order that arrived while all tasks were waiting.
+/// Polls for the test process's message that arrived while all tasks were waiting.
 pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
     let mut state = state();
     match state.order.take() {
@@ -146,14 +147,14 @@ pub(crate) fn complete_call(call: u64, reply: Option<Vec<u8>>) {
     }
 }
 
-/// Returns the initial ends, which the run has created.
+/// Returns the initial endpoints, which the test process has created.
 pub(crate) fn first_ends(names: Vec<Option<String>>) -> Vec<End> {
     let numbers = 0..names.len() as u64;
     state().ends = names;
     numbers.map(|number| End::carried(Arc::new(Pipe), number)).collect()
 }
 
-/// Creates an end to the server with this name.
+/// Creates an endpoint for the server with this name.
 pub(crate) fn make_end(server: &str) -> End {
     let mut state = state();
     state.ends.push(Some(server.to_owned()));
@@ -161,7 +162,7 @@ pub(crate) fn make_end(server: &str) -> End {
     End::carried(Arc::new(Pipe), state.ends.len() as u64 - 1)
 }
 
-/// Carries calls to the run, which makes them on its network.
+/// Forwards RPCs to the test process, which sends them over its simulated network.
 struct Pipe;
 
 impl Carrier for Pipe {

@@ -25,8 +25,8 @@ const ALLOWED: [libc::c_long; 24] = [
     libc::SYS_sched_yield,
     libc::SYS_getpid,
     libc::SYS_gettid,
-    // A server that puts its thread to sleep blocks the run, as it would in a shared process. The
-    // run detects this.
+    // A server that puts its thread to sleep blocks the test, as it would in a shared process. The
+    // test detects this.
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
     // These are needed to exit, and for the standard library to report a stack overflow.
@@ -56,9 +56,9 @@ pub(crate) fn seal() -> io::Result<()> {
     limit(libc::RLIMIT_DATA, MEMORY_MAX)?;
     // SAFETY: the calls take only integer arguments.
     unsafe {
-        // Kill this process if the run dies.
+        // Kill this process if the test process dies.
         libc::prctl(libc::PR_SET_PDEATHSIG, libc::SIGKILL, 0, 0, 0);
-        // Prevent other processes of this user from inspecting this one.
+        // Prevent other processes of this user from inspecting this process.
         libc::prctl(libc::PR_SET_DUMPABLE, 0, 0, 0, 0);
     }
     let rules: BTreeMap<i64, _> = ALLOWED.into_iter().map(|call| (call, Vec::new())).collect();

@@ -1,4 +1,4 @@
-//! Runs a server or a clerk in its process, from the first order to the last.
+//! Runs a server or a clerk in its process, and handles the messages from the test process.
 
 use std::{
     future::poll_fn,
@@ -25,18 +25,18 @@ use crate::{events::Listener, outside, seal};
 pub struct StartArgs {
     /// Encoded lab-specific arguments.
     pub lab: Bytes,
-    /// Ends to the servers of the same group; none for a clerk.
+    /// The endpoints of the servers in the same group. Empty for a clerk.
     pub peers: Vec<RaftEnd>,
     /// The ID of this server.
     pub me: ServerId,
-    /// Its storage.
+    /// The server's storage.
     pub persister: Persister,
-    /// Its other initial ends.
+    /// The initial endpoints that are not in `peers`.
     pub ends: Vec<End>,
 }
 
 impl StartArgs {
-    /// Makes an end to the server of this name.
+    /// Creates an endpoint for the server with this name.
     pub fn make_end(server: &str) -> End {
         outside::make_end(server)
     }
@@ -58,7 +58,7 @@ pub trait Clerk: Send + 'static {
     fn operate(&mut self, operation: Bytes) -> impl Future<Output = Bytes> + Send;
 }
 
-/// How a lab's server and its clerk are made.
+/// The functions that create a lab's server and its clerk.
 pub struct Start<C> {
     /// Starts a server, as the labs' `Make` does.
     pub server: fn(StartArgs) -> Server,
@@ -66,7 +66,7 @@ pub struct Start<C> {
     pub clerk: fn(StartArgs) -> C,
 }
 
-/// The parts of the server that are checked for changes after every turn.
+/// The parts of the server that are checked for changes before each message to the test process.
 struct Watched {
     applied: Option<ApplyReceiver>,
     /// The apply channel's change count when it was last reported.
@@ -87,8 +87,8 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     simulator::entropy::seed_this_thread(seed);
     let runtime = outside::open(from, to).and_then(|()| {
         let first = outside::first_order();
-        // Build the runtime after the first order, so that its clock starts at the run's current
-        // time.
+        // Build the runtime after the first message has arrived, so that its clock starts at the
+        // test's current time.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         seal::seal()?;
         Ok((runtime, first))
@@ -98,8 +98,8 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
             Some(Event::Begin(place)) => {
                 let serve = AssertUnwindSafe(|| runtime.block_on(run_role(start, *place)));
                 catch_unwind(serve).unwrap_or_else(|_| {
-                    // A call of the lab's interface has panicked. End the turn to report that to
-                    // the run.
+                    // A call of the lab's interface has panicked. Send the queued panic report to
+                    // the test process.
                     outside::end_turn_and_wait(Wake::Never);
                     ExitCode::FAILURE
                 })
@@ -155,7 +155,7 @@ fn start_args(place: Assignment) -> StartArgs {
     }
 }
 
-/// Reports a panic in any task to the run, which decides what it means.
+/// Reports a panic in any task to the test process, which decides how it affects the test.
 fn report_panic(info: &PanicHookInfo<'_>) {
     let mut message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
     // Recognise the messages of the standard library and tokio for a failed thread spawn.
@@ -177,8 +177,8 @@ async fn serve(server: Server) -> ! {
     *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) =
         Some(Watched { applied, turns: 0, state });
     let services = Arc::new(services);
-    // Ask for another turn at once, as after any call of the interface, because the server's tasks
-    // have not run yet.
+    // Ask to be woken again at once, as after any call of the lab's interface, because the server's
+    // tasks have not run yet.
     let mut order = outside::end_turn_and_wait(Wake::After(0));
     loop {
         let has_news = order.events.len() > 1;
@@ -191,8 +191,8 @@ async fn serve(server: Server) -> ! {
     }
 }
 
-/// Handles one event of an order. Returns `Some` if it was a call of the interface, which must
-/// return before any task runs.
+/// Handles one event from the test process. Returns `Some` if it was a call of the lab's interface,
+/// which must return before any task runs.
 fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
     match event {
         Event::Request { id, service, request } => {
@@ -249,8 +249,8 @@ fn to_message(status: raft::Status) -> Status {
     }
 }
 
-/// Removes the messages that the run's service has taken from the apply channel, unless the offer
-/// has changed since.
+/// Removes the messages that the service in the test process has received from the apply channel,
+/// unless the channel's contents have changed since they were reported.
 fn taken(turn: u64) {
     let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(applied) = watched.as_ref().and_then(|watched| watched.applied.as_ref())
@@ -260,7 +260,7 @@ fn taken(turn: u64) {
     }
 }
 
-/// Reports this turn's changes to the server's state and to its apply channel.
+/// Reports how the server's state and its apply channel have changed since the last report.
 pub(crate) fn report_changes() {
     let mut watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     let Some(Watched { applied, turns, state }) = watched.as_mut() else { return };

@@ -13,7 +13,7 @@ fn main() -> ExitCode {
 
 fn server(start_args: StartArgs) -> Server {
     let raft_state_bytes_max: Option<usize> =
-        labgob::decode(&start_args.lab).expect("the run says it");
+        labgob::decode(&start_args.lab).expect("the test process sent valid data");
     let server = KvServer::start(
         start_args.peers,
         start_args.me,
@@ -28,7 +28,7 @@ struct HostedClerk(KvClerk);
 impl Clerk for HostedClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
         let mut value = String::new();
-        match labgob::decode(&operation).expect("the run says it") {
+        match labgob::decode(&operation).expect("the test process sent valid data") {
             KvOperation::Get(key) => value = self.0.get(&key).await,
             KvOperation::Put(key, value) => self.0.put(&key, &value).await,
             KvOperation::Append(key, value) => self.0.append(&key, &value).await,

@@ -1,13 +1,13 @@
 //! The encoding of the trace events of the code under test, as consecutive rows of fields. Nearly
-//! every turn has some, so they use a custom format that both sides can handle without allocating
-//! for each value.
+//! every message from a server's process contains some events, so they use a custom format that
+//! both sides can handle without allocating for each value.
 //!
 //! An event consists of the number of its [`Site`](crate::Site), the length of the rest, and its
 //! fields. A field consists of its number, the kind of its value, and the value.
 
 /// The value of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[expect(missing_docs, reason = "their names say it")]
+#[expect(missing_docs, reason = "the names are self-explanatory")]
 pub enum Value<'a> {
     Number(u64),
     Signed(i64),
@@ -123,7 +123,7 @@ mod tests {
         for end in 0..events.len() {
             let mut rest = &events[..end];
             while let Some((_, row)) = read(&mut rest) {
-                assert_eq!(fields(row).count(), 2, "an event is whole or none");
+                assert_eq!(fields(row).count(), 2, "a partial event must not be returned");
             }
         }
         let mut nonsense = &[0xff; 40][..];

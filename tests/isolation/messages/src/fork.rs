@@ -1,10 +1,10 @@
 //! Starts many processes of one program cheaply.
 //!
-//! A program's startup before `main` takes longer than many turns, especially on a virtual machine.
-//! A run therefore starts the program once, as a [`ForkServer`] that forks whenever a server or a
-//! clerk starts. The fork server never runs code under test, so the forked processes share no
-//! state. They also have their code and memory at the same addresses, which helps the CPU's branch
-//! prediction.
+//! A program's startup before `main` takes longer than handling many messages, especially on a
+//! virtual machine. A run therefore starts the program once, as a [`ForkServer`] that forks
+//! whenever a server or a clerk starts. The fork server never runs code under test, so the forked
+//! processes share no state. They also have their code and memory at the same addresses, which
+//! helps the CPU's branch prediction.
 
 use std::{
     fs::File,
@@ -38,7 +38,7 @@ pub struct Forked {
 /// The initial resources of a forked process.
 #[derive(Debug)]
 pub struct Setup {
-    /// The seed of all its randomness.
+    /// The seed of all random numbers in the process.
     pub seed: u64,
     /// The pipe from the run.
     pub from: File,

@@ -1,4 +1,5 @@
-//! The protocol between a run and its servers when each server has its own process.
+//! The protocol between a run (the process that executes a test) and its servers when each server
+//! has its own process.
 //!
 //! They take turns. The run sends the time and new events ([`Order`]). The process does all the
 //! work that is ready at that time, and replies with the actions that it wants performed, in order,

@@ -1,4 +1,4 @@
-//! One side's end of the pipe.
+//! One side of the connection between the test process and a server's process.
 
 use std::io::{self, BufReader, ErrorKind, Read, Write};
 
@@ -21,15 +21,15 @@ pub struct Connection<R, W> {
 }
 
 impl<R: Read, W: Write> Connection<R, W> {
-    /// Creates a line that reads from `from` and writes to `to`.
+    /// Creates a connection that reads from `from` and writes to `to`.
     pub fn new(from: R, to: W) -> Self {
         Connection { from: BufReader::with_capacity(BUFFER_BYTES, from), to, out: Vec::new() }
     }
 
-    /// Sends a message, in one piece.
+    /// Sends a message and its length prefix together.
     ///
     /// # Errors
-    /// If the other side is gone, or the message too large.
+    /// If the other side is gone, or the message is too large.
     pub fn send(&mut self, message: &impl Serialize) -> io::Result<()> {
         self.out.clear();
         self.out.extend([0; LENGTH_BYTES]);
@@ -73,8 +73,8 @@ mod tests {
     fn messages_survive_a_round_trip() {
         let mut wire = Vec::new();
         let mut line = Connection::new(io::empty(), &mut wire);
-        line.send(&"first").expect("a vector takes all");
-        line.send(&vec![7_u64; 100_000]).expect("a vector takes all");
+        line.send(&"first").expect("writing to a vector cannot fail");
+        line.send(&vec![7_u64; 100_000]).expect("writing to a vector cannot fail");
         let mut line = Connection::new(&wire[..], io::sink());
         assert_eq!(line.receive::<String>().expect("it is there"), "first");
         assert_eq!(line.receive::<Vec<u64>>().expect("it is there").len(), 100_000);

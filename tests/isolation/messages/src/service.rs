@@ -29,14 +29,14 @@ pub enum CtrlerOperation {
     Move(u64, u64),
 }
 
-/// A configuration, `None` if the solution's method returns none, or the reason why a change was
-/// refused.
+/// The result of a controller operation. `Ok(None)` means that the solution's method returns no
+/// configuration, and `Err` holds the reason why a change was refused.
 pub type CtrlerOutput = Result<Option<Configuration>, String>;
 
 /// `Config` of the crate `shardctrler`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Configuration {
-    /// Its number.
+    /// The configuration's number.
     pub num: u64,
     /// The owner of each shard.
     pub shards: Vec<u64>,
@@ -44,12 +44,12 @@ pub struct Configuration {
     pub groups: BTreeMap<u64, Vec<String>>,
 }
 
-/// The arguments of a Lab 4B server besides its ends. The ends that do not lead to its group lead
-/// to the controller.
+/// The arguments of a Lab 4B server other than its endpoints. Those endpoints lead first to its own
+/// group, and then to the controller.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShardKvArgs {
-    /// `maxraftstate`.
+    /// The labs' `maxraftstate`: the size of Raft's state at which to take a snapshot.
     pub raft_state_bytes_max: Option<u64>,
-    /// Its group.
+    /// The ID of the server's group.
     pub gid: u64,
 }

@@ -1,15 +1,18 @@
-//! The messages that a run and its processes exchange.
+//! The messages that a run (the test process) exchanges with the processes of its servers and
+//! clerks.
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// The message by which the run starts a process's turn.
+/// A message from the run to a process. It starts a turn, in which the process does all the work
+/// that is ready.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Order {
     /// The run's clock, in nanoseconds. If there are no events, this is the time at which the
     /// process asked to be woken.
     pub now: u64,
-    /// The events since the last turn, in order. A call that is answered at once comes last.
+    /// The events since the run's previous message to this process, in order. If one of them is a
+    /// synchronous call, such as `Start` or `GetState`, it is the last.
     pub events: Vec<Event>,
 }
 
@@ -35,16 +38,16 @@ pub enum Event {
         /// The reply as its sender encoded it, or `None` if the call failed.
         reply: Option<Bytes>,
     },
-    /// All that was offered on the apply channel has been taken.
+    /// The service has received all messages that the server offered on the apply channel.
     Taken {
-        /// The number of that [`Action::Offer`].
+        /// The change count of the [`Action::Offer`] that contained those messages.
         turn: u64,
     },
-    /// `Start`. Answered at once by [`Action::Started`].
+    /// Calls Raft's `Start` with this command. Answered at once by [`Action::Started`].
     Start(#[serde(with = "labgob::lent")] Bytes),
-    /// `GetState`. Answered at once by [`Action::State`].
+    /// Calls Raft's `GetState`. Answered at once by [`Action::State`].
     GetState,
-    /// `Snapshot`.
+    /// Calls Raft's `Snapshot`.
     Snapshot {
         /// The last index that the snapshot covers.
         index: u64,
@@ -52,7 +55,7 @@ pub enum Event {
         #[serde(with = "labgob::lent")]
         snapshot: Bytes,
     },
-    /// `CondInstallSnapshot`. Answered at once by [`Action::MayInstall`].
+    /// Calls Raft's `CondInstallSnapshot`. Answered at once by [`Action::MayInstall`].
     MayInstall {
         /// The term of the snapshot's last entry.
         term: u64,
@@ -78,9 +81,10 @@ pub enum Event {
 pub struct Assignment {
     /// Whether to send all trace events, or only those that the checks need.
     pub is_traced: bool,
-    /// The names of the servers that its first ends are bound to. Ends are numbered from 0.
+    /// The names of the servers that the process's initial endpoints are connected to. Endpoints
+    /// are numbered from 0.
     pub ends: Vec<Option<String>>,
-    /// A server or a client.
+    /// Whether the process hosts a server or a clerk.
     pub role: Role,
     /// Lab-specific arguments, encoded as a type from [`service`](crate::service).
     pub lab: Bytes,
@@ -89,26 +93,26 @@ pub struct Assignment {
 /// What a process hosts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Role {
-    /// A clerk, which gets all of the process's ends.
+    /// A clerk, which gets all of the process's endpoints.
     Clerk,
     /// A server, with the storage that its previous incarnation left.
     Server {
-        /// Its ID.
+        /// The server's ID.
         me: u64,
-        /// How many of the ends lead to the servers of its own group.
+        /// How many of the endpoints lead to the servers of its own group.
         peers: u64,
-        /// The part of the Raft state that is saved whole.
+        /// The part of the Raft state that each save replaces, unlike the log records.
         head: Bytes,
-        /// Number of the first record.
+        /// The number of the first stored log record.
         first: u64,
-        /// The records.
+        /// The stored log records.
         records: Vec<Bytes>,
         /// The snapshot.
         snapshot: Bytes,
     },
 }
 
-/// The message by which a process ends its turn.
+/// A process's reply to an [`Order`]. After sending it, the process blocks until the next order.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
     /// The actions for the run to perform, in order.
@@ -116,18 +120,18 @@ pub struct Turn {
     /// The trace events among those actions, in the format of [`events`](crate::events).
     #[serde(with = "labgob::lent")]
     pub events: Bytes,
-    /// When it must have its next turn.
+    /// When the process must be woken next.
     pub wake: Wake,
 }
 
-/// When a process must have its next turn, if nothing happens before.
+/// When a process must be woken next, if no event arrives earlier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Wake {
     /// At the time that it requested earlier.
     #[default]
     AsBefore,
-    /// After this many milliseconds. Zero means that a call interrupted it and it has more work to
-    /// do.
+    /// After this many milliseconds. Zero means that a synchronous call interrupted the process, so
+    /// it has more work to do.
     After(u32),
     /// Never.
     Never,
@@ -140,7 +144,7 @@ pub enum Action {
     Call {
         /// The call's sequence number.
         id: u64,
-        /// The number of the end to send it through.
+        /// The number of the endpoint to send the request through.
         end: u64,
         /// `Service.method`.
         method: String,
@@ -148,11 +152,12 @@ pub enum Action {
         #[serde(with = "labgob::lent")]
         request: Bytes,
     },
-    /// Create an end to the server with this name. It gets the next end number.
+    /// Create an endpoint for the server with this name. It gets the next endpoint number.
     MakeEnd(String),
-    /// Save this, as one atomic step: a `Change` of the crate `raft`.
+    /// Save a change to the storage atomically. The fields are those of `Change` in the crate
+    /// `raft`.
     Save {
-        /// The part of the Raft state that is saved whole.
+        /// The part of the Raft state that each save replaces, unlike the log records.
         head: Bytes,
         /// The number of the first stored record to keep.
         from: u64,
@@ -163,7 +168,7 @@ pub enum Action {
         /// The new snapshot, if it changes.
         snapshot: Option<Bytes>,
     },
-    /// Replace the offer on the apply channel.
+    /// Replace the messages that are waiting on the apply channel.
     Offer {
         /// The channel's change count.
         turn: u64,
@@ -200,13 +205,13 @@ pub enum Action {
     Site(Site),
     /// An event for the trace and the checks. Its data is the next entry of [`Turn::events`].
     Event,
-    /// Its code has panicked.
+    /// The code under test has panicked.
     Panicked {
         /// The panic message.
         message: String,
-        /// The file, as the compiler knows it.
+        /// The source file of the panic, with the path that the compiler recorded.
         file: String,
-        /// The line.
+        /// The line number of the panic.
         line: u32,
     },
 }
@@ -222,7 +227,7 @@ pub enum Applied {
 
 /// A server's status, mirroring `Status` of the crate `raft`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-#[expect(missing_docs, reason = "as there")]
+#[expect(missing_docs, reason = "the fields are documented in the crate `raft`")]
 pub struct Status {
     pub server: u64,
     pub role: String,
@@ -238,7 +243,7 @@ pub struct Status {
 /// A call site that emits events.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Site {
-    /// Its crate.
+    /// The `tracing` target of the call site, which starts with its crate's name.
     pub target: String,
     /// The names of the fields that its events can have.
     pub fields: Vec<String>,

@@ -23,7 +23,7 @@ struct HostedClerk(shardctrler::Clerk);
 
 impl Clerk for HostedClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
-        let output = match labgob::decode(&operation).expect("the run says it") {
+        let output = match labgob::decode(&operation).expect("the test process sent valid data") {
             CtrlerOperation::Query(num) => Ok(Some(to_message(self.0.query(num).await))),
             CtrlerOperation::Join(servers) => self.0.join(servers).await.into_output(),
             CtrlerOperation::Leave(gids) => self.0.leave(&gids).await.into_output(),

@@ -20,7 +20,7 @@ fn make_end() -> MakeEnd {
 
 fn server(start_args: StartArgs) -> Server {
     let ShardKvArgs { raft_state_bytes_max, gid } =
-        labgob::decode(&start_args.lab).expect("the run says it");
+        labgob::decode(&start_args.lab).expect("the test process sent valid data");
     let server = ShardKvServer::start(Place {
         peers: start_args.peers,
         me: start_args.me,
@@ -38,7 +38,7 @@ struct HostedClerk(shardkv::Clerk);
 impl Clerk for HostedClerk {
     async fn operate(&mut self, operation: Bytes) -> Bytes {
         let mut value = String::new();
-        match labgob::decode(&operation).expect("the run says it") {
+        match labgob::decode(&operation).expect("the test process sent valid data") {
             KvOperation::Get(key) => value = self.0.get(&key).await,
             KvOperation::Put(key, value) => self.0.put(&key, &value).await,
             KvOperation::Append(key, value) => self.0.append(&key, &value).await,

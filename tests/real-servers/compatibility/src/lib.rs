@@ -1,6 +1,7 @@
-//! Tests that what was released keeps working, as `docs/src/compatibility.md` promises. These tests
-//! use the interfaces exactly as they were released. If you have to change such a use, you are
-//! breaking other people's programs, so add a new function and deprecate the old one instead.
+//! Tests that the interfaces of earlier releases keep working, as `docs/src/compatibility.md`
+//! promises. These tests use the interfaces exactly as they were released. If you have to change
+//! such a use, you are breaking other people's programs, so add a new function and deprecate the
+//! old one instead.
 //!
 //! | file | protects |
 //! | --- | --- |

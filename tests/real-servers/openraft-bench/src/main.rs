@@ -22,9 +22,9 @@ use others::{
 use rustix::time::{ClockId, clock_gettime};
 use tokio::runtime::Runtime;
 
-/// The number of measured rounds.
+/// How many times each system is measured.
 const ROUNDS: usize = 9;
-/// The total number of puts in a round, and the limit for one client.
+/// The total number of puts in one measurement, and the maximum for one client.
 const PUTS: usize = 100_000;
 const PUTS_EACH: usize = 10_000;
 const CLIENTS: [usize; 4] = [1, 64, 256, 1024];

@@ -19,7 +19,7 @@ use stores::{Fjall, Ours, Redb, Store};
 /// The numbers of records per save, which correspond to the numbers of concurrent clients.
 const BATCHES: [u64; 4] = [1, 16, 64, 256];
 const RECORD_BYTES: usize = 300;
-/// The length of one engine's turn, and the number of turns.
+/// How long each engine runs before the next one takes over, and how many times it runs.
 const TURN: Duration = Duration::from_millis(700);
 const TURNS: usize = 5;
 /// The number of records that are kept when old ones are discarded.

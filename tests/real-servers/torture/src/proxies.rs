@@ -23,11 +23,11 @@ use tokio::{
 /// What a link does to the bytes that pass through it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkState {
-    /// They are forwarded at once.
+    /// The bytes are forwarded at once.
     Open,
-    /// They are held until the link is open again, as if TCP were retransmitting them.
+    /// The bytes are held back until the link is open again, as if TCP were retransmitting them.
     Cut,
-    /// They are delayed by a random time up to this limit.
+    /// The bytes are delayed by a random time up to this limit.
     Slow(Duration),
 }
 

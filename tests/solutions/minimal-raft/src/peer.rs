@@ -1,4 +1,5 @@
-//! The state of one server and the rules of Figures 2 and 13. Nothing here waits.
+//! The state of one server and the rules of Figures 2 and 13. No function in this file blocks or
+//! awaits.
 
 use std::time::Duration;
 
@@ -28,7 +29,8 @@ struct Durable {
 /// What a leader knows of one follower.
 #[derive(Clone, Copy)]
 struct Progress {
-    /// Moves on as soon as entries are sent. A rejection moves it back.
+    /// The index of the next entry to send. It advances as soon as entries are sent, and a
+    /// rejection moves it back.
     next: Index,
     matched: Index,
 }
@@ -219,7 +221,7 @@ impl Peer {
         }
     }
 
-    /// Returns the durable state for a change, which the next `flush` saves.
+    /// Returns the durable state for modification, and marks it so that the next `flush` saves it.
     fn change(&mut self) -> &mut Durable {
         self.is_dirty = true;
         &mut self.durable
@@ -241,7 +243,7 @@ impl Peer {
         term == self.durable.term
     }
 
-    /// Recognises `leader` unless its term is over, and returns whether it did.
+    /// Becomes a follower of `leader` and returns true, unless `term` is outdated.
     fn follow(&mut self, term: Term, leader: ServerId) -> bool {
         if !self.is_current(term) {
             return false;

@@ -1,5 +1,5 @@
-//! Checks that a sealed thread cannot reach a file, another process, or a covert channel between
-//! two servers.
+//! Checks that a sealed (sandboxed) thread cannot reach a file, another process, or a covert
+//! channel between two servers.
 
 #![allow(unsafe_code, reason = "raw system calls have no safe interface")]
 
@@ -136,7 +136,7 @@ const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
     ),
 ];
 
-/// Seals one thread, and checks that each forbidden system call is refused.
+/// Puts one thread into the sandbox, and checks that each forbidden system call is refused.
 #[test]
 fn a_sealed_thread_cannot_make_forbidden_calls() {
     let refused = |call: libc::c_long| {
@@ -158,11 +158,11 @@ fn a_sealed_thread_cannot_make_forbidden_calls() {
             open.map(|(attempt, call)| format!("can {attempt}: system call {call}")).collect(),
         )
     });
-    let open = sealed.join().expect("it goes on").expect("it can be sealed");
+    let open = sealed.join().expect("the thread does not panic").expect("it can be sealed");
     assert_eq!(open, [""; 0]);
 }
 
-/// A sealed thread must still be able to allocate memory, print, and exit.
+/// A thread in the sandbox must still be able to allocate memory, print, and exit.
 #[test]
 fn a_sealed_thread_can_compute_and_print() {
     let sealed = std::thread::spawn(|| {
@@ -171,5 +171,8 @@ fn a_sealed_thread_can_compute_and_print() {
         eprintln!("{} numbers", numbers.len());
         io::Result::Ok(numbers.iter().sum::<u64>())
     });
-    assert_eq!(sealed.join().expect("it goes on").expect("it can be sealed"), 499_999_500_000);
+    assert_eq!(
+        sealed.join().expect("the thread does not panic").expect("it can be sealed"),
+        499_999_500_000
+    );
 }

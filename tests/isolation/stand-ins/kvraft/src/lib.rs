@@ -5,10 +5,10 @@
 
 use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 
-/// The program with a solution of Lab 3.
+/// The name of the executable that contains the solution of Lab 3.
 const PROGRAM: &str = "kvraft-host";
 
-/// A server. Clones are handles to the same one.
+/// A server. Clones are handles to the same server.
 #[derive(Clone, Debug)]
 pub struct KvServer {
     raft: Raft,
@@ -39,7 +39,7 @@ impl KvServer {
         labrpc::Server::new().with(self.raft.service())
     }
 
-    /// `Kill`.
+    /// `Kill`: kills the server's process.
     pub fn kill(&self) {
         self.raft.kill();
     }

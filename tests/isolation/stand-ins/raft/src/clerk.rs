@@ -8,8 +8,8 @@ use crate::process::{MakeEnd, Process, Setup};
 /// A clerk of any lab, in its own process, so that clerks can share data only through the servers.
 ///
 /// Many tests have only one clerk, which could pass them without any server by keeping all values
-/// itself. Therefore, before its first read after a write, it is replaced by a new process that
-/// remembers nothing. The servers see this as one more client.
+/// itself. Therefore, before its first read after a write, the clerk is replaced by a new process
+/// that remembers nothing. The servers see this as one more client.
 #[derive(Debug)]
 pub struct Clerk {
     from: Origin,

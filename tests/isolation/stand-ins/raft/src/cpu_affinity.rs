@@ -1,10 +1,10 @@
 //! CPU affinity for the processes of a run.
 //!
-//! On the virtual clock only one of them is awake at a time. If all share one CPU, a turn takes two
-//! thirds of the CPU time, because the next process need not be woken on another CPU and finds its
-//! data in the cache. But another run may be using that CPU while a different one is idle. So now
-//! and then the run is unpinned for one turn, which lets the kernel move it to an idle CPU. Each of
-//! the other processes follows at its next turn.
+//! On the virtual clock only one of them is awake at a time. If all share one CPU, a turn (one
+//! exchange of messages with a process) takes two thirds of the CPU time, because the next process
+//! need not be woken on another CPU and finds its data in the cache. But another run may be using
+//! that CPU while a different one is idle. So now and then the run is unpinned for one turn, which
+//! lets the kernel move it to an idle CPU. Each of the other processes follows at its next turn.
 
 use std::cell::Cell;
 
@@ -15,7 +15,8 @@ use nix::{
 };
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// The number of turns between two unpinnings, which is about ten milliseconds.
+/// The test process is unpinned from its CPU once per this many exchanges with other processes,
+/// which take about ten milliseconds.
 const TURNS: u32 = 500;
 
 thread_local! {
@@ -31,7 +32,7 @@ struct Run {
 
 /// Keeps the processes of this run from preempting each other, including those that start later.
 /// Otherwise the receiver of a message would run before the sender has started to wait, which costs
-/// an extra context switch per turn.
+/// an extra context switch per exchange.
 #[allow(unsafe_code, reason = "the C library's function has no safe wrapper")]
 pub(crate) fn disable_wakeup_preemption() {
     if !is_virtual() {
@@ -50,7 +51,7 @@ fn is_virtual() -> bool {
 }
 
 /// Pins a process to the run's CPU, unless `pinned_cpu` shows that it is already there. Call this
-/// before each of its turns.
+/// before each message to the process.
 pub(crate) fn pin_to_run_cpu(process: u32, pinned_cpu: &mut Option<usize>) {
     if !is_virtual() {
         return;

@@ -5,21 +5,21 @@ use messages::service::KvOperation;
 
 use crate::{Clerk, MakeEnd};
 
-/// A clerk of the key/value service of this lab, in a process of its own.
+/// A clerk of the key/value service of lab number `LAB`, in a process of its own.
 #[derive(Debug)]
 pub struct KvClerk<const LAB: u8> {
     clerk: Clerk,
 }
 
 impl KvClerk<3> {
-    /// `MakeClerk`: one end to each server, in any order.
+    /// `MakeClerk`: creates a clerk from one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> Self {
         KvClerk { clerk: Clerk::new("kvraft-host", servers, None) }
     }
 }
 
 impl KvClerk<4> {
-    /// `MakeClerk`: one end to each server of the controller.
+    /// `MakeClerk`: creates a clerk from one endpoint per server of the controller.
     pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
         KvClerk { clerk: Clerk::new("shardkv-host", controller, Some(make_end)) }
     }

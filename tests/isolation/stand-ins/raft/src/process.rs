@@ -1,4 +1,4 @@
-//! The owner's handle to the process of one server or one clerk.
+//! The test's handle to the process of one server or one clerk.
 
 use std::{
     fmt,
@@ -20,16 +20,16 @@ use crate::{
     turns::{Shared, TurnState},
 };
 
-/// Turns the name of a server into an end.
+/// Creates an endpoint for the server with the given name.
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// The arguments for starting a process.
 pub struct Setup {
-    /// Its ends. For a server, those to its own group come first.
+    /// The process's initial endpoints. For a server, those of its own group come first.
     pub ends: Vec<End>,
     /// The storage of a server, or `None` for a clerk.
     pub storage: Option<Storage>,
-    /// Makes the ends that it will ask for.
+    /// Creates the endpoints that the process requests later.
     pub make_end: Option<MakeEnd>,
     /// Encoded lab-specific arguments.
     pub lab: Bytes,
@@ -37,13 +37,13 @@ pub struct Setup {
 
 /// The arguments that only a server needs.
 pub struct Storage {
-    /// Its ID.
+    /// The server's ID.
     pub me: ServerId,
-    /// How many of its ends lead to its own group.
+    /// How many of the server's endpoints lead to its own group.
     pub peers: usize,
-    /// Where its saves go.
+    /// The storage to which the server's state is saved.
     pub persister: Persister,
-    /// Its apply channel, if its service is outside the process.
+    /// The server's apply channel, if its service is outside the process.
     pub apply: Option<ApplySender>,
 }
 
@@ -107,20 +107,20 @@ impl Process {
         Process { handle: Arc::new(Handle(shared)) }
     }
 
-    /// Makes a call of the lab's interface, which gives the process a turn at once. Returns the
-    /// answer, or `None` if the call has none or the process has been killed.
+    /// Calls a method of the lab's interface in the process, and waits until it returns. Returns
+    /// the answer, or `None` if the call has none or the process has been killed.
     pub fn ask(&self, event: Event) -> Option<Action> {
         self.handle.0.ask(&mut self.handle.0.lock(), event)
     }
 
-    /// Like `ask`, but returns `None` if the process is in a turn, because that turn may never end.
+    /// Like `ask`, but returns `None` if the process is busy, because it may never finish.
     pub fn ask_if_free(&self, event: Event) -> Option<Action> {
         let mut turn_state = self.handle.0.turn_state.try_lock().ok()?;
         self.handle.0.ask(&mut turn_state, event)
     }
 
-    /// `GetState`. Tests call this every millisecond, so it uses a turn only if the answer may have
-    /// changed.
+    /// `GetState`. Tests call this every millisecond, so it asks the process only if the answer may
+    /// have changed.
     pub fn get_state(&self) -> (Term, bool) {
         let mut turn_state = self.handle.0.lock();
         match turn_state.known_state() {
@@ -156,7 +156,7 @@ impl Process {
         complete_call.then(or_never).boxed()
     }
 
-    /// Has a clerk execute an operation, and returns its result.
+    /// Makes a clerk execute an operation, and returns its result.
     pub fn operate(&self, operation: Vec<u8>) -> impl Future<Output = Bytes> + Send + use<> {
         let (answer, complete_call) = oneshot::channel();
         let mut turn_state = self.handle.0.lock();

@@ -1,10 +1,11 @@
-//! The order of turns.
+//! Decides the order in which the processes run.
 //!
-//! Processes take their turns in rounds. Once all of the run's tasks have finished their work for
-//! the current moment, every process that has new events or a due timer gets a turn. The run then
-//! performs their actions, in the order in which the processes were started. Switching processes
-//! costs as much as the work in a turn, because the CPU's caches go cold. In a round, the same code
-//! runs several times in a row.
+//! A turn is one exchange of messages with a process, and a round gives one turn to each process
+//! that has work to do. Once all of the run's tasks have finished their work for the current
+//! moment, every process that has new events or a due timer gets a turn. The run then performs
+//! their actions, in the order in which the processes were started. Switching processes costs as
+//! much as the work in a turn, because the CPU's caches go cold. In a round, the same code runs
+//! several times in a row.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
@@ -26,20 +27,20 @@ fn running() -> MutexGuard<'static, Vec<Arc<Shared>>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Adds a process to the rounds.
+/// Adds a process to the list of scheduled processes, and starts the scheduler task if necessary.
 pub(crate) fn join(process: &Arc<Shared>) {
     static BEGUN: OnceLock<()> = OnceLock::new();
     running().push(process.clone());
     BEGUN.get_or_init(|| drop(tokio::spawn(run_rounds())));
 }
 
-/// Removes a killed process from the rounds.
+/// Removes a killed process from the list of scheduled processes.
 pub(crate) fn leave(process: &Shared) {
     running().retain(|running| !std::ptr::eq(&raw const **running, process));
 }
 
-/// Requests a round.
-pub(crate) fn call() {
+/// Wakes the scheduler task, which then runs every process that has new events or an expired timer.
+pub(crate) fn wake_scheduler() {
     ROUND_REQUESTED.notify_one();
 }
 
@@ -52,7 +53,7 @@ async fn run_rounds() {
             () = alarm => {}
         }
         processes::at_rest().await;
-        // This round handles all requests for a round so far.
+        // Discard any pending notification, because the processes are about to run anyway.
         ROUND_REQUESTED.notified().now_or_never();
         // Copy the list, so that a process that is killed or started during the round does not
         // change it.
@@ -72,7 +73,8 @@ fn alarm() -> impl Future<Output = ()> {
     }
 }
 
-/// Sends every due process its events before it waits for any of them.
+/// Runs each process that has new events or an expired timer. Sends all of them their events first,
+/// and only then waits for their replies.
 fn run_turns(running: &[Arc<Shared>]) {
     let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, TurnState>)> = running
         .iter()

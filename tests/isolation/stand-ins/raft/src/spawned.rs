@@ -28,7 +28,7 @@ use crate::cpu_affinity;
 /// program's directory.
 const FOLDER: &str = "LAB_HOSTS";
 /// The environment variables that a host program inherits. The stubs in a handout read the lab part
-/// from there.
+/// from `LAB_PART`.
 const VARIABLES: [&str; 1] = ["LAB_PART"];
 
 /// The programs that have been started, by their names.
@@ -43,7 +43,7 @@ pub(crate) struct Spawned {
     process: Option<u32>,
     line: Connection<PipeReader, PipeWriter>,
     counted: Option<Counted>,
-    /// The CPU that it is pinned to.
+    /// The CPU that the process is pinned to.
     pinned_cpu: Option<usize>,
 }
 
@@ -66,7 +66,7 @@ impl Spawned {
         })
     }
 
-    /// Gives it its turn.
+    /// Sends the process the current time and its events, which makes it run.
     pub(crate) fn begin_turn(&mut self, now: u64, events: Vec<Event>) -> io::Result<()> {
         self.process
             .iter()
@@ -74,7 +74,7 @@ impl Spawned {
         self.line.send(&Order { now, events })
     }
 
-    /// Waits until its turn is over.
+    /// Waits until the process has done its work, and returns its reply.
     pub(crate) fn end_turn(&mut self) -> io::Result<Turn> {
         self.line.receive()
     }

@@ -32,11 +32,11 @@ pub(crate) struct Shared {
     pub(crate) make_end: Option<MakeEnd>,
     /// The changes of its term and role, if the process reports them.
     pub(crate) changes: OnceLock<watch::Sender<(Term, bool)>>,
-    /// Signals a new offer on the apply channel.
+    /// Signals that new messages are waiting on the apply channel.
     pub(crate) offered: Notify,
 }
 
-/// The state that changes from turn to turn.
+/// The state that changes with each exchange of messages with the process.
 #[derive(Default)]
 pub(crate) struct TurnState {
     /// The process, or `None` once it has been killed.
@@ -46,21 +46,21 @@ pub(crate) struct TurnState {
     pub(crate) requests: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
     pub(crate) operations: BTreeMap<u64, oneshot::Sender<Bytes>>,
     next: u64,
-    /// What has happened since its last turn.
+    /// The events that have not been sent to the process yet.
     pending_events: Vec<Event>,
-    /// When it must have its next turn.
+    /// When the process must be woken next.
     pub(crate) wake: Option<Instant>,
     /// The call sites that emit events, each with its crate and its field names.
     sites: Vec<(String, Vec<&'static str>)>,
-    /// The change count of the last offer on the apply channel.
+    /// The apply channel's change count, as the process last reported it.
     turn: u64,
     pub(crate) state: (Term, bool),
-    /// When the process reported `state` in answer to `GetState`, if it has had no turn since.
+    /// When the process reported `state` in answer to `GetState`, if it has not run since.
     asked: Option<Instant>,
 }
 
-/// How long an answer to `GetState` stays valid if the process has no turn. The process is blocked,
-/// so only the passing of time could change its answer.
+/// How long an answer to `GetState` stays valid if the process does not run. The process is
+/// blocked, so only the passing of time could change its answer.
 const STATE_CACHE_DURATION: Duration = Duration::from_millis(20);
 
 /// The run's clock, in nanoseconds since its first process was started.
@@ -70,12 +70,12 @@ fn now() -> u64 {
 }
 
 impl TurnState {
-    /// Creates the state for a process that has not had its first turn.
+    /// Creates the state for a process that has not run yet.
     pub(crate) fn new(spawned: Option<Spawned>, ends: Vec<End>) -> TurnState {
         TurnState { spawned, ends, ..TurnState::default() }
     }
 
-    /// The number of the next request or operation.
+    /// Returns the ID for the next request or operation.
     pub(crate) fn number(&mut self) -> u64 {
         self.next += 1;
         self.next
@@ -100,10 +100,10 @@ impl Shared {
         self.turn_state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Queues an event, which is sent to the process in the next round.
+    /// Queues an event, and wakes the scheduler task, which sends it to the process.
     pub(crate) fn notify(&self, turn_state: &mut TurnState, event: Event) {
         turn_state.pending_events.push(event);
-        rounds::call();
+        rounds::wake_scheduler();
     }
 
     /// Sends the process its queued events and `question`, performs its actions, and returns its
@@ -116,7 +116,7 @@ impl Shared {
         turn_state.pending_events.push(question);
         self.begin_turn(turn_state);
         let answer = self.end_turn(turn_state);
-        rounds::call();
+        rounds::wake_scheduler();
         answer
     }
 
@@ -131,8 +131,7 @@ impl Shared {
         }
     }
 
-    /// Waits until the process ends its turn, performs its actions, and returns its answer if there
-    /// is one.
+    /// Waits for the process's reply, performs its actions, and returns its answer if there is one.
     pub(crate) fn end_turn(self: &Arc<Self>, turn_state: &mut TurnState) -> Option<Action> {
         let Ok(Turn { outside, events, wake }) = turn_state.spawned.as_mut()?.end_turn() else {
             Self::report_exit(turn_state);
@@ -236,7 +235,7 @@ impl Shared {
             None => apply.close(),
             Some(messages) if messages.is_empty() => {}
             Some(messages) => {
-                // Closed only if the server has been killed.
+                // This fails only if the channel is closed because the server has been killed.
                 apply.offer(messages.into_iter().map(message)).ok();
                 self.offered.notify_one();
             }
@@ -263,7 +262,7 @@ impl Shared {
         processes::hear(target, fields);
     }
 
-    /// Notes when the process must have its next turn.
+    /// Records when the process must be woken next.
     fn set_alarm(turn_state: &mut TurnState, wake: Wake) {
         turn_state.wake = match wake {
             Wake::AsBefore => return,
@@ -272,7 +271,7 @@ impl Shared {
         };
     }
 
-    /// Notifies the process when its service has taken what it has applied.
+    /// Notifies the process whenever its service has received the messages on the apply channel.
     pub(crate) async fn report_taken_forever(self: Arc<Self>) {
         let Some(apply) = &self.apply else { return };
         loop {

@@ -17,13 +17,13 @@ pub type Gid = u64;
 /// The number of a configuration, starting at 0.
 pub type ConfigNum = u64;
 
-/// The program with a solution of Lab 4A.
+/// The name of the executable that contains the solution of Lab 4A.
 const PROGRAM: &str = "shardctrler-host";
 
 /// One configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Config {
-    /// Its number.
+    /// The configuration's number.
     pub num: ConfigNum,
     /// The owner of each shard, or 0 if it is unassigned.
     pub shards: [Gid; N_SHARDS],
@@ -31,7 +31,7 @@ pub struct Config {
     pub groups: BTreeMap<Gid, Vec<String>>,
 }
 
-/// A server. Clones are handles to the same one.
+/// A server. Clones are handles to the same server.
 #[derive(Clone, Debug)]
 pub struct ShardCtrlerServer {
     raft: Raft,
@@ -56,7 +56,7 @@ impl ShardCtrlerServer {
         labrpc::Server::new().with(self.raft.service())
     }
 
-    /// `Kill`.
+    /// `Kill`: kills the server's process.
     pub fn kill(&self) {
         self.raft.kill();
     }
@@ -69,7 +69,7 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// `MakeClerk`: one end to each server, in any order.
+    /// `MakeClerk`: creates a clerk from one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> Self {
         Clerk { clerk: raft::Clerk::new(PROGRAM, servers, None) }
     }

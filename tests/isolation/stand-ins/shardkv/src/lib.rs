@@ -10,7 +10,7 @@ use shardctrler::{Gid, N_SHARDS};
 
 pub use raft::MakeEnd;
 
-/// The program with a solution of Lab 4B.
+/// The name of the executable that contains the solution of Lab 4B.
 const PROGRAM: &str = "shardkv-host";
 
 /// Returns the shard of a key, as the course defines it.
@@ -20,23 +20,23 @@ pub fn key2shard(key: &str) -> usize {
 
 /// The arguments of the labs' `StartServer`.
 pub struct Place {
-    /// Ends to the servers of the same group, in their order.
+    /// The endpoints of the servers in the same group, in the order of their IDs.
     pub peers: Vec<RaftEnd>,
     /// This server's index in `peers`.
     pub me: ServerId,
-    /// Its storage.
+    /// The server's storage.
     pub persister: Persister,
     /// The labs' `maxraftstate`, in bytes; `None` for "never snapshot".
     pub raft_state_bytes_max: Option<usize>,
-    /// Its group.
+    /// The ID of the server's group.
     pub gid: Gid,
-    /// Ends to the servers of the controller.
+    /// The endpoints of the controller's servers.
     pub controller: Vec<End>,
-    /// Makes ends to servers of other groups.
+    /// Creates endpoints for the servers of other groups.
     pub make_end: MakeEnd,
 }
 
-/// A server. Clones are handles to the same one.
+/// A server. Clones are handles to the same server.
 #[derive(Clone, Debug)]
 pub struct ShardKvServer {
     raft: Raft,
@@ -68,7 +68,7 @@ impl ShardKvServer {
         labrpc::Server::new().with(self.raft.service())
     }
 
-    /// `Kill`.
+    /// `Kill`: kills the server's process.
     pub fn kill(&self) {
         self.raft.kill();
     }

@@ -55,7 +55,7 @@ impl Hello for Polite {
 }
 
 #[test]
-fn labrpc_carries_calls_to_a_server_that_is_there() {
+fn labrpc_delivers_calls_until_the_server_is_deleted() {
     run(async {
         let net = Network::new(1, Latency::Jitter);
         let service = Service::new("Hello", |ctx, request| Polite.serve().serve(ctx, request));
@@ -74,7 +74,7 @@ fn labrpc_carries_calls_to_a_server_that_is_there() {
 }
 
 #[test]
-fn labgob_gives_back_what_it_was_given() {
+fn labgob_decodes_what_it_has_encoded() {
     let bytes = Encoder::new()
         .put(&7_u64)
         .and_then(|encoder| encoder.put("seven"))
@@ -91,7 +91,7 @@ fn labgob_gives_back_what_it_was_given() {
 }
 
 #[test]
-fn raft_agrees_on_commands_and_goes_on_with_its_persister() {
+fn raft_agrees_on_a_command_and_saves_a_snapshot() {
     run(async {
         let net = Network::new(2, Latency::None);
         let all = names("raft");
@@ -157,7 +157,7 @@ impl StateMachine for Counter {
 }
 
 #[test]
-fn any_machine_is_replicated() {
+fn a_custom_state_machine_can_be_replicated() {
     run(async {
         let net = Network::new(3, Latency::None);
         let peers = ends(&net, "alone", &["alone".into()]).iter().map(End::client).collect();

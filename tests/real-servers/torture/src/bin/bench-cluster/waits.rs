@@ -80,7 +80,8 @@ async fn fill(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<()> {
     until_all(servers, |server| server.raft_state_bytes < LOG_BYTES_MAX).await
 }
 
-/// Runs clients that write until `meanwhile` completes. Returns the longest put, and its result.
+/// Runs clients that write until `meanwhile` completes. Returns the latency of the slowest put, and
+/// the result of `meanwhile`.
 async fn longest_wait<T>(
     servers: &Servers,
     keys: usize,

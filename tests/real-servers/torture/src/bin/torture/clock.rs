@@ -1,5 +1,5 @@
 //! Makes a server's wall clock jump, which must have no effect because the servers use only the
-//! monotonic clock. [`Pause`](crate::schedule::Fault::Pause) makes that clock jump instead.
+//! monotonic clock. [`Pause`](crate::schedule::Fault::Pause) makes the monotonic clock jump.
 
 use std::{
     fs,

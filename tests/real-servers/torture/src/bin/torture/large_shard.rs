@@ -23,7 +23,7 @@ const STEP: Duration = Duration::from_millis(100);
 /// The number of keys, with ten megabytes each. More and smaller values would cause more snapshots.
 const KEYS: usize = 10;
 const VALUE_BYTES: usize = 10 << 20;
-/// 100 Mbit/s.
+/// The bandwidth of the slow network, which is 100 Mbit/s.
 const BYTES_PER_SECOND: u64 = 12_500_000;
 
 /// A client that writes large values, moves their shard, and checks that they have arrived.
@@ -34,7 +34,7 @@ pub(crate) struct LargeShardMover {
     pub(crate) proxies: Vec<Arc<Proxies>>,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) since: Instant,
-    /// Held by the task that changes the configuration.
+    /// The lock that a task holds while it changes the configuration.
     pub(crate) config_lock: Arc<Mutex<()>>,
 }
 

@@ -28,9 +28,9 @@ const SLOW_MAX: Duration = Duration::from_millis(100);
 const FOLLOWER_LAG: Duration = Duration::from_millis(100);
 /// A follower that hears nothing from its leader for this long has started an election.
 const ELECTION_MAX: Duration = Duration::from_millis(1500);
-/// After a quiet period of at least this length, wait for the clients to make progress. A shorter
-/// one is meant to hit servers that are still recovering.
-const SETTLED: Duration = Duration::from_millis(500);
+/// After a quiet period of at least this length, wait for the clients to make progress. After a
+/// shorter period, the next fault is meant to hit servers that are still recovering.
+const LONG_QUIET_PERIOD: Duration = Duration::from_millis(500);
 
 /// If a server with a failed disk has not exited after this time, force it to write something.
 const IDLE_MAX: Duration = Duration::from_secs(1);
@@ -51,7 +51,8 @@ pub(crate) struct Nemesis {
     pub(crate) faketime: Option<PathBuf>,
     /// The IDs of all processes that have been started.
     pub(crate) pids: Vec<u32>,
-    /// Determines the faults and, with the number of starts, which unsynced writes survive a kill.
+    /// The seed that determines the faults. Together with the number of server starts, it also
+    /// determines which unsynced writes survive a kill.
     pub(crate) seed: u64,
 }
 
@@ -66,7 +67,7 @@ impl Nemesis {
     pub(crate) async fn run(mut self, time: Duration) -> anyhow::Result<Nemesis> {
         for step in schedule::steps(self.seed, self.servers.count()) {
             tokio::time::sleep(step.quiet).await;
-            if step.quiet >= SETTLED {
+            if step.quiet >= LONG_QUIET_PERIOD {
                 self.recorder.wait_for_progress().await;
             }
             if self.since.elapsed() >= time {

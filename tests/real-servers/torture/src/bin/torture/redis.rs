@@ -59,8 +59,8 @@ impl RedisClient {
         }
         let hash_tags: BTreeSet<String> =
             self.recorder.requests().iter().map(|request| request.input.hash_tag.clone()).collect();
-        // Other clients may still be adding keys, so a key's reader must not depend on its
-        // position.
+        // Other clients may still be adding keys, so choose each key's reader by the key's name,
+        // not by its position in the set.
         let is_ours = |hash_tag: &String| {
             hash_tag.bytes().map(usize::from).sum::<usize>() % programs == self.number
         };

@@ -22,7 +22,7 @@ pub(crate) enum Fault {
     KillAll,
     /// SIGSTOP. When the server resumes, its clock has jumped.
     Pause,
-    /// All messages from and to the server are held, and delivered afterwards.
+    /// All messages from and to the server are delayed until the fault ends.
     Isolate,
     /// The server can send messages, but receives none.
     Deafen,
@@ -89,7 +89,7 @@ pub(crate) fn steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
         let millis = |rng: &mut SmallRng, range| Duration::from_millis(rng.random_range(range));
         let (fault, _) =
             *FAULTS.choose_weighted(&mut rng, |fault| fault.1).expect("there are faults");
-        // Sometimes strike again at once, before a new leader has established itself.
+        // Sometimes inject the next fault at once, before a new leader has established itself.
         let quiet = if rng.random_ratio(1, 4) { 0..100 } else { 500..2500 };
         let lasts = if rng.random_ratio(1, 4) { 1000..4000 } else { 50..1000 };
         let victim = if rng.random() {
