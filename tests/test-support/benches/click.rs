@@ -1,6 +1,6 @@
-//! Measures the time from a click on the stage to the new picture, in each part. Run it with `cargo
-//! bench --profile dev -p test-support --bench click`, which measures the same programs that
-//! students use. It needs a browser.
+//! Measures the time from a click on the page of `lab play` to the new picture, in each part of the
+//! course. Run it with `cargo bench --profile dev -p test-support --bench click`, which measures
+//! the same programs that students use. It needs a browser.
 //!
 //! Each sample crashes the leader or undoes that. The first median is the total time until the
 //! picture is drawn. The second is the part of it that `lab play` spends on the run and its trace.

@@ -35,7 +35,7 @@ pub fn figure_8(stage: &mut Stage) -> String {
     rest.iter().for_each(|server| stage.server(server, ": restart"));
     stage.visit.click("#election");
     let s5 = stage.leader();
-    assert!(rest.contains(&s5), "{s5} leads, and not one of {rest:?}");
+    assert!(rest.contains(&s5), "{s5} is the leader, but one of {rest:?} was expected");
     stage.server(&s5, ": cut");
     stage.steps_until(&known(&s5, "isCut"));
     stage.server(&s5, &format!(" on {s5}"));
@@ -46,6 +46,9 @@ pub fn figure_8(stage: &mut Stage) -> String {
     stage.server(s2, ": restart");
     stage.visit.click("#election");
     let leader = stage.leader();
-    assert!([&s1, s2].contains(&&leader), "{leader} leads, and has not the old entry");
+    assert!(
+        [&s1, s2].contains(&&leader),
+        "{leader} is the leader, but does not have the old entry"
+    );
     stage.text("#outcome")
 }

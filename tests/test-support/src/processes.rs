@@ -27,7 +27,7 @@ pub fn descendants(process: u32) -> Vec<u32> {
 #[track_caller]
 pub fn all_end(processes: &[u32]) {
     let is_over = || !living().iter().any(|(one, _)| processes.contains(one));
-    eventually("nobody survives", || is_over().then_some(()));
+    eventually("all processes exit", || is_over().then_some(()));
 }
 
 /// Polls `find` until it returns a value.

@@ -48,7 +48,7 @@ impl Served {
         let search = || descendants(self.program.id()).into_iter().find(has_split);
         let search = eventually("a search is under way", search);
         let group = Pid::from_raw(search.try_into().expect("a number of a process"));
-        killpg(group, Signal::SIGSTOP).expect("it goes on for seconds");
+        killpg(group, Signal::SIGSTOP).expect("the search runs for seconds, so it still exists");
         descendants(self.program.id())
     }
 }
@@ -140,7 +140,7 @@ impl Stage {
         self.assert_no_errors();
         assert!(
             !self.holds("answer.never.includes(latest(order.lines).text)"),
-            "the run knows what was clicked on"
+            "the clicked fault had no effect in the run"
         );
     }
 
@@ -165,7 +165,7 @@ impl Stage {
             }
             self.visit.click(selector);
         }
-        panic!("never true, click after click: {condition}");
+        panic!("still false after 200 clicks: {condition}");
     }
 
     /// Returns the name of the server that is shown as the leader, or an empty string.

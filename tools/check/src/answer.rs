@@ -36,8 +36,8 @@ pub(crate) fn of<W: Translator>(
     Ok(print::<W>(&model, args, &history, (&lines, notes), &report))
 }
 
-/// Converts lines to operations. Notes are kept only for the page, because they take as much memory
-/// as everything else.
+/// Converts lines to operations. The notes with each line's extra fields are kept only if a page is
+/// written, because they take as much memory as everything else.
 fn history<W: Translator>(
     translator: &mut W,
     lines: impl Iterator<Item = Result<Line>>,

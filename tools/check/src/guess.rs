@@ -46,7 +46,7 @@ impl ModelGuess {
         }
     }
 
-    /// Returns whether `model` supports the operations, or no other model does either.
+    /// Returns whether `model` supports the operations, or is the model that fits them best.
     pub(crate) fn allows(self, model: ModelKind) -> bool {
         model == self.model()
             || match model {

@@ -84,7 +84,7 @@ impl Event {
     }
 }
 
-/// Some JSON exports keep the colon of a keyword.
+/// Converts a keyword to lower case and removes its leading colon, which some JSON exports keep.
 fn normalized(keyword: &str) -> String {
     keyword.trim().trim_start_matches(':').to_lowercase()
 }
@@ -135,7 +135,7 @@ impl History {
         };
         let Some(index) = self.running.remove(&process) else {
             return match outcome {
-                // Clients may log such events at any time.
+                // Clients may log `info` events at any time, without an invocation.
                 Outcome::Unknown => Ok(()),
                 _ => {
                     Err(anyhow!("process {process} completes an operation that it has not invoked"))

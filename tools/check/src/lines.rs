@@ -71,8 +71,8 @@ fn read_line(number: usize, text: &str) -> Result<Line> {
     let key = fields.text("key")?.unwrap_or_default();
     let value = fields.take("value")?.map(Json::read).transpose()?;
     let call = fields.whole("call")?.context("missing field `call`")?;
-    // A call without an answer needs an explicit `null`, so that a forgotten field is not mistaken
-    // for one.
+    // A call without an answer needs an explicit `null`, so that a forgotten `return` field is not
+    // mistaken for a missing answer.
     let returned = fields.take("return")?.context("missing field `return`")?;
     let ret = if returned.get() == "null" { None } else { Some(whole("return", returned)?) };
     match ret {

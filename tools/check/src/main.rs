@@ -46,7 +46,8 @@ use self::{
     versioned::Versioned,
 };
 
-/// The exit code. The outer error describes invalid input, and the inner one failed output.
+/// The exit code. The outer error describes invalid input, and the inner error describes a failure
+/// to write the output.
 type CheckResult = Result<io::Result<u8>>;
 
 fn main() -> ExitCode {

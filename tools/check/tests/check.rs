@@ -118,7 +118,7 @@ fn malformed_lines_are_named() {
     assert_eq!(code, Some(2));
     contains(&complaints, &["queue", "kv, register, cas, bank"]);
     let (code, _, complaints, _) = check("\n", &[]);
-    assert_eq!(code, Some(2), "an export that has failed is no pass");
+    assert_eq!(code, Some(2), "an empty file must not pass");
     contains(&complaints, &["the history contains no operations"]);
     let absent = Lab::new().run(&["check", "absent.jsonl"]);
     assert_eq!(absent.status.code(), Some(2));
@@ -246,7 +246,7 @@ fn a_history_is_read_however_it_is_saved() {
     contains(&complaints, &["line 3: byte 0xE9 is not UTF-8; save the file as UTF-8"]);
     let lab = Lab::new();
     let file = fs::File::create(lab.folder.path().join("large.jsonl")).expect("a temporary folder");
-    file.set_len(256_000_001).expect("it takes no room");
+    file.set_len(256_000_001).expect("a sparse file needs no disk space");
     let large = lab.run(&["check", "large.jsonl"]);
     assert_eq!(large.status.code(), Some(2));
     contains(&String::from_utf8_lossy(&large.stderr), &["larger than the limit of 256 MB"]);

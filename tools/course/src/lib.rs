@@ -12,7 +12,8 @@ use std::path::Path;
 /// A year's version of the course.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Edition {
-    /// 6.824, Spring 2022. A test name that both editions have refers to this one.
+    /// 6.824, Spring 2022. If both editions have a test of the same name, the name selects the test
+    /// of this edition.
     #[default]
     Spring2022,
     /// 6.5840, Spring 2026.
@@ -77,7 +78,7 @@ pub struct Lab {
     /// The names of the labs whose solutions a solution of this lab may use.
     pub builds_on: &'static [&'static str],
     /// The names of further labs that only the reference solution uses. A handout must not contain
-    /// their solutions, because they would give this lab away.
+    /// their solutions, because they would reveal how to solve this lab.
     pub reference_uses: &'static [&'static str],
 }
 

@@ -1,4 +1,5 @@
-//! The faults that the page offers for a run, one at each point where something new happens.
+//! The faults that the page offers for a run, at each point where a new kind of message is sent or
+//! a server's state changes.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -79,7 +80,8 @@ struct Faults<'a> {
     server_faults: Vec<(String, Fault)>,
     command: Option<char>,
     servers: BTreeMap<&'a str, Server>,
-    /// The kinds that have been offered since a server last changed, each with its time interval.
+    /// The kinds of faults that have been offered since a server last changed, each with its time
+    /// interval.
     offered: HashSet<(String, u64)>,
 }
 

@@ -1,7 +1,8 @@
 //! Builds a page that needs no server, because it contains every run that can be requested.
 //!
 //! A run shares most of its events with its parent, the run with one fault fewer. It is therefore
-//! stored as a difference from its parent, and all followers of one parent are compressed together.
+//! stored as a difference from its parent, and all followers of one parent (the runs that extend
+//! its schedule) are compressed together.
 //!
 //! The page has one line for each run that can have followers. The first run comes first, then the
 //! runs with one fault, then those with two, in the order in which they were executed. Each line is
@@ -49,7 +50,7 @@ struct Added<'a> {
     step: Option<&'a Step>,
 }
 
-/// A run that can have followers.
+/// A run that can have followers, which are runs that extend its schedule by a fault or a step.
 struct Run<'a> {
     added: Added<'a>,
     schedule: String,
@@ -152,8 +153,8 @@ impl<'a> Run<'a> {
         Ok(Run { added, schedule, news, faults })
     }
 
-    /// Returns the additions that can come next. After a step, `faults_max` faults are allowed
-    /// again.
+    /// Returns the faults and steps that can be added to this run's schedule next. After a step,
+    /// `faults_max` faults are allowed again.
     fn followers(&self, faults_max: usize) -> Vec<Added<'a>> {
         let steps = self.added.step.into_iter().flat_map(|step| &step.next).map(|step| Added {
             lines: step.schedule.clone(),

@@ -36,7 +36,7 @@ pub(crate) struct InitialRun {
     pub(crate) order: RunRequest,
     /// The schedule's description and the steps that can follow.
     pub(crate) outline: Step,
-    /// Whether decisions that no schedule makes are random, as in a run of `lab test`.
+    /// Whether decisions that the schedule does not list are random, as in a run of `lab test`.
     pub(crate) has_random_faults: bool,
 }
 
@@ -148,8 +148,8 @@ fn default_schedule(part: &str) -> &'static str {
     }
 }
 
-/// Returns a failure's message. For a panic it includes the location, which is half of the
-/// information.
+/// Returns a failure's message. For a panic it includes the source location, because the message
+/// alone often says little.
 pub(crate) fn message_of(Failure { kind, message, file, line, .. }: Failure) -> String {
     if kind == FailureKind::Panic { format!("{file}:{line}: {message}") } else { message }
 }

@@ -135,8 +135,9 @@ impl Shared {
 
     async fn keep(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let order = read(request).await?;
-        let root =
-            workspace::find().ok_or_else(|| io::Error::other("there is no workspace here"))?;
+        let root = workspace::find().ok_or_else(|| {
+            io::Error::other("there is no workspace of the labs in the current folder or above it")
+        })?;
         let schedule = self.live.program().full_schedule(&order);
         let command = keep::as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
         Ok(response(StatusCode::OK, "text/plain", command))

@@ -1,4 +1,4 @@
-//! A schedule that is played step by step, with a choice after each.
+//! A schedule that is played step by step, with a choice after each step.
 //!
 //! ```text
 //! #> Figure 8. A leader has given its entry to one other server.
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_without_steps_is_one() {
+    fn a_file_without_markers_is_a_single_step() {
         for file in ["", "# by hand\nx: lost\n"] {
             assert_eq!(read(file), step("", file, vec![]));
         }

@@ -18,7 +18,7 @@ const TYPESCRIPT: &str = "typescript@5.9.3";
 const FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "src/page"];
 
 #[test]
-fn scripts_keep_to_their_types() {
+fn the_scripts_pass_the_type_check() {
     let Some(compiler) = compiler() else { return };
     let mut check = Command::new(compiler);
     check.args(["--noEmit", "--allowJs", "--checkJs", "--pretty", "false"]);

@@ -94,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_is_said_of_the_rest_before_something_is_done() {
+    fn no_time_estimate_is_shown_before_the_first_item_is_done() {
         assert_eq!(left(0, Duration::ZERO), "");
         assert_eq!(left(1, Duration::from_secs(40)), " (eta 40s)");
     }

@@ -27,8 +27,8 @@ use crate::{
 /// A run's guard thread normally ends it at its time limit. If the guard goes silent, we kill the
 /// run this long after the limit.
 const GUARD_DELAY: Duration = Duration::from_secs(3);
-/// On a busy machine a run needs more wall time to use up its CPU time, and its guard asks us to
-/// keep waiting. We wait at most this many times the run's limit.
+/// On a busy machine a run needs more wall time to use up its CPU time, and the heartbeats of its
+/// guard thread extend our deadline. We wait at most this many times the run's limit.
 const BUSY_MAX: u32 = 40;
 /// How long a process may take to exit after reporting its result or being killed. If the process
 /// is waiting for a CPU, this is measured in CPU time.
@@ -38,7 +38,7 @@ const EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 pub struct Ended {
     /// The verified result.
     pub record: RunRecord,
-    /// What it printed, apart from what was passed on in [`Step`]s.
+    /// What the run printed, apart from what was passed on in [`Step`]s.
     pub output: Output,
 }
 
@@ -166,7 +166,8 @@ impl Process {
     }
 
     async fn overdue(&mut self) -> Exit {
-        // If it was this process that was stalled, the run may have exited in time.
+        // The parent process itself may have been stalled, so check whether the run has already
+        // exited.
         if let Ok(Some(status)) = self.child.try_wait() {
             return Exit::Ended(Ok(status));
         }

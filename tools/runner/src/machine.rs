@@ -84,7 +84,8 @@ impl Limit {
     }
 }
 
-/// The OS error codes that indicate a lack, as they appear in the standard library's messages.
+/// The OS error codes that indicate a lack of resources, as they appear in the standard library's
+/// messages.
 const ERRORS: [(Errno, Lack); 7] = [
     (Errno::EAGAIN, Lack::Processes),
     (Errno::EMFILE, Lack::Files),
@@ -108,7 +109,7 @@ const MESSAGES: [(&str, Lack); 5] = [
 ];
 
 impl Lack {
-    /// Returns the lack that an error message indicates, if any.
+    /// Returns the missing resource that an error message indicates, if any.
     pub fn shown_by(text: &str) -> Option<Self> {
         // Match both the `Display` form of an error and the `Debug` form that `unwrap` prints.
         let has = |number: i32| {
@@ -119,7 +120,8 @@ impl Lack {
         let worded =
             || MESSAGES.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
         let lack = numbered.map(|(_, lack)| *lack).or_else(worded)?;
-        // A thread without memory for its stack fails with the same error as one over the limit.
+        // A thread without memory for its stack fails with the same error as a thread that exceeds
+        // the process limit.
         let is_memory =
             lack == Self::Processes && !Self::Processes.is_scarce() && Self::Memory.is_scarce();
         Some(if is_memory { Self::Memory } else { lack })
@@ -280,7 +282,10 @@ mod tests {
     #[test]
     fn a_later_shortage_is_blamed_on_the_machine_only_if_its_limit_is_low() {
         let text = "panicked\n  accept: Too many open files (os error 24)\n";
-        assert!(!Lack::Files.is_scarce(), "this machine gives few files");
+        assert!(
+            !Lack::Files.is_scarce(),
+            "this machine's limit on open files is too low for this test"
+        );
         assert_eq!(lack_in(text, false), None);
         let lack = lack_in(text, true).expect("it is a lack");
         assert!(lack.starts_with("the machine lacks open files: accept: Too many"), "{lack}");

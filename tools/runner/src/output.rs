@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_grouped_as_people_read_them() {
+    fn numbers_get_thousands_separators() {
         assert_eq!([0, 999, 1000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
     }
 }

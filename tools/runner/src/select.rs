@@ -163,7 +163,7 @@ fn of_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     let is_named =
         |case: &TestCase| belongs_to(case, pattern) || (is_edition && is_foundation(case));
     let found = indices(all, |case| is_named(case) && in_part(case, extra));
-    // If a part has only extra tests, naming it must mean those.
+    // If a part has only extra tests, its name selects those tests.
     if found.is_empty() {
         indices(all, |case| is_named(case) && in_part(case, true))
     } else {
@@ -193,7 +193,8 @@ fn of_function(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     indices(all, |case| case.kind != Kind::Fixture && case.function_name() == wanted)
 }
 
-/// Matches a regular expression. As with `go test -run` and Cargo, part of a name is enough.
+/// Matches a regular expression. As with `go test -run` and Cargo, the expression may match
+/// anywhere in a name.
 fn of_expression(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatched> {
     let bad = |error: regex_lite::Error| Unmatched::BadExpression {
         pattern: pattern.to_owned(),
@@ -315,48 +316,51 @@ mod tests {
         Ok(select(&ALL, &patterns, extra)?.iter().map(|case| case.name).collect())
     }
 
-    fn means(pattern: &str, expected: &[&str]) {
+    fn assert_selects(pattern: &str, expected: &[&str]) {
         assert_eq!(names(&[pattern], false).as_deref(), Ok(expected), "{pattern}");
     }
 
     #[test]
-    fn parts_stand_for_their_official_tests() {
-        means("2A", &["TestInitialElection2A"]);
-        means("2a", &["TestInitialElection2A"]);
-        means("2", &["TestInitialElection2A", "TestFigure82C", "TestFigure8Unreliable2C"]);
-        means("LabRPC", &["TestBasic"]);
+    fn a_part_selects_its_official_tests() {
+        assert_selects("2A", &["TestInitialElection2A"]);
+        assert_selects("2a", &["TestInitialElection2A"]);
+        assert_selects("2", &["TestInitialElection2A", "TestFigure82C", "TestFigure8Unreliable2C"]);
+        assert_selects("LabRPC", &["TestBasic"]);
     }
 
     #[test]
     fn extra_tests_are_selected_on_request_or_if_a_part_has_no_others() {
         assert_eq!(names(&["2A"], true), Ok(vec!["TestInitialElection2A", "TestVotes2A"]));
-        means("sim", &["TestCarelessCode"]);
+        assert_selects("sim", &["TestCarelessCode"]);
         assert_eq!(names(&[], true).map(|all| all.len()), Ok(8));
         assert_eq!(names(&[], false).map(|all| all.len()), Ok(6));
     }
 
     #[test]
     fn names_are_exact() {
-        means("TestFigure82C", &["TestFigure82C"]);
-        means("TestBasic", &["TestBasic", "TestBasic"]);
-        means("TestFixtureSpin", &["TestFixtureSpin"]);
+        assert_selects("TestFigure82C", &["TestFigure82C"]);
+        assert_selects("TestBasic", &["TestBasic", "TestBasic"]);
+        assert_selects("TestFixtureSpin", &["TestFixtureSpin"]);
     }
 
     #[test]
-    fn a_name_that_is_there_twice_can_be_distinguished_by_its_part() {
-        means("4A/TestBasic", &["TestBasic"]);
-        means("4a/TestBasic", &["TestBasic"]);
+    fn a_duplicate_name_can_be_distinguished_by_its_part() {
+        assert_selects("4A/TestBasic", &["TestBasic"]);
+        assert_selects("4a/TestBasic", &["TestBasic"]);
         // This is the pattern that `make test-4A TEST=4A/TestBasic` produces.
-        means("4A/4A/TestBasic", &["TestBasic"]);
+        assert_selects("4A/4A/TestBasic", &["TestBasic"]);
         assert!(names(&["2A/TestBasic"], false).is_err());
     }
 
     /// A search within one part must not match a similar name in another part.
     #[test]
-    fn a_part_of_a_name_can_be_looked_for_in_one_part_or_lab() {
-        means("Basic", &["TestBasic", "TestBasic3A", "TestBasic"]);
-        means("3A/Basic", &["TestBasic3A"]);
-        means("2/Figure8|Votes", &["TestVotes2A", "TestFigure82C", "TestFigure8Unreliable2C"]);
+    fn a_substring_search_can_be_restricted_to_one_part_or_lab() {
+        assert_selects("Basic", &["TestBasic", "TestBasic3A", "TestBasic"]);
+        assert_selects("3A/Basic", &["TestBasic3A"]);
+        assert_selects(
+            "2/Figure8|Votes",
+            &["TestVotes2A", "TestFigure82C", "TestFigure8Unreliable2C"],
+        );
         assert!(names(&["3A/Figure8"], false).is_err());
     }
 
@@ -390,24 +394,24 @@ mod tests {
     fn a_filter_reads_its_pattern_only_as_a_regular_expression() {
         let count =
             |expression| filter_by_name(&ALL[..7], expression).map(|cases| cases.len()).ok();
-        // A part, a function and another letter case mean nothing to `go test -run`.
+        // Like `go test -run`, the filter ignores parts and function names, and is case-sensitive.
         let expressions = ["Basic", "^TestBasic$", "2A|3A", "4A", "basic_3a", "unreliable", "("];
         assert_eq!(expressions.map(count), [Some(3), Some(2), Some(3), None, None, None, None]);
     }
 
     #[test]
-    fn functions_may_carry_their_path() {
-        means("figure8_2c", &["TestFigure82C"]);
-        means("tests::raft_suite::persist_2c::figure8_2c", &["TestFigure82C"]);
-        assert!(names(&["spin"], true).is_err(), "fixtures answer to their official name only");
+    fn a_function_name_may_include_its_module_path() {
+        assert_selects("figure8_2c", &["TestFigure82C"]);
+        assert_selects("tests::raft_suite::persist_2c::figure8_2c", &["TestFigure82C"]);
+        assert!(names(&["spin"], true).is_err(), "only its official name selects a fixture");
     }
 
     #[test]
-    fn a_part_of_a_name_is_enough_and_never_means_a_fixture() {
-        means("TestFigure8.*", &["TestFigure82C", "TestFigure8Unreliable2C"]);
-        means("Figure8", &["TestFigure82C", "TestFigure8Unreliable2C"]);
-        means("Election|Basic.A", &["TestInitialElection2A", "TestBasic3A"]);
-        means("^TestFigure8.C$", &["TestFigure82C"]);
+    fn a_substring_of_a_name_selects_tests_but_never_fixtures() {
+        assert_selects("TestFigure8.*", &["TestFigure82C", "TestFigure8Unreliable2C"]);
+        assert_selects("Figure8", &["TestFigure82C", "TestFigure8Unreliable2C"]);
+        assert_selects("Election|Basic.A", &["TestInitialElection2A", "TestBasic3A"]);
+        assert_selects("^TestFigure8.C$", &["TestFigure82C"]);
         assert!(names(&["TestFixture"], true).is_err());
         assert!(names(&["ixtureSp"], true).is_err());
     }

@@ -106,7 +106,8 @@ impl Image {
         Ok(Image { path, file })
     }
 
-    /// Without `/proc`, a rebuild replaces the program for all later runs. Says so once.
+    /// Without `/proc`, a rebuild replaces the program for all later runs. This function prints a
+    /// note the first time that it detects a replaced program.
     fn note_if_replaced(&self) {
         static NOTED: Once = Once::new();
         if let (Ok(opened), Ok(current)) = (self.file.metadata(), fs::metadata(&self.path))
@@ -125,7 +126,7 @@ pub fn all() -> &'static [Suite] {
     ALL.get_or_init(|| folder().map(|folder| in_folder(&folder)).unwrap_or_default())
 }
 
-/// All tests there are, in the course's order.
+/// Returns the tests of all suites, in the course's order.
 pub fn cases() -> Vec<TestCase> {
     cases_of(all())
 }

@@ -39,8 +39,8 @@ pub fn clock() -> impl TypedValueParser<Value = Clock> {
     })
 }
 
-/// Adds the usage to errors about a bad value, where clap omits it. The command may be only one
-/// word away from what was meant.
+/// Adds the usage to errors about a bad value, where clap omits it. The usage helps because often
+/// only one argument is wrong.
 fn with_usage(mut error: clap::Error, command: &mut Command) -> clap::Error {
     let Some(name) = env::args().nth(1).filter(|_| is_invalid_value(error.kind())) else {
         return error;

@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reported_failure_stands_however_the_process_ends() {
+    fn a_reported_failure_is_kept_whatever_the_exit_status() {
         let failure = not_started(&spec(), &io::Error::other("x")).failure.map(|mut failure| {
             failure.kind = FailureKind::Check;
             failure
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_may_come_in_pieces_and_among_rubbish() {
+    fn split_lines_are_joined_and_malformed_lines_are_ignored() {
         let (spec, mut inbox) = (spec(), Inbox::default());
         let begin = Message::Begin("Test: x".into()).to_line();
         let (first, second) = begin.split_at(5);

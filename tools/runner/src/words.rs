@@ -24,7 +24,7 @@ pub fn clock_option(clock: Clock) -> &'static str {
 
 /// Returns the line that starts a section.
 pub fn title_line(title: &str) -> String {
-    // Lab 1's titles are sentences already.
+    // Lab 1's titles already end with a full stop, so they get no dots.
     if title.ends_with('.') { format!("{title}\n") } else { format!("{title} ...\n") }
 }
 
@@ -69,7 +69,7 @@ mod tests {
 
     /// Goal: scripts for the course's tests find its messages, even those that no quick run prints.
     #[test]
-    fn rare_words_of_the_course_are_kept() {
+    fn rare_messages_keep_the_wording_of_the_course() {
         assert_eq!(
             [true, false].map(|whole| package_end(SCRIPT, 1.0, false, whole)),
             ["*** PASSED ALL TESTS\n", ""]

@@ -10,7 +10,7 @@ use runner::{
 };
 use search::{Search, SearchOptions};
 
-use crate::{answer::Answer, cli, found::play};
+use crate::{answer::Answer, cli, found::replay_and_save};
 
 /// Explores, reports, and returns the exit code.
 pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
@@ -36,7 +36,7 @@ pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
     let mut search = Search::new(&options, with_suites);
     let found = search.all_levels(|text| note(&text)).await?;
     let report = match &found {
-        Some((case, found)) => Some(play(case, args.seed, found, None).await?),
+        Some((case, found)) => Some(replay_and_save(case, args.seed, found, None).await?),
         None => None,
     };
     let sentence =

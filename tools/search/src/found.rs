@@ -59,7 +59,7 @@ pub(crate) struct FailureReport {
 ///
 /// # Errors
 /// If the files cannot be written.
-pub(crate) async fn play(
+pub(crate) async fn replay_and_save(
     case: &TestCase,
     seed: u64,
     found: &Found,
@@ -77,7 +77,8 @@ pub(crate) async fn play(
         None => run(case, seed, play, mode, Limits::default()).await.record.failure,
     };
     let is_same = again.as_ref().is_some_and(|again| shape(again) == shape(&found.failure));
-    // Only the parent knows where a run hangs, so the messages of a hang may differ.
+    // Only the parent process knows where a run hangs, so two reports of the same hang may have
+    // different messages.
     let is_known = is_same || found.failure.kind == FailureKind::Hang;
     let otherwise =
         again.map_or_else(|| "it passes".to_owned(), |again| first_line(&again.message).to_owned());

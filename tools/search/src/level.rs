@@ -15,7 +15,8 @@ use crate::{
     runs::{Limits, run},
 };
 
-/// The parameters of one level of the search.
+/// The parameters of one level of the search. A level tries the schedules with one particular
+/// number of faults.
 #[derive(Clone, Copy)]
 pub(crate) struct Level<'a> {
     pub(crate) case: TestCase,

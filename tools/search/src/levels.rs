@@ -187,8 +187,8 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    /// Returns the fraction of the last faults that can be tried in `time`, given `expected`
-    /// schedules.
+    /// Returns the fraction of the choices for a schedule's last fault that can be tried in `time`,
+    /// given `expected` schedules.
     fn fraction(&self, expected: u64, time: Duration) -> f64 {
         (self.rate * time.as_secs_f64() * PLANNED / expected.max(1) as f64).min(1.0)
     }
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_sentence_says_what_was_tried_and_no_more() {
+    fn the_summary_claims_only_what_was_tried() {
         let whole = |tried| Tried { tried, total: tried, is_whole: true };
         let fraction = Tried { tried: 1200, total: 2_345_678, is_whole: false };
         assert_eq!(

@@ -1,4 +1,4 @@
-//! `lab explore` tries every schedule with a few faults in bounded scenarios, fewest faults first.
+//! `lab explore` tries every schedule with a few faults in small scenarios, fewest faults first.
 //! `lab shrink` reduces a failed run to the smallest schedule that fails in the same way. Both
 //! finish with an event summary.
 //!

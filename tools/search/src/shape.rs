@@ -38,7 +38,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_do_not_matter_and_words_do() {
+    fn failures_that_differ_only_in_numbers_are_the_same() {
         let same = |one: &str, other: &str| shape(&failure(one)) == shape(&failure(other));
         assert!(same(
             "one(17) failed to reach agreement\naccepted once",

@@ -22,7 +22,7 @@ use search::{Found, Limits};
 use crate::{
     answer::Answer,
     cli,
-    found::{keep, play, run},
+    found::{keep, replay_and_save, run},
     shape::shape,
 };
 
@@ -82,7 +82,7 @@ pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
     let (schedule, traced) =
         smallest.map_or((recorded.clone(), Some(&*events)), |smallest| (smallest, None));
     let found = Found { schedule: schedule.to_string(), failure: shrinker.failure.clone() };
-    let mut report = play(&case, args.seed, &found, traced).await?;
+    let mut report = replay_and_save(&case, args.seed, &found, traced).await?;
     report.is_unfinished = shrinker.is_unfinished.get();
     Answer::new(Some(report), shrinker.runs.get(), started.elapsed(), String::new())
         .print(args.json)?;
@@ -207,12 +207,12 @@ impl<'a> Shrinker<'a> {
         Ok(kept)
     }
 
-    /// Returns a candidate's time limits. A candidate that has not failed somewhat later than the
-    /// original will not fail in the same way, because fewer faults make things take only slightly
-    /// longer. If the original ran out of time, the candidate gets the same limit. A candidate is
-    /// also stopped when the overall time is up, or when it takes far more wall time than the
-    /// original. On a fault-free network many clients do ten times as much work, and such a run is
-    /// not smaller.
+    /// Returns a candidate's time limits. A candidate that is still running well after the time of
+    /// the original failure will not fail in the same way, because fewer faults make things take
+    /// only slightly longer. If the original ran out of time, the candidate gets the same limit. A
+    /// candidate is also stopped when the overall time is up, or when it takes far more wall time
+    /// than the original. On a fault-free network many clients do ten times as much work, and such
+    /// a run is not smaller.
     fn limits(&self) -> Limits {
         const TIME_FACTOR: f64 = 1.5;
         const EXTRA_SECONDS: f64 = 5.0;

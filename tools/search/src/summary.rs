@@ -16,7 +16,8 @@ const KEY_LINES_MAX: usize = 10;
 const FAULT_LINES_MAX: usize = 6;
 /// Events within about a millisecond count as simultaneous.
 const SAME_MICROS: u64 = 1_500;
-/// How many lines back to look for a series. There may be a million lines.
+/// How many lines back to look for a series, in which a server does the same thing for one log
+/// entry after another. There may be a million lines.
 const LOOK_BACK: usize = 50;
 /// The maximum number of servers that one line names.
 const NAMED_MAX: usize = 3;
@@ -272,7 +273,7 @@ mod tests {
     /// In a run with shards, the summary shows what happened to the key, and not who was leader.
     /// Here a key's shard moves while all servers of a group crash.
     #[test]
-    fn where_shards_move_the_summary_is_about_the_key() {
+    fn with_shards_the_summary_follows_the_affected_key() {
         let crash =
             |server: &str| json!({"t": 30, "topic": "CRASH", "server": server, "event": "crash"});
         let events = [

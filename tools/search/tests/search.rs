@@ -172,7 +172,7 @@ fn a_skipped_scenario_is_reported() {
 /// A message that repeats an earlier one in the same state gets no faults, unless `--unreduced` is
 /// given. The scenario has three equal calls, and one that is marked as redundant.
 #[test]
-fn repetitions_are_tried_on_demand() {
+fn repeated_messages_get_faults_only_with_unreduced() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
     let few = output_of(&Lab::new(), 0, &explore);
     contains(
@@ -252,7 +252,8 @@ fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     assert!(smallest.contains("servers: 5\n"), "{smallest}");
 }
 
-/// A soak that fails ends with the cause, not just a seed.
+/// If a test fails in repeated runs (a soak), the report ends with the shrunk cause, not just a
+/// seed.
 #[test]
 fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
     let soaked = output_of(
@@ -275,7 +276,7 @@ fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
 
 /// Once a run has been shrunk, `lab view` shows the shrunk run, unless `--whole` is given.
 #[test]
-fn the_page_of_a_run_is_that_of_its_smallest_cause() {
+fn view_shows_the_shrunk_run_by_default() {
     let lab = Lab::new();
     let trace =
         file(&output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
@@ -284,10 +285,10 @@ fn the_page_of_a_run_is_that_of_its_smallest_cause() {
         let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");
         page.ends_with("-shrunk.html")
     };
-    assert!(!page(&[]), "there is one only");
+    assert!(!page(&[]), "there is no shrunk run yet");
     output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
-    assert!(page(&[]), "the small one says more");
-    assert!(!page(&["--whole"]), "somebody wants all of it");
+    assert!(page(&[]), "the shrunk run must be shown by default");
+    assert!(!page(&["--whole"]), "--whole must show the original run");
 }
 
 #[test]

@@ -30,7 +30,7 @@ pub(crate) struct Watch {
     /// Keep only the tests whose names match REGEX, as `go test -run` does
     #[arg(long, value_name = "REGEX")]
     pub(crate) run: Option<String>,
-    /// Seed of every run [default: a new seed for each round, but a failed test keeps its seed]
+    /// Seed of every run [default: a new seed after each build, but a failed test keeps its seed]
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: Option<u64>,
     /// Whether to run in virtual or in real time
@@ -48,7 +48,7 @@ pub(crate) fn parse() -> Watch {
 const AFTER_HELP: &str = "\
 Tests run in the course's order until one fails, and its report is shown. When you save a source
 file, the code is rebuilt and the failed test runs first, with the same seed. If it passes now, the
-other tests follow. Saving during a run starts a new round at once. After a failure, each press of
+other tests follow. Saving during a run restarts the build at once. After a failure, each press of
 Enter shows the next level of the test's hint.
 
   lab watch 2A                one part

@@ -15,9 +15,9 @@ use xtask::files::{is_build_folder, is_debris};
 
 /// The shortest pause between two scans. Saves that are closer together count as one.
 const PAUSE: Duration = Duration::from_millis(150);
-/// On a slow file system, the pause grows to this many times the duration of a scan,
+/// On a slow file system, the pause grows to this many times the duration of a scan.
 const PAUSE_PER_SCAN: u32 = 10;
-/// but no further than this.
+/// The longest pause between two scans.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The kinds of file that a build reads.

@@ -154,7 +154,7 @@ impl Watch {
         let is_clean = skipped.is_empty() && warned.is_empty();
         print_status(&if is_clean { format!("all green: {summary}") } else { summary });
         if let Some(found) = programs::explore(&self.root, folder, &self.args).await? {
-            print_status("but a bounded scenario fails:");
+            print_status("but the search for faults found a failure:");
             line(&found)?;
         }
         Ok(None)

@@ -14,7 +14,7 @@ use tokio::process::Command;
 use super::round::Run;
 use crate::cli;
 
-/// The time limit of the search that follows a round in which all tests passed.
+/// The time limit of the search for faults that runs after all tests have passed.
 const EXPLORE_SECONDS: &str = "10";
 
 /// The number of levels of a hint.
@@ -72,7 +72,8 @@ pub(super) async fn explore(
     folder: &Path,
     args: &cli::Watch,
 ) -> io::Result<Option<String>> {
-    // Explore only when whole parts are watched. A user who watches single tests cares about those.
+    // Explore only when whole parts are watched. A user who watches single tests is interested only
+    // in those tests.
     let has_scenarios =
         |name: &&String| course::LABS.iter().any(|lab| lab.is_playable() && lab.is_named(name));
     let parts: Vec<&String> = args.patterns.iter().filter(has_scenarios).collect();

@@ -1,4 +1,5 @@
-//! Chooses the order and the seeds of the runs in a round.
+//! Chooses the order and the seeds of the runs in a round. A round is the sequence of test runs
+//! that follows one build.
 
 /// A test, named as `part/name`, and a seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -7,15 +8,15 @@ pub(super) struct Run {
     pub(super) seed: u64,
 }
 
-/// Remembers the run that failed in an earlier round.
+/// Remembers the run that failed after an earlier build.
 #[derive(Default)]
 pub(super) struct FailureMemory {
     failing: Option<Run>,
 }
 
 impl FailureMemory {
-    /// Returns the runs of a round. The run that failed comes first, with its old seed, to show
-    /// whether it is fixed. All tests follow in the course's order.
+    /// Returns the runs to perform after a build. The run that failed comes first, with its old
+    /// seed, to show whether it is fixed. All tests follow in the course's order.
     pub(super) fn round(&self, tests: &[String], seed: u64) -> Vec<Run> {
         let again = self.failing.iter().filter(|run| tests.contains(&run.test)).cloned();
         let all = tests.iter().map(|test| Run { test: test.clone(), seed });
@@ -31,7 +32,7 @@ impl FailureMemory {
         self.failing.as_ref()
     }
 
-    /// Records the result of a run, and returns whether the round should continue.
+    /// Records the result of a run, and returns whether the remaining runs should be performed.
     pub(super) fn record_result(&mut self, run: &Run, passed: bool) -> bool {
         if !passed {
             self.failing = Some(run.clone());

@@ -125,7 +125,7 @@ impl Watched {
         while self.output().matches(words).count() < count {
             assert!(
                 started.elapsed() < TIME_LIMIT,
-                "it does not say `{words}` for the {count}. time:\n{}",
+                "`{words}` was not printed {count} times:\n{}",
                 self.output()
             );
             thread::sleep(Duration::from_millis(20));
@@ -165,7 +165,7 @@ fn the_failed_test_runs_first_until_it_is_fixed() {
     let second = watched.waiting(2);
     assert!(second.contains("saved: raft/src/rules.rs"), "{second}");
     assert!(second.contains("error: it does not compile"), "{second}");
-    assert_eq!(runs(&second).len(), 2, "nothing runs that was not built:\n{second}");
+    assert_eq!(runs(&second).len(), 2, "no test may run after a failed build:\n{second}");
 
     watched.save("raft/src/rules.rs", "green");
     let third = watched.waiting(3);
@@ -221,18 +221,22 @@ fn enter_shows_a_hint() {
 
 /// After all tests of a part have passed, a search runs. Here it finds the bug in a fixture.
 #[test]
-fn after_green_it_explores() {
+fn a_fault_search_runs_after_all_tests_pass() {
     let watched = Watched::begin("2A", "green");
     let printed = watched.waiting(1);
     let (_, found) = printed.split_once("all green: 3 of 3").expect("the tests come first");
-    for part in ["but a bounded scenario fails", "--- FAIL: TestWorldCounter", "reply to add 1"] {
+    for part in [
+        "but the search for faults found a failure",
+        "--- FAIL: TestWorldCounter",
+        "reply to add 1",
+    ] {
         assert!(found.contains(part), "`{part}` is missing in:\n{printed}");
     }
     assert_eq!(watched.end(), Some(130));
 }
 
 #[test]
-fn build_output_does_not_start_a_round() {
+fn build_output_does_not_trigger_a_rebuild() {
     let watched = Watched::begin("labgob/TestGOB", "green");
     watched.waiting(1);
     watched.save("target/debug/made.rs", "x");
@@ -242,10 +246,10 @@ fn build_output_does_not_start_a_round() {
     assert_eq!(watched.end(), Some(130));
 }
 
-/// Editors' temporary files, broken links and unreadable folders neither stop the command nor start
-/// a round.
+/// Editors' temporary files, broken links and unreadable folders neither stop the command nor
+/// trigger a rebuild.
 #[test]
-fn debris_does_not_matter() {
+fn temporary_and_unreadable_files_are_ignored() {
     let watched = Watched::begin_with("labgob/TestGOB", "green", |root, command| {
         let link = |to: &str, name: &str| symlink(to, root.join(name)).expect("a link can be made");
         link("me@here.1:2", "raft/src/.#rules.rs");
@@ -276,7 +280,7 @@ fn debris_does_not_matter() {
 }
 
 #[test]
-fn there_must_be_something_to_watch() {
+fn watching_outside_a_workspace_is_refused() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let mut command = Command::new(test_support::lab());
     let output = command

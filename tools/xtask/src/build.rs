@@ -161,7 +161,7 @@ impl Build {
 
     fn record_root(&self) -> std::io::Result<()> {
         if !self.target_dir.is_dir() {
-            // Cargo adds this mark only to a folder that it creates itself.
+            // Cargo writes `CACHEDIR.TAG` only to a folder that it creates itself.
             fs::create_dir_all(&self.target_dir)?;
             fs::write(
                 self.target_dir.join("CACHEDIR.TAG"),
@@ -186,7 +186,8 @@ impl Build {
 
     /// Builds these programs. Cargo shows its progress only during a first build.
     pub(crate) fn programs(&self, names: &[&str]) -> Result<Programs> {
-        // A wrong guess here only makes cargo print more.
+        // A missing program suggests a first build. If that guess is wrong, cargo merely prints
+        // more.
         match names.iter().find(|name| !self.target_dir.join("debug").join(name).exists()) {
             Some(new) => {
                 note(format_args!(

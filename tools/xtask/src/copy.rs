@@ -61,7 +61,7 @@ impl WorkspaceCopy {
         &self.files
     }
 
-    /// Makes `folder` the copy. `read` returns the content of an original, and may change it.
+    /// Writes the copy into `folder`. `read` returns the content of an original, and may change it.
     ///
     /// `tag` becomes part of the version of every crate in the copy. Cargo names its artifacts by
     /// version and relative path, so without the tag it would confuse a copy with the original
@@ -78,7 +78,7 @@ impl WorkspaceCopy {
         let mut mirror = Mirror::new(folder);
         for (name, original) in &self.files {
             let mut content = match read(original) {
-                // It was an editor's temporary file.
+                // The file has disappeared, so it was an editor's temporary file.
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
                 content => content?,
             };

@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn debris_is_no_source() {
+    fn backups_and_broken_links_are_not_sources() {
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         let place = |name: &str| folder.path().join(name);
         for name in [

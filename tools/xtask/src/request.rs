@@ -61,7 +61,8 @@ impl Request {
         self.get(name).ok_or_else(|| Failure::usage(format!("{name} is required: {example}")))
     }
 
-    /// Fails if one of these variables names a missing file. A typo should not cost a build.
+    /// Fails if one of these variables names a missing file. This reports a typo before the user
+    /// has waited for a build.
     pub(crate) fn check_paths(&self, names: &[&str]) -> Result {
         match names.iter().find(|name| self.get(name).is_some_and(|path| !Path::new(path).exists()))
         {

@@ -204,7 +204,7 @@ const WHEN_A_TEST_FAILS: &[Target] = &[
             ("ARGS=--build-only", "print the command instead of starting a debugger"),
         ]),
     Target::new("debug-build", "Build all suites for a debugger, and print how to start them"),
-    Target::new("scenario", "Play and draw a question from the lectures")
+    Target::new("scenario", "Run and draw a scenario that answers a question from the lectures")
         .with(&[
             ("NAME=two-leaders", "the question (default: list all questions)"),
             ("SEED=4711", "the seed of the run"),
@@ -244,7 +244,7 @@ const TEACH: &[Target] = &[
             ("POLICY=file.toml", "the course's points and rules"),
             ("JOBS=1", "how many runs at the same time"),
         ]),
-    Target::new("statistics", "Compare the figures of the official tests with the course's")
+    Target::new("statistics", "Compare the statistics of the official tests with the course's")
         .needs(STAFF)
         .with(&[("ARGS='--markdown FILE'", "write the result as a page")]),
     Target::new("zoo", "Run the mutation tests: add classic bugs and see which tests detect them")
@@ -269,7 +269,7 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("test-4-extra", "Run the extra tests of Lab 4")
         .needs("shardctrler")
         .with(RUN_VARIABLES),
-    Target::new("test-cluster", "Test the real servers and their storage, with half a minute of torture per lab")
+    Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
         .needs(REAL_SERVERS)
         .with(&[("TEST=clients", "only the tests with this in their names")]),
     Target::new("test-disk", "Test storage on disk against truncated logs and power failures")

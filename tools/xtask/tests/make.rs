@@ -1,4 +1,5 @@
-//! Runs the real Makefile, driver and cargo in a tiny workspace whose `lab` prints what it knows.
+//! Runs the real Makefile, driver and cargo in a tiny workspace whose `lab` only prints its Raft's
+//! name, its source folder and its arguments.
 
 use std::{
     env,
@@ -228,7 +229,7 @@ fn another_crate_is_found_by_folder_or_by_name() {
 }
 
 #[test]
-fn debris_stays_out_of_the_copy() {
+fn backups_and_broken_links_are_not_copied() {
     let workspace = Workspace::new();
     workspace.add_raft("mine", "mine");
     let debris = "ln -s nowhere gone.rs && ln -s itself itself && ln -s .. up && ln -s ../.. top && \

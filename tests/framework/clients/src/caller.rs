@@ -43,7 +43,7 @@ impl Caller {
     }
 }
 
-/// Adds a value to the trace if the event of the call or its return has only the value's end.
+/// Adds a long value to the trace in full, because call and return events keep only its end.
 fn record_whole(sim: &Sim, key: &str, value: &str) {
     if value.len() >= trace::VALUE_CHARACTERS {
         sim.record_payload(Payload::Value { key }, value.as_bytes());
@@ -64,6 +64,7 @@ mod tests {
                 client.call(&sim, Op::Get, ["k", ""], async { String::new() }).await;
             }
         });
-        run.await.expect_err("no server answers so often in one moment");
+        run.await
+            .expect_err("the run must fail, because 10,000 calls returned while no time passed");
     }
 }

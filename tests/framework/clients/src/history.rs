@@ -117,8 +117,8 @@ impl<M: Model> Log<M> {
     }
 
     /// Fails the run unless the history is linearizable. If the search exceeds its budget, an
-    /// official test passes, as it does in the course, and prints a note. A strict run reports it
-    /// as an error of the framework instead.
+    /// official test passes, as it does in the course, and prints a note. A strict run fails with
+    /// an error of the framework instead.
     #[track_caller]
     pub fn must_be_linearizable(&self, sim: &Sim, title: &str) {
         self.must_be_linearizable_within(sim, title, &Budget::default());
@@ -158,7 +158,7 @@ impl<M: Model> Log<M> {
 
     /// Records in the trace which operation cannot be linearized and when it ran, and returns the
     /// same information as lines for the failure message. These include the last write before the
-    /// operation, which is usually the value that it should have seen.
+    /// operation, because that write's value is usually what the operation should have seen.
     fn describe_misfit(
         &self,
         bad: &Operation<M::Input, M::Output>,
@@ -261,7 +261,7 @@ mod tests {
     /// A clerk's results are checked. Here a read starts after a write has ended and does not see
     /// it.
     #[tokio::test(start_paused = true)]
-    async fn a_stale_answer_fits_into_no_order() {
+    async fn a_stale_read_is_not_linearizable() {
         let (sim, log) = (Sim::unwatched(1), Log::default());
         let mut client = Caller::new("client 0".to_owned());
         client.log = Some((log.clone(), 0));
@@ -304,7 +304,7 @@ mod tests {
     /// The page shows how long each partition lasted. The test uses two consecutive partitions and
     /// a log with another model.
     #[tokio::test(start_paused = true)]
-    async fn a_partition_lasts_until_its_end() {
+    async fn a_partition_is_recorded_with_its_start_and_end() {
         let log = Log::default();
         for _ in 0..2 {
             log.note(AnnotationKind::Partition, String::new());
@@ -313,6 +313,10 @@ mod tests {
         let lasted: Vec<_> =
             log.annotations.lock().iter().map(|note| (note.at, note.until)).collect();
         assert_eq!(lasted, [(1, Some(2)), (3, Some(4))]);
-        assert_eq!(log.with_model(KvModel).stamp(), 5, "its operations are on the same page");
+        assert_eq!(
+            log.with_model(KvModel).stamp(),
+            5,
+            "both logs must share one timestamp counter"
+        );
     }
 }

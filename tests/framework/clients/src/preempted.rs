@@ -9,14 +9,15 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-/// A handler that polls Raft unlocks its mutex indefinitely, but it has called `Start` within this
-/// many unlocks.
+/// How many unlocks of Raft's mutex are tried as preemption points. A handler that polls Raft
+/// unlocks the mutex again and again, but it has called `Start` within this many unlocks.
 const UNLOCKS_MAX: usize = 6;
 /// How many calls are timed to learn how long a call takes.
 const SAMPLES: usize = 4;
 /// An upper bound on how much the network delays of two agreements differ.
 const JITTER: Duration = Duration::from_millis(15);
-/// Longer than a handler's pause between two polls, and shorter than its usual timeout.
+/// Extra time for a preempted handler to reply. It is longer than a handler's pause between two
+/// polls, and shorter than a handler's usual timeout.
 const GRACE: Duration = Duration::from_millis(250);
 
 /// A leader whose handlers can be preempted, in a group with a reliable network.

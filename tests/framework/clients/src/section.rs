@@ -31,7 +31,7 @@ impl Baseline {
             seconds: (sim.now() - self.at).as_secs_f64(),
             servers,
             rpcs: net.total_count() - self.rpcs,
-            // Neither lab prints this.
+            // Labs 3 and 4 do not print the number of bytes.
             bytes: 0,
             operations,
         }

@@ -21,8 +21,8 @@ pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
     let Status { role, term, commit_index: commit, last_index, last_term, .. } = *now;
     let voted_for = now.voted_for.map(|server| server as u64);
     let log = if last_index == 0 { String::new() } else { format!("{last_index}:{last_term}") };
-    // No server has this incarnation, so the invariants ignore these events. Much may have happened
-    // between two samples.
+    // Use an incarnation number that no server has, so that the invariant checks ignore these
+    // events. The events are incomplete, because much may have happened between two samples.
     let life = u64::MAX;
     for Change { topic, name, from, index } in changes(before, now) {
         let entry_term = (topic == "LOG").then_some(last_term);

@@ -41,8 +41,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Allows a fault two milliseconds after a save, when the other servers have heard of it but no
-    /// reply has come back.
+    /// Allows a fault two milliseconds after a save, when the messages sent after the save have
+    /// reached the other servers, but no reply has come back.
     pub(super) fn fault_soon(&self, i: usize, moment: String) {
         let (group, incarnation) = (self.weak(), self.slots.lock().list[i].incarnation);
         tokio::spawn(async move {

@@ -5,9 +5,10 @@
 //! its state. Each lab's suite creates the controls for its server and installs both.
 //!
 //! This crate must not depend on any service built on Raft, or on what a test checks. Start reading
-//! at [`Cluster::crash`]. `links` handles the links between servers, `power_failure` crashes
-//! between two saves, `storage` the persisters, and `faults` a schedule's faults. [`views`] has the
-//! optional methods that a solution may offer beyond the course's interface.
+//! at [`Cluster::crash`]. `links` handles the links between servers, `power_failure` crashes a
+//! server between two saves, `storage` creates the persisters, and `faults` applies a schedule's
+//! faults. [`views`] has the optional methods that a solution may offer beyond the course's
+//! interface.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -44,7 +45,7 @@ const STATUS_ATTEMPTS: usize = 100;
 /// A group of servers numbered from 0. Clones refer to the same group.
 #[derive(Clone)]
 pub struct Cluster<R> {
-    /// The network between them.
+    /// The network between the servers.
     pub net: Network,
     /// The prefix of the servers' names, which lets several groups share a network.
     prefix: String,
@@ -128,7 +129,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "removed");
         }
         let new = Self::named(&self.sim, self.net.clone(), &self.prefix, self.len());
-        // Continue the random stream, because the names of the old ends are still taken.
+        // Continue with the old group's random generator. A new one would repeat the names of the
+        // old ends, which are still taken.
         new.slots.lock().rng = self.slots.lock().rng.clone();
         new
     }
@@ -268,7 +270,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         ends
     }
 
-    /// Runs `act` on behalf of server `i`, so that tasks that it starts are attributed to that
+    /// Runs `act` on behalf of server `i`, so that tasks that `act` starts are attributed to that
     /// server.
     pub fn on_behalf_of<T>(&self, i: usize, act: impl FnOnce() -> T) -> T {
         labrpc::tasks::on_behalf_of(self.name(i), act)

@@ -22,8 +22,8 @@ pub(crate) struct Payloads {
     recorded: Arc<Lock<Recorded>>,
 }
 
-/// What the trace already has. The collections are ordered because one more hash map would change
-/// the seeds of those in the code under test.
+/// The payloads that the trace already contains. The collections are B-trees, because creating one
+/// more hash map would change the random seeds of the hash maps in the code under test.
 #[derive(Default)]
 struct Recorded {
     /// The index and the term of every entry.
@@ -97,7 +97,8 @@ impl Payloads {
         }
     }
 
-    /// Records what is new in a leader's request.
+    /// Records the entries and the commit index in a leader's request, unless the trace already
+    /// contains them.
     fn record_entries(&self, leader: usize, request: Replicated) {
         let (server, mut recorded) = (&self.name(leader), self.recorded.lock());
         if request.prev.0 < 0 {

@@ -30,7 +30,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let (group, sim) = (self.weak(), self.sim.clone());
         let (incarnation, left) = (self.slots.lock().list[i].incarnation, AtomicU64::new(planned));
         persister.watch(move |storage| {
-            // Past zero the counter wraps around, so it does not fire again.
+            // Past zero the counter wraps around, so the planned crash happens only once.
             let is_due = left.fetch_sub(1, Ordering::Relaxed) == 1;
             if !is_due && !sim.has_faults_left() {
                 return;
@@ -53,8 +53,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         });
     }
 
-    /// Crashes the server from inside its own code. It may hold any of its locks, so a separate
-    /// task kills it.
+    /// Crashes the server from inside its own code. The server may hold any of its locks at that
+    /// point, so a separate task calls its `kill`.
     pub(super) fn fail_power(&self, i: usize) {
         if let Some(living) = self.power_off(i) {
             tokio::spawn(async move { (living.controls.kill)() });

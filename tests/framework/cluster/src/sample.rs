@@ -22,12 +22,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Polls a server's state until the server is dropped, and returns a receiver for it.
     pub(super) fn sample(&self, controls: &Arc<Controls>) -> watch::Receiver<(Term, bool)> {
         let (sender, receiver) = watch::channel((controls.state)());
-        tokio::spawn(ask_again(self.net.clone(), Arc::downgrade(controls), sender));
+        tokio::spawn(poll_state(self.net.clone(), Arc::downgrade(controls), sender));
         receiver
     }
 }
 
-async fn ask_again(net: Network, asked: Weak<Controls>, state: watch::Sender<(Term, bool)>) {
+async fn poll_state(net: Network, asked: Weak<Controls>, state: watch::Sender<(Term, bool)>) {
     let mut sent = 0;
     loop {
         let before = std::mem::replace(&mut sent, net.total_count());

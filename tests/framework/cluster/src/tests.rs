@@ -33,8 +33,8 @@ fn start(group: &Group, i: usize) -> Vec<End> {
     start_with(group, i, watch::channel((0, false)).1)
 }
 
-/// Like `start`, where `state` is what the server reports about itself. When it is killed, it saves
-/// "last words".
+/// Like `start`, but the server reports `state` as its term and role. When the server is killed, it
+/// saves "last words".
 fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
     let (storage, ends) = (group.next_persister(i), group.fresh_ends(i));
     let last = storage.clone();
@@ -83,8 +83,8 @@ async fn a_crashed_server_has_no_effect() {
     start(&group, 0);
     assert_eq!(group.replica(0).expect("it is alive").read_raft_state(), b"before");
     group.connect(0);
-    assert_eq!(reached(&clerk).await, [0], "a clerk's end leads to the server that has the name");
-    assert_eq!(reached(&ends).await, [0; 0], "what has crashed sends nothing any more");
+    assert_eq!(reached(&clerk).await, [0], "a clerk's end must reach the restarted server");
+    assert_eq!(reached(&ends).await, [0; 0], "a crashed instance must not reach any server");
     group.disconnect_clerk(7, &[0]);
     assert_eq!(reached(&clerk).await, [0; 0]);
 }
@@ -147,9 +147,10 @@ async fn a_planned_crash_comes_after_its_save() {
     group.crash_after_saves(0, 2);
     group.crash(0);
     start(&group, 0);
-    // Its "last words" were the first save.
+    // The old instance saved "last words" when it was killed, so this is its second save since the
+    // crash was planned.
     second.save_raft_state(b"4");
-    assert!(group.is_alive(0), "what the old one saves is nothing to the new one");
+    assert!(group.is_alive(0), "a save by the old instance must not crash the new one");
     group.crash_after_saves(0, 1);
     group.crash_no_more(0);
     let third = group.replica(0).expect("it is alive");
@@ -216,9 +217,9 @@ async fn a_schedule_names_servers_of_one_group() {
     assert_eq!(groups.map(|group| group.is_connected(0)), [true, false]);
 }
 
-/// A schedule can hit a server right after a save, or once the others have heard of it. It hits
-/// neither the next incarnation nor a server that is already cut off. All servers save once, one of
-/// them just before it crashes, and then one saves again.
+/// A schedule can inject a fault right after a server's save, or two milliseconds later. The fault
+/// affects neither the next incarnation nor a server that is already cut off. All servers save
+/// once, one of them just before it crashes, and then one saves again.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_injects_faults_at_saves() {
     let strikes = [
@@ -333,9 +334,9 @@ async fn only_running_servers_count_as_leaders() {
     }
 }
 
-/// A server that does not report its changes is polled, and so rarely in a quiet run that a
-/// deadlock can be detected. The test changes the term and then the role on a quiet network. It
-/// then counts the polls in eleven quiet seconds and in two seconds with traffic.
+/// A server that does not report its changes is polled. On a quiet network the polls are so rare
+/// that a deadlock can still be detected. The test changes the term and then the role on a quiet
+/// network. It then counts the polls in eleven quiet seconds and in two seconds with traffic.
 #[tokio::test(start_paused = true)]
 async fn a_server_without_watch_state_is_polled() {
     let group = Group::new(&Sim::unwatched(1), 1);

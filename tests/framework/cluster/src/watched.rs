@@ -70,7 +70,8 @@ impl Referee {
             (state.look, state.last, state.inferred) = (look, None, None);
         }
         self.see(Seen::Starts { server });
-        // Record the state that it read from storage now, and not at its first message.
+        // Record the state that a restarted server has read from storage, without waiting for its
+        // first message.
         if self.pure.lock().incarnation(server) > 0 {
             self.look(server);
         }
@@ -134,7 +135,8 @@ impl Referee {
     }
 }
 
-/// Returns what a group has shown about each of the paper's rules.
+/// Returns, for each of the paper's rules, how often the group obeyed it and whether a server
+/// violated it.
 fn sentences(referee: &referee::Referee) -> Vec<Sentence> {
     let sentence = |&rule: &Rule| Sentence {
         place: rule.to_string(),

@@ -24,7 +24,7 @@ enum Request {
     Pop,
 }
 
-/// Its answer: the job that was taken out, if there was one.
+/// The queue's answer: the job that was taken out, if there was one.
 type Answer = Option<u32>;
 
 impl Model for Queue {

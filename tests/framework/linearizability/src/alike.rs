@@ -1,4 +1,5 @@
-//! Interchangeable changes, of which the search tries only one order.
+//! Finds interchangeable changes (operations that modify the state), so that the search tries only
+//! one order of them.
 use super::list::List;
 use super::model::Model;
 use super::part::{NEVER, Part};

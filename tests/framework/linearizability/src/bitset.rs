@@ -1,4 +1,4 @@
-//! The set of placed operations, as words of 64 bits.
+//! The set of operations that the search has placed in its order so far, as words of 64 bits.
 //!
 //! Operations are numbered in call order, and an operation cannot be placed long before those
 //! called earlier. The set therefore nearly always consists of a run of full words, a few mixed
@@ -48,7 +48,7 @@ impl Bitset {
     }
 
     /// Returns the number of leading full words and the window that follows them. Two sets are
-    /// equal if these are equal.
+    /// equal if both of these values are equal.
     pub fn window(&self) -> (usize, &[u64]) {
         (self.low, &self.words[self.low..self.high])
     }

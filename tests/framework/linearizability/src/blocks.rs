@@ -4,7 +4,7 @@
 //! After any change here, run `cargo test -p linearizability inference`, which compares the
 //! verdicts on many small histories with brute force.
 //!
-//! # What must stand together
+//! # Which operations must be adjacent
 //!
 //! Suppose that a read saw a Put and the Appends after it. Then no other Put or Append lies between
 //! that Put and that read, and each read in between saw a prefix of the same value. So in every
@@ -14,7 +14,7 @@
 //! block of the initial state overwrites nothing, so it comes first. Conversely, the model accepts
 //! the blocks in any order that has that block first.
 //!
-//! # When real time allows it
+//! # When the blocks can be ordered in real time
 //!
 //! Within a block, an operation must not have returned before an operation of an earlier level was
 //! called. One pass over the levels checks this ([`Blocks::levels_fit`]). Reads of the same level
@@ -100,7 +100,7 @@ struct Blocks<'a, M: Model> {
     reach: Vec<u32>,
 }
 
-/// Decides `part` by what was `inferred` from its answers.
+/// Decides whether `part` is linearizable, using only what was `inferred` from its answers.
 pub(super) fn decide<M: Model>(model: &M, part: &Part<'_, M>, inferred: &Inferred) -> Finding {
     let mut blocks = Blocks::new(model, part, inferred);
     let whole = part.moments();
@@ -200,8 +200,8 @@ impl<'a, M: Model> Blocks<'a, M> {
         let reach = |moment: u32| self.reach[moment as usize];
         blocks.iter().all(|block| {
             if block.is_stretched() {
-                // Look for a stretched block that starts before this one and overlaps it. A block
-                // that starts later finds this one in the same way.
+                // Look for a stretched block that starts before this one and overlaps it. An
+                // overlap with a block that starts later is found when that later block is checked.
                 reach(block.first_return) <= block.first_return
             } else {
                 reach(block.last_call) <= block.first_return

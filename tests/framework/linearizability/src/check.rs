@@ -1,5 +1,6 @@
 //! The top-level check. It first infers what it can from the answers, and then searches the
-//! remaining parts in turns. The first illegal part ends the check.
+//! remaining parts (usually one per key) in turns: each search runs for a short slice, and then the
+//! next one continues. The first illegal part ends the check.
 //!
 //! Turns are used instead of threads so that the outcome does not depend on scheduling and one core
 //! is enough. Most parts of a real history are decided in their first turn or two, so a part whose
@@ -17,7 +18,8 @@ use super::part::Part;
 use super::report::{Budget, Limit, PartReport, Report, Verdict};
 use super::search::Search;
 
-/// Moves of the cursor per turn: about a tenth of a millisecond.
+/// How many steps one part's search makes before the next part's search continues. They take about
+/// a tenth of a millisecond.
 pub(super) const MOVES_PER_TURN: u64 = 1_024;
 
 /// Decides whether `history` is linearizable with respect to `model`.
@@ -86,7 +88,7 @@ fn partition<'a, M: Model>(
     parts
 }
 
-/// A part that is either decided or being searched.
+/// The check of one part of the history, which either has its verdict or is still searching.
 enum PartCheck<'a, M: Model> {
     Decided(PartReport),
     Searched(Box<Search<'a, M>>),

@@ -1,5 +1,5 @@
-//! Explains an illegal history by finding the first operation that fits nowhere, and other orders
-//! that got nearly as far.
+//! Explains an illegal history by finding the first operation that fits into no legal order, and
+//! other partial orders that are nearly as long as the best one.
 use super::check::MOVES_PER_TURN;
 use super::history::Operation;
 use super::model::Model;
@@ -7,11 +7,12 @@ use super::part::Part;
 use super::report::{PartReport, Report, Verdict};
 use super::search::Search;
 
-/// The number of operations before the one that fits nowhere that are reordered to find
-/// alternatives.
+/// To find alternative orders, this many operations are reordered. They are the last ones before
+/// the operation that fits into no legal order.
 const REORDERED_MAX: usize = 200;
 
-/// The number of states that this may explore, which takes a few milliseconds.
+/// The number of states that the search for alternative orders may explore, which takes a few
+/// milliseconds.
 const STATES: u64 = 5_000;
 
 /// How much memory the search for the first operation that fits nowhere may take at a time, in
@@ -97,7 +98,8 @@ pub(super) fn first_misfit<M: Model>(
     states_max: u64,
 ) -> Option<(u32, Vec<u32>)> {
     // The history is legal before `fits` and illegal after `misfits`. Usually the return at
-    // `misfits` is the one sought, so it is tried first. If it is not, the interval is also halved.
+    // `misfits` is the first one that makes the history illegal, so it is tried first. If it is
+    // not, the interval is also halved.
     let (mut fits, mut misfits) = (0, misfit);
     let mut left = states_max;
     loop {

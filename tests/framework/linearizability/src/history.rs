@@ -19,9 +19,9 @@ pub struct Operation<I, O> {
     pub input: I,
     /// The answer.
     pub output: O,
-    /// Stamp taken before the request was sent.
+    /// The timestamp taken before the request was sent.
     pub call: u64,
-    /// Stamp taken after the answer was received, or [`PENDING`].
+    /// The timestamp taken after the answer was received, or [`PENDING`].
     pub ret: u64,
 }
 

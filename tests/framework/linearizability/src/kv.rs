@@ -13,7 +13,7 @@ pub struct KvModel;
 /// What to do with a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Op {
-    /// Read it.
+    /// Read the key's value.
     Get,
     /// Replace its value.
     Put,
@@ -71,7 +71,7 @@ impl Model for KvModel {
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|input, output| match input.op {
             Op::Get => (input.op, output.as_str()),
-            // Their answers carry no information.
+            // The answer to a Put or an Append carries no information.
             Op::Put | Op::Append => (input.op, input.value.as_str()),
         }))
     }

@@ -33,7 +33,8 @@
 //! ([`Model::only_reads`]). [`search`] lists the other pruning rules. A key/value history is
 //! linearizable if every key's history is (Herlihy and Wing's locality; Horn and Kroening, 2015),
 //! so keys are searched separately ([`Model::partition`]). The searches take turns, and the first
-//! illegal key ends the check ([`mod@check`]), so a hard key cannot hide an easy one.
+//! illegal key ends the check ([`mod@check`]), so a key whose search is very long cannot hide a
+//! violation on another key.
 //!
 //! # Models
 //!
@@ -68,7 +69,7 @@ mod tests;
 pub mod value;
 pub mod versioned;
 
-/// The released name of [`inference`].
+/// The name that [`inference`] had in earlier releases, kept for compatibility.
 #[doc(hidden)]
 pub mod told {
     pub use super::inference::{Inferred as Told, *};

@@ -60,7 +60,7 @@ impl Ring {
     }
 }
 
-/// The event at a moment. It holds the operation's number in call order.
+/// A call or a return. It holds the operation's number in call order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The operation was called.
@@ -72,7 +72,7 @@ pub enum Event {
 /// The properties of an operation that matter to the search.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Traits {
-    /// It never returned.
+    /// Whether the operation never returned.
     pub is_pending: bool,
     /// See [`Model::only_reads`].
     pub reads: bool,

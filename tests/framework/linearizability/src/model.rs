@@ -53,7 +53,7 @@ pub trait Model: Sized {
     /// Returns true if this operation with this answer is legal in every state and always leads to
     /// the same state, as an overwrite does. This is optional. It lets the search look ahead to
     /// what later reads require (see [`can_become`](Self::can_become)) and skip changes that are
-    /// overwritten unseen.
+    /// overwritten before any read sees them.
     fn forgets(&self, input: &Self::Input, output: &Self::Output) -> bool {
         let _ = (input, output);
         false
@@ -81,7 +81,7 @@ pub trait Model: Sized {
         self.tell(part)
     }
 
-    /// The released name of [`infer`](Self::infer).
+    /// The name that [`infer`](Self::infer) had in earlier releases, kept for compatibility.
     #[doc(hidden)]
     fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {
         let _ = part;

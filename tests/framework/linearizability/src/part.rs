@@ -151,8 +151,8 @@ mod tests {
         intervals.iter().map(read).collect()
     }
 
-    /// Goal: calls come before returns of the same stamp, numbers go by call, and an operation that
-    /// never returned has no rank.
+    /// Goal: calls come before returns of the same stamp, operations are numbered in call order,
+    /// and a pending operation has no rank for its return.
     #[test]
     fn ranks_order_the_moments() {
         let history = reads(&[(5, 9), (0, 5), (5, 5), (7, PENDING), (9, 9)]);

@@ -24,7 +24,8 @@ pub enum RegisterInput {
 pub enum RegisterOutput {
     /// The value that a read saw, or `None` if the register was empty.
     Value(Option<i64>),
-    /// Write: done. Compare-and-set: done (`true`) or another value was there (`false`).
+    /// A write or a compare-and-set took effect (`true`), or a compare-and-set found another value
+    /// (`false`).
     Done(bool),
     /// The outcome is unknown.
     Unknown,
@@ -74,7 +75,7 @@ impl Model for RegisterModel {
 
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         Some(part.classes(|&input, &output| match input {
-            // Its answer carries no information.
+            // The answer to a write carries no information.
             RegisterInput::Write(_) => (input, RegisterOutput::Unknown),
             RegisterInput::Read | RegisterInput::CompareAndSet(..) => (input, output),
         }))

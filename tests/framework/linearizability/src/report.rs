@@ -28,7 +28,7 @@ impl Default for Budget {
     }
 }
 
-/// The answer, for a part or for the whole.
+/// Whether a history, or one part of it, is linearizable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
     /// An order was found.
@@ -102,7 +102,7 @@ impl Report {
 pub struct PartReport {
     /// The part's key; `None` if the model does not partition.
     pub key: Option<String>,
-    /// The part's operations, by call.
+    /// The part's operations, in call order.
     pub operations: Vec<usize>,
     /// The part's verdict. It is also Unknown if the part was still being searched when another
     /// turned out to be illegal.

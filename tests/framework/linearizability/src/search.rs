@@ -72,8 +72,8 @@ struct Frame {
     config: ConfigId,
     /// Whether it was placed as a read, so that no alternative to it has to be tried.
     is_read: bool,
-    /// The longest order recorded while this frame was in place. Never less than that of a frame
-    /// above.
+    /// The longest order recorded while this frame was in place. The value is a length, and is
+    /// never less than that of a frame higher on the stack.
     recorded: usize,
     /// For a pending change, the return before which it was placed.
     first_return: u32,
@@ -109,7 +109,8 @@ pub struct Search<'a, M: Model> {
     unplaced: usize,
     /// For every operation the longest order that contains it.
     longest: Vec<Option<Prefix>>,
-    /// The latest return that stopped the search, and the longest order it stopped.
+    /// The latest return at which the search had to backtrack, and the longest order that reached
+    /// that return.
     furthest: (u32, Prefix),
     /// The latest return of a read that made the search abandon a state.
     given_up: Cell<u32>,
@@ -189,15 +190,15 @@ impl<'a, M: Model> Search<'a, M> {
                 return;
             }
             match self.phase {
-                Phase::Reads | Phase::Changes => self.look_at_moment(),
-                Phase::Pending => self.look_at_pending(),
+                Phase::Reads | Phase::Changes => self.try_next_returned(),
+                Phase::Pending => self.try_next_pending(),
             }
         }
     }
 
-    /// Makes one move among the operations that returned. The list contains a return, because at
-    /// least one such operation is unplaced.
-    fn look_at_moment(&mut self) {
+    /// Examines the call or return at the cursor, among the operations that returned. The list
+    /// contains a return, because at least one such operation is unplaced.
+    fn try_next_returned(&mut self) {
         match (self.list.event(self.cursor), self.phase) {
             (Event::Return(_), Phase::Reads) => self.begin(Phase::Changes),
             (Event::Return(_), _) => {
@@ -224,8 +225,8 @@ impl<'a, M: Model> Search<'a, M> {
         self.model.is_obsolete(self.cache.state(self.config()), input, output)
     }
 
-    /// Makes one move among the pending changes, or backtracks if no candidate is left.
-    fn look_at_pending(&mut self) {
+    /// Tries the pending change at the cursor, or backtracks if no candidate is left.
+    fn try_next_pending(&mut self) {
         if self.cursor == self.list.pending.end()
             || self.part.call[self.cursor as usize] > self.first_return
         {
@@ -295,12 +296,12 @@ impl<'a, M: Model> Search<'a, M> {
         let Operation { input, output, .. } = self.part.operations[operation as usize];
         let state = self.model.step(now, input, output)?;
         let is_idle = traits.is_pending && state == *now;
-        (!is_idle && self.has_future(&state, operation)).then_some(state)
+        (!is_idle && self.next_read_can_become_legal(&state, operation)).then_some(state)
     }
 
     /// Returns false if the next read can no longer become legal once `operation` has led to
     /// `state`.
-    fn has_future(&self, state: &M::State, operation: u32) -> bool {
+    fn next_read_can_become_legal(&self, state: &M::State, operation: u32) -> bool {
         let first_other = |ring: &Ring| {
             let first = ring.first();
             if first == operation { ring.after(first) } else { first }
@@ -370,8 +371,8 @@ impl<'a, M: Model> Search<'a, M> {
         self.verdict = Some(Verdict::Illegal);
     }
 
-    /// Keeps the present order if it is the longest so far for one of its operations, or the one
-    /// that got furthest.
+    /// Remembers the current order if it is the longest so far that contains one of its operations,
+    /// or if it has reached the latest return so far.
     fn record(&mut self) {
         let prefix = (self.stack.len(), self.config());
         if (self.first_return, prefix.0) > (self.furthest.0, self.furthest.1.0) {

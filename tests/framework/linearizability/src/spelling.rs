@@ -94,14 +94,14 @@ impl<'a> WrittenValues<'a> {
 /// A position in the value being read.
 #[derive(Clone, Copy)]
 struct Cut {
-    /// The length of the text before it.
+    /// The length of the text before the cut.
     at: usize,
     /// Whether there is more than one way to produce that text.
     is_unclear: bool,
     /// The previous cut's position and the operation whose value ends here, or `None` if nothing
     /// was written before this position.
     by: Option<(Option<usize>, u32)>,
-    /// Its inferred place.
+    /// The inferred place of the change whose value ends at this cut.
     place: Option<Place>,
 }
 

@@ -16,11 +16,11 @@ pub enum Kind {
     Threaded,
     /// Our own test, in addition to the official ones. Listed by `lab list --extra`.
     Extra,
-    /// A question from the lectures, acted out and checked. `lab scenario` shows it. Otherwise it
-    /// is treated like [`Kind::Extra`].
+    /// A question from the lectures, reproduced in a run and checked. `lab scenario` shows it.
+    /// Otherwise it is treated like [`Kind::Extra`].
     Scenario,
-    /// A bounded scenario in which `lab explore` searches for faults that cause a failure. When run
-    /// by name or with a schedule, it behaves like any other test.
+    /// A short scenario with a few servers and commands, in which `lab explore` searches for faults
+    /// that cause a failure. When run by name or with a schedule, it behaves like any other test.
     World,
     /// Fixtures that fail on purpose, to test the test framework itself. Run only by their exact
     /// name.

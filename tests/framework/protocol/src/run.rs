@@ -53,7 +53,7 @@ pub enum TraceMode {
 pub struct RunSpec {
     /// A secret for this run. A record without it is forged.
     pub nonce: String,
-    /// Part of the test, see [`crate::TestCase::part`].
+    /// The part of the course that the test belongs to, see [`crate::TestCase::part`].
     pub part: String,
     /// Official name, see [`crate::TestCase::name`].
     pub test: String,
@@ -97,7 +97,8 @@ pub enum Play {
 pub struct SearchOrder {
     /// The exact number of faults in each schedule.
     pub faults: usize,
-    /// The index, from 0, of the share of schedules that this process tries.
+    /// The schedules are divided into shares, one for each process. This is the index, from 0, of
+    /// this process's share.
     pub share: u64,
     /// The total number of shares.
     pub shares: u64,
@@ -156,7 +157,7 @@ pub enum Message {
     Begin(String),
     /// A section passed.
     Passed(Section),
-    /// A heartbeat from the run's guard, which has found no problem so far.
+    /// A heartbeat from the run's guard (its watchdog thread), which has found no problem so far.
     Alive,
     /// The run ended. This is the last message.
     Done(Box<RunRecord>),
@@ -361,7 +362,7 @@ mod tests {
     /// The code under test is blamed only for its own failures, and only failures that the guard
     /// detects may differ between runs.
     #[test]
-    fn failures_are_distinguished_by_whose_they_are() {
+    fn failure_kinds_are_classified_by_their_cause() {
         use FailureKind::{
             Apply, Check, Deadlock, Died, Hang, Harness, Machine, Panic, Slow, Storm, TimeLimit,
         };

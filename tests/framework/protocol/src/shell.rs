@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shell_reads_what_was_meant() {
+    fn a_shell_reads_a_quoted_value_unchanged() {
         for value in [
             "target/lab/x-1.jsonl",
             "über",
@@ -67,7 +67,7 @@ mod tests {
     /// A printed command runs the same solutions again. The test first sets all relevant `make`
     /// variables, and then only one of them and an empty one.
     #[test]
-    fn other_solutions_are_asked_for_again() {
+    fn a_printed_command_repeats_the_solution_variables() {
         let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv \
             KVSRV1=kvsrv1 KVRAFT1=kvraft1 SHARDKV1=shardkv1 ISOLATE=isolate DISK=disk";
         assert_eq!(variables(|name| Some(name.to_lowercase())), all);

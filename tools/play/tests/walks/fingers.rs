@@ -6,7 +6,7 @@ use crate::drag_arrival;
 
 /// Crashes the leader, zooms, scrolls and delays a message, using only touch.
 #[test]
-fn fingers_are_enough() {
+fn the_page_works_with_touch_alone() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     stage.disable_autoplay();
@@ -28,7 +28,7 @@ fn fingers_are_enough() {
     let near = scale(&mut stage);
     assert!(
         (near / far / 256.0 - 1.0).abs() < 0.01,
-        "four times as near, four times: {far} to {near}"
+        "four zooms by a factor of four must give 256: {far} to {near}"
     );
 
     let left = stage.visit.ask("view.left").as_f64().expect("a number");

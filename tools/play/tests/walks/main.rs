@@ -47,7 +47,7 @@ fn the_address_is_all_that_is_printed() {
 
 /// Two clicks crash the leader and show a new one, and one more click undoes that.
 #[test]
-fn two_clicks_to_another_leader() {
+fn two_clicks_crash_the_leader_and_show_a_new_one() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     let first = stage.leader();
@@ -69,7 +69,7 @@ fn lab_2_can_be_steered() {
     on_each(&["2A", "2B", "2C", "2D"], steer);
 }
 
-/// The same steps as for Lab 2.
+/// In Labs 3 and 4, a user can drop a message, crash the leader, undo that, and try another branch.
 #[test]
 fn labs_3_and_4_can_be_steered() {
     on_each(&["3A", "3B", "4A", "4B"], steer);
@@ -80,7 +80,7 @@ fn steer(stage: &mut Stage, part: &str) {
     assert_eq!(
         stage.visit.ask("answer.never.join()"),
         "",
-        "{part}: all that the first schedule lists comes about"
+        "{part}: every line of the default schedule must take effect"
     );
     // Where dots overlap, the last one is on top.
     let last = ".message:last-child";
@@ -176,7 +176,7 @@ fn a_command_can_be_written() {
 /// The search starts at the time that is shown, and its result becomes a branch. One lost reply
 /// makes the counter count twice, and the first reply has already arrived.
 #[test]
-fn a_fault_is_found_from_here() {
+fn a_search_starts_at_the_shown_time() {
     let served = Served::new(&["TestWorldCounter", "--seed=1"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     stage.disable_autoplay();
@@ -189,7 +189,7 @@ fn a_fault_is_found_from_here() {
     assert_eq!(stage.text("#outcome"), "✕ 2 times asked to add, and it counts 3");
     assert!(
         stage.holds("tries[1].parent === 0 && finder.disabled"),
-        "what is broken need not be searched"
+        "the search must be disabled for a run that already fails"
     );
     stage.assert_no_errors();
 }
@@ -250,7 +250,7 @@ fn an_arrival_is_dragged_and_branches_are_compared() {
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
     assert!(
         stage.holds("view.parted === stage.now"),
-        "the stage shows the moment at which they part"
+        "the stage must show the time at which the branches diverge"
     );
 }
 
@@ -276,10 +276,10 @@ fn figure_8_is_played_by_clicks() {
     assert_eq!(figure_8(&mut stage), "✓ no invariant is broken");
 }
 
-/// The keyboard is enough: Tab to the leader, Enter, arrow keys and Enter crash it, and `u` undoes
-/// that.
+/// The page works without a mouse. Tab selects the leader, Enter and the arrow keys crash it, and
+/// `u` undoes the crash.
 #[test]
-fn a_keyboard_is_enough() {
+fn the_page_works_with_the_keyboard_alone() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     stage.disable_autoplay();
@@ -290,13 +290,13 @@ fn a_keyboard_is_enough() {
         }
         stage.visit.press("Tab");
     }
-    assert!(stage.holds(is_leader), "Tab gets there");
+    assert!(stage.holds(is_leader), "Tab must reach the leader");
     for key in ["Enter", "ArrowDown", "Enter"] {
         stage.visit.press(key);
     }
     stage.visit.wait_for("tries.length === 2");
     assert!(stage.holds("order.lines[0].text.endsWith(': crash for 500 ms')"));
-    assert!(stage.holds(is_leader), "one can go on from there");
+    assert!(stage.holds(is_leader), "the keyboard focus must stay on the leader");
     stage.visit.press("u");
     stage.visit.wait_for("current === 0 && order.lines.length === 0");
 }

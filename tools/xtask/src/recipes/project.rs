@@ -103,7 +103,8 @@ struct Fixture {
 }
 
 const CLASSIC_RAFT: &[&str] = &["RAFT=classic"];
-/// They run on the reference Raft, because the classic one saves its whole log on every change.
+/// The classic services run on the reference Raft, because the classic Raft saves its whole log on
+/// every change.
 const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SHARDKV=classic"];
 
 /// The lab pages promise that the tests need only a solution's interface. These solutions share

@@ -2,8 +2,8 @@
 //!
 //! Cargo does not promise a layout of its build directory. In every layout so far, the files of a
 //! package are two levels below the profile's folder and are named after the package. We copy only
-//! the names of packages from a registry, so an unknown layout can cost a rebuild, but can never
-//! make this workspace run the other one's code.
+//! files that are named after packages from a registry, so an unknown layout can cost a rebuild,
+//! but can never make this workspace run the other one's code.
 
 use std::{
     collections::HashSet,
@@ -84,7 +84,8 @@ fn belongs_to(names: &HashSet<String>, path: &Path) -> bool {
 }
 
 fn copy_crates(from: &Path, to: &Path, names: &HashSet<String>) -> io::Result<()> {
-    // Compiled crates fit together only if one build made them all, so ours have to go.
+    // Compiled crates fit together only if one build made them all, so remove this workspace's
+    // compiled crates first.
     let staging = to.join("reuse");
     let ours = FOLDERS.iter().rev().map(|folder| to.join(folder)).chain([staging.clone()]);
     ours.filter(|folder| folder.exists()).try_for_each(fs::remove_dir_all)?;

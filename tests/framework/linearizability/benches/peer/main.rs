@@ -18,7 +18,8 @@ use linearizability::kv::KvModel;
 use linearizability::register::RegisterModel;
 use linearizability::{Budget, Model, Operation, Verdict, check};
 
-/// The peer's time limit per row. Some rows would otherwise take far too long.
+/// The time limit per row for the peer, which is Porcupine's algorithm. Some rows would otherwise
+/// take far too long.
 const PEER_MAX: Duration = Duration::from_secs(20);
 
 /// Rows faster than this are repeated, because the CPU clock advances in steps of several
@@ -29,9 +30,9 @@ const SHORT: Duration = Duration::from_millis(60);
 #[derive(Clone, Copy)]
 enum Corruption {
     Nothing,
-    /// One answer in the middle misses its last character.
+    /// One answer in the middle of the history lacks its last character.
     Short,
-    /// One answer, after this many per cent of the operations, is an old one.
+    /// One answer, after this many per cent of the operations, is a stale value.
     Stale(u32),
 }
 
@@ -71,8 +72,8 @@ fn rows() -> Vec<Row> {
                 ("stale at 90 %", Corruption::Stale(90)),
             ] {
                 for (power, operations) in [(4, 10_000), (5, 100_000), (6, 1_000_000)] {
-                    // A key with a dozen operations may not have the three reads that an old answer
-                    // takes.
+                    // A key with a dozen operations may not have the three reads that are needed to
+                    // generate a stale answer.
                     if operations / keys < 100 && !matches!(wrong, Corruption::Nothing) {
                         continue;
                     }
@@ -122,7 +123,8 @@ fn measure(row: &Row) {
     let before = peak_memory();
     let (verdict, ours) = mean(|| check(&KvModel, &history, &Budget::default()).verdict);
     let memory = peak_memory();
-    // The peer skips the growth rows, because it would not finish them.
+    // Porcupine's algorithm is not run on the rows named "growth", because it would not finish
+    // them.
     let peer = (!row.name.starts_with("growth")).then(|| peer(&porcupine::StringKv, &history));
     print(&row.name, verdict, ours, peer.flatten(), (memory, before));
 }

@@ -42,7 +42,7 @@ impl Model for StringKv {
     }
 }
 
-/// A call or a return of the list.
+/// A node of the linked list: the call or the return of an operation.
 #[derive(Clone, Copy)]
 struct Node {
     operation: usize,
@@ -82,7 +82,8 @@ pub(crate) fn check<M: Model>(
     Some(true)
 }
 
-/// The list as a ring; its last node is the head.
+/// Builds a circular linked list of all calls and returns in time order. The last node is the
+/// list's head.
 fn list<I, O>(part: &[&Operation<I, O>]) -> Vec<Node> {
     let mut moments: Vec<_> = part
         .iter()

@@ -1,5 +1,5 @@
 //! Porcupine's public histories, from a folder of its repository (`test_data`). They are not part
-//! of this one.
+//! of this repository.
 use std::collections::HashMap;
 
 use linearizability::kv::{Input, Op};
@@ -7,8 +7,8 @@ use linearizability::register::{RegisterInput, RegisterOutput};
 use linearizability::{Operation, PENDING};
 
 /// A history of the key/value service: lines such as
-/// `{:process 9, :type :invoke, :f :append, :key "0", :value "x"}`. The line's number is its
-/// moment.
+/// `{:process 9, :type :invoke, :f :append, :key "0", :value "x"}`. The line number serves as the
+/// timestamp.
 pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {
     let mut open: HashMap<usize, Operation<Input, String>> = HashMap::new();
     let mut history = Vec::new();
@@ -75,7 +75,7 @@ pub(crate) fn register(text: &str) -> Vec<Operation<RegisterInput, RegisterOutpu
             (RegisterInput::Read, _) => RegisterOutput::Unknown,
             (RegisterInput::Write(_), ":ok") => RegisterOutput::Done(true),
             (RegisterInput::CompareAndSet(..), kind) => RegisterOutput::Done(kind == ":ok"),
-            // A write that failed by time-out may still come.
+            // A write that timed out may still take effect.
             (RegisterInput::Write(_), _) => continue,
         };
         let operation = open.remove(&client).expect("a call before its return");

@@ -1,4 +1,4 @@
-//! One order, placed on the time axis.
+//! Places the operations of one linearization order on the page's time axis.
 use serde::Serialize;
 
 use super::space::Space;
@@ -27,7 +27,7 @@ impl Order {
     ) -> Self {
         let points = points(operations.iter().map(|&index| interval(index).0));
         let states = replay(model, history, operations);
-        // The initial state has no position of its own, so it always gets the full space.
+        // The initial state has no position of its own, so its text always gets the maximum length.
         let characters = std::iter::once(SHORT_MAX)
             .chain(points.iter().map(|&point| space.characters(point as usize)));
         let states = states

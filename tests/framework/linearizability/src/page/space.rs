@@ -1,5 +1,6 @@
-//! Limits the size of the page so that a browser can handle it. A short history is shown in full; a
-//! long one only near the operation that fits nowhere.
+//! Limits the size of the page so that a browser can handle it. A short history is shown in full;
+//! in a long history, texts are shortened further, except near the operation that fits into no
+//! legal order.
 use std::ops::Range;
 
 use super::text::SHORT_MAX;
@@ -17,10 +18,11 @@ const CHARACTERS_MAX: usize = 2_000_000;
 /// The least space for a text, in characters.
 const SHORT_MIN: usize = 40;
 
-/// Texts within this many moments of the operation that fits nowhere get the full space.
+/// Texts get the maximum length if they are within this many axis positions of the operation that
+/// fits into no legal order.
 const NEARBY_MOMENTS: usize = 200;
 
-/// The space for texts.
+/// The number of characters that each text on the page may have.
 pub(super) struct Space {
     characters: usize,
     near: Range<usize>,
@@ -55,10 +57,10 @@ mod tests {
     use super::*;
     use crate::{Budget, check, register::RegisterModel};
 
-    /// Goal: of a very long history, the texts near the fault are long, and those far from it
-    /// short.
+    /// Goal: in a very long history, texts near the illegal operation are long, and texts far from
+    /// it are short.
     #[test]
-    fn there_is_space_near_the_fault() {
+    fn texts_are_longer_near_the_illegal_operation() {
         let report = check(&RegisterModel, &[], &Budget::default());
         let space = Space::new(1_000_000, &report, Some((500, 510)));
         let characters = [0, 299, 300, 505, 709, 710].map(|position| space.characters(position));

@@ -40,7 +40,8 @@ fn reads_see_whole_transfers() {
         (vec![transfer(4, 1, 9), read(&[6, 4], 2, 3), read(&[10], 4, 5)], [Illegal, Illegal]),
         // The transfer's outcome is unknown.
         (vec![transfer(4, 1, PENDING), read(&[10], 2, 3), read(&[6, 4], 4, 5)], [Ok, Ok]),
-        // Two reads that no order explains, unless there was 9 at first.
+        // Two reads that no order explains, if account 0 starts with 10. Other opening balances
+        // explain them.
         (
             vec![transfer(1, 1, 9), transfer(2, 1, 9), read(&[9, 1], 2, 8), read(&[8, 2], 2, 8)],
             [Illegal, Ok],

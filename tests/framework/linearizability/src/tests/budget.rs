@@ -16,8 +16,8 @@ fn hard(key: &str) -> Vec<Kv> {
     appends.chain([get(key, "never written", 200, 210)]).collect()
 }
 
-/// Goal: a hard key does not hide an easy illegal one, wherever it stands among the keys. Method:
-/// hard keys before and after.
+/// Goal: a key whose search is very long does not hide a simple violation on another key. Method:
+/// put such hard keys before and after the illegal key.
 #[test]
 fn an_easy_illegal_key_is_found_among_hard_ones() {
     let easy = [put("m", "new", 300, 310), get("m", "", 320, 330)];
@@ -41,14 +41,14 @@ fn a_spent_budget_is_unknown() {
     assert_eq!(
         report.states_explored,
         SMALL.states + 1,
-        "the state that was one too many ended it"
+        "the search must stop at the first state beyond the limit"
     );
     assert!(!report.parts[0].best.is_empty(), "how far it got is reported");
 }
 
-/// Goal: a limit below what is needed is Unknown, one that suffices gives the verdict. Method: a
-/// legal and an illegal history that need a hundred states each. (The state that is one too many
-/// may still decide.)
+/// Goal: a state limit that is too low gives Unknown, and a sufficient limit gives the verdict.
+/// Method: a legal and an illegal history that need a hundred states each. (The first state beyond
+/// the limit may still produce a verdict.)
 #[test]
 fn the_state_limit_is_respected() {
     let sequence: Vec<_> = (0..100).map(|at| append("k", "x", 2 * at, 2 * at + 1)).collect();
@@ -103,7 +103,7 @@ fn the_limit_is_shared_by_all_parts() {
     assert_eq!((report.verdict, decided, report.states_explored), (Verdict::Unknown, 5, 51));
 }
 
-/// Goal: under a budget in states the report is a function of the history.
+/// Goal: if only the number of states is limited, the same history always gives the same report.
 #[test]
 fn reports_are_deterministic() {
     let history = [hard("a"), hard("b")].concat();
@@ -113,8 +113,8 @@ fn reports_are_deterministic() {
     );
 }
 
-/// Goal: wall time ends a search too; an illegal part still wins if it is found first. Vector 6.
-/// Method: a slow model.
+/// Goal: wall time ends a search too; the verdict is still Illegal if an illegal part is found
+/// first. This is published test vector 6. Method: a slow model.
 #[test]
 fn wall_time_ends_the_search() {
     let slow = (0..30).chain([u64::MAX]).map(|number| ("slow", number));

@@ -21,7 +21,7 @@ fn large_histories_need_few_states() {
         let shortened = &history[bad.first_bad().expect("named")].output;
         assert!(
             !shortened.ends_with('y'),
-            "the answer that was changed is the one named: {shortened}"
+            "the report must name the corrupted answer: {shortened}"
         );
     }
 }

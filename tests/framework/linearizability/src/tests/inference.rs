@@ -122,7 +122,8 @@ fn first_bad_by_brute_force(history: &[Kv]) -> u64 {
         .expect("an illegal history has a bad return")
 }
 
-/// Checks one history in every way; true if it is linearizable.
+/// Checks one history by inference, by search and by brute force, and asserts that the results
+/// agree. Returns whether the history is linearizable.
 fn agree(history: &[Kv], seed: u64) -> bool {
     let report = check(&KvModel, history, &Budget::default());
     let plain = check(&Unaided(&KvModel), history, &Budget::default());
@@ -191,7 +192,7 @@ fn each_inference_rule_is_exercised() {
     };
     // No writes produce this value.
     illegal(&[put("k", "a", 1, 2), get("k", "b", 3, 4)]);
-    // An Append has one place only.
+    // Two reads see the same Appends in different orders.
     illegal(&[
         append("k", "a", 1, 9),
         append("k", "b", 1, 9),
@@ -204,7 +205,7 @@ fn each_inference_rule_is_exercised() {
     illegal(&[put("k", "a", 1, 2), get("k", "", 3, 4)]);
     // A Put that nobody saw, between a Put and its read.
     illegal(&[put("k", "a", 1, 2), put("k", "b", 3, 4), get("k", "a", 5, 6)]);
-    // The same with an Append that no read saw.
+    // An Append that no read saw, between a Put and its read.
     illegal(&[put("k", "a", 1, 2), append("k", "b", 3, 4), get("k", "a", 5, 6)]);
     // Two values, each seen before the other.
     let puts = [put("k", "a", 1, 20), put("k", "b", 1, 20)];

@@ -1,5 +1,5 @@
-//! The checker against what is known about histories: brute force on small ones, published vectors,
-//! and its own guarantees.
+//! Tests the checker against brute force on small histories, against published test vectors, and
+//! against its own guarantees.
 mod bank;
 mod budget;
 mod generated;

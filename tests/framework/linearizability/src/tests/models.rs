@@ -211,7 +211,8 @@ impl Model for ReleasedKv {
     }
 }
 
-/// Goal: inference works under its released names. Method: such a model decides without a state.
+/// Goal: inference still works under the names of earlier releases. Method: a model that uses those
+/// names decides a history without exploring any state.
 #[test]
 fn the_released_names_of_inference_work() {
     let history = [super::append("k", "a", 1, 2), super::append("k", "b", 3, 4)];

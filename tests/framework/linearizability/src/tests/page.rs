@@ -49,10 +49,10 @@ fn the_page_is_self_contained() {
     }
 }
 
-/// Goal: times are positions; pending operations end after everything; the reason names the states
-/// the answer could have seen.
+/// Goal: timestamps become positions on the axis, pending operations end after all others, and the
+/// explanation lists the states that the illegal operation could have seen.
 #[test]
-fn times_marks_and_reasons() {
+fn the_page_has_positions_annotations_and_an_explanation() {
     let pending = Operation::pending(
         4,
         put("other", "x", 0, 0).input,
@@ -165,8 +165,9 @@ fn annotations_have_colours() {
     assert!(names.iter().all(|name| html.contains(&format!("--{name}: #"))), "{names:?}");
 }
 
-/// Goal: if an answer could have seen many states, the latest are listed, and all orders that got
-/// far are offered. Method: use a read during ten puts, and the published history with two orders.
+/// Goal: if an answer could have seen many states, the latest are listed, and all maximal partial
+/// orders are offered. Method: use a read during ten puts, and the published history with two
+/// orders.
 #[test]
 fn the_latest_states_and_all_orders_are_shown() {
     let puts =

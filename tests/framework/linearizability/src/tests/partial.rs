@@ -1,4 +1,4 @@
-//! What a report says about an illegal history. Vector 9.
+//! Tests of the report for an illegal history, based on published test vector 9.
 use super::{Kv, append, get, put};
 use crate::kv::KvModel;
 use crate::{Budget, Model, Verdict, check, explain};
@@ -44,7 +44,8 @@ fn maximal_orders_of_the_published_history() {
     assert_eq!((&part.best, part.first_bad), (&part.linearizations[0], Some(5)));
 }
 
-/// Goal: a legal part next to it is explained in full, and the whole is illegal.
+/// Goal: a history with one illegal and one legal key is illegal, and the legal key alone gets a
+/// complete order.
 #[test]
 fn a_legal_part_is_explained_in_full() {
     let report = check(&KvModel, &history(), &Budget::default());

@@ -1,4 +1,5 @@
-//! For each rule that shortens the search, a history that is decided only with it.
+//! For each rule that shortens the search, a history that cannot be decided within the budget
+//! without that rule.
 use super::{append, get};
 use crate::bank::{BankInput, BankModel};
 use crate::explain::Unaided;
@@ -30,8 +31,8 @@ fn equal_changes_need_alike() {
     assert_eq!(verdicts(&bank, &history), [Verdict::Illegal, Verdict::Unknown]);
 }
 
-/// Goal: a pending write that is overwritten unseen is left out. Method: thirty different writes
-/// without an answer, and a read of another value.
+/// Goal: a pending write is left out if it is overwritten before any read sees it. Method: thirty
+/// different writes without an answer, and a read of another value.
 #[test]
 fn pending_writes_need_forgets() {
     let write =
@@ -42,8 +43,8 @@ fn pending_writes_need_forgets() {
     assert_eq!(verdicts(&RegisterModel, &history), [Verdict::Illegal, Verdict::Unknown]);
 }
 
-/// Goal: a state that no read will see is given up. Method: twenty concurrent appends, read in
-/// reverse; two are equal, so nothing is inferred.
+/// Goal: the search abandons a state from which the next read cannot become legal. Method: twenty
+/// concurrent appends, read in reverse; two are equal, so nothing is inferred.
 #[test]
 fn concurrent_appends_need_can_become() {
     let values: Vec<String> = (0..20).map(|number| format!("<{}>", number.max(1))).collect();

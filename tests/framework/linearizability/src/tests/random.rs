@@ -1,4 +1,4 @@
-//! Small random histories, thousands of them, against brute force.
+//! Compares the checker with brute force on thousands of small random histories.
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use super::models::WholeKv;
@@ -25,7 +25,8 @@ fn intervals(random: &mut SmallRng, operations_max: usize, ties: bool) -> Vec<(u
     stamps
         .chunks(2)
         .map(|pair| {
-            // Short intervals too: fully concurrent histories are nearly all legal.
+            // Generate short intervals too, because fully concurrent histories are nearly all
+            // legal.
             let (call, ret) = (pair[0].min(pair[1]), pair[0].max(pair[1]));
             if ties { (call / 3, (ret / 3).min(call / 3 + reach)) } else { (call, ret) }
         })
@@ -65,7 +66,8 @@ fn history<I, O>(
     intervals.into_iter().enumerate().map(place).collect()
 }
 
-/// Checks one history both ways; true if it is linearizable.
+/// Asserts that the checker and brute force agree on one history. Returns whether the history is
+/// linearizable.
 fn agrees<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -130,7 +132,8 @@ fn bank_operation(random: &mut SmallRng) -> (BankInput, BankOutput) {
     }
 }
 
-/// Goal: the same for a bank, whether its opening balances are known or not.
+/// Goal: the checker agrees with brute force for a bank, whether its opening balances are known or
+/// not.
 #[test]
 fn bank_histories_agree_with_brute_force() {
     for opening in [Some(vec![3]), None] {
@@ -141,8 +144,8 @@ fn bank_histories_agree_with_brute_force() {
     }
 }
 
-/// Goal: the same for the key/value model with two keys. Method: brute force key by key is the same
-/// as brute force over the whole map (locality), so compare with both.
+/// Goal: the checker agrees with brute force for the key/value model with two keys. Method: brute
+/// force key by key is the same as brute force over the whole map (locality), so compare with both.
 #[test]
 fn kv_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {

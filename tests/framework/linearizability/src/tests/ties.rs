@@ -17,7 +17,7 @@ fn operations_that_touch_are_concurrent() {
     }
 }
 
-/// Goal: with [`Stamps`] the same stale read, one step after the write, is found.
+/// Goal: with [`Stamps`], a stale read that starts directly after a write is detected.
 #[test]
 fn stamps_leave_no_ties() {
     let stamps = Stamps::new();
@@ -27,8 +27,8 @@ fn stamps_leave_no_ties() {
     assert_eq!(check(&KvModel, &[write, stale], &Budget::default()).verdict, verdict(false));
 }
 
-/// Goal: clones count together, in all threads. Method: four threads, all stamps different, each
-/// thread's own increasing.
+/// Goal: clones share one counter across threads. Method: four threads take stamps. All stamps must
+/// differ, and each thread's stamps must increase.
 #[test]
 fn stamps_are_shared_by_clones() {
     let stamps = Stamps::new();

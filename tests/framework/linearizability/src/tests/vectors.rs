@@ -1,4 +1,5 @@
-//! The small published vectors: intervals `[call, return]`, verdicts known.
+//! The small published test vectors. Each is a history with intervals `[call, return]` and a known
+//! verdict.
 use super::models::{AnyInput, AnyModel};
 use super::verdict;
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput, SetInput, SetModel};
@@ -34,7 +35,8 @@ fn assert_verdict<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>
     assert_eq!(report.verdict, verdict(ok), "{history:#?}\n{report:#?}");
 }
 
-/// Goal: reads around a long write. Vectors 1 and 2.
+/// Goal: reads during a long write may see the old or the new value, but not the old one after the
+/// new one. Test vectors 1 and 2.
 #[test]
 fn reads_during_a_write() {
     assert_verdict(&RegisterModel, &[write(100, 0, 100), read(100, 25, 75), read(0, 30, 60)], true);
@@ -54,7 +56,7 @@ fn operations_of_no_length() {
     assert_verdict(&RegisterModel, &illegal, false);
 }
 
-/// Goal: nothing happened, nothing is wrong. Vector 5.
+/// Goal: a history without operations is linearizable. Test vector 5.
 #[test]
 fn the_empty_history_is_linearizable() {
     let report = check(&RegisterModel, &[], &Budget { states: 0, ..Budget::default() });
@@ -78,7 +80,7 @@ fn sets() {
     assert_verdict(&SetModel, &both(Some(vec![110, 100])), true);
 }
 
-/// Goal: a model that makes choices. Vector 8.
+/// Goal: a non-deterministic model can be checked. Test vector 8.
 #[test]
 fn a_model_with_choices() {
     let concurrent = |(client, (input, output)): (usize, (AnyInput, Vec<i64>))| Operation {
@@ -101,7 +103,8 @@ fn a_model_with_choices() {
     assert_verdict(&AnyModel, &history(vec![1, 2, 4]), true);
 }
 
-/// Goal: an unknown outcome may have happened after all else, or never, but not before its call.
+/// Goal: a write with an unknown outcome may take effect after all other operations, or never, but
+/// not before its call.
 #[test]
 fn a_pending_write() {
     let unknown = |value, call| {
@@ -114,7 +117,7 @@ fn a_pending_write() {
     assert_verdict(&RegisterModel, &[unknown(5, 0), unknown(6, 0)], true);
 }
 
-/// Goal: a reader sees whether a compare-and-set was done.
+/// Goal: the description of a compare-and-set shows whether it succeeded.
 #[test]
 fn answers_of_a_register_are_described() {
     let described =

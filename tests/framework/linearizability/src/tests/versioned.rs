@@ -72,7 +72,7 @@ fn either_of_two_uncertain_puts_may_have_won() {
 }
 
 #[test]
-fn an_uncertain_put_without_a_rival_has_taken_effect() {
+fn an_uncertain_put_has_taken_effect_if_no_other_put_competes() {
     let then = |read| [put("a", 0, Output::Maybe, (1, 2)), get(read, (3, 4))];
     assert!(is_legal(&then(found("a", 1))));
     assert!(!is_legal(&then(Output::NoKey)));

@@ -7,8 +7,8 @@ use std::{error::Error, fmt, time::Duration};
 pub enum Verb {
     /// The message never arrives. A caller that waits for the reply gets an error.
     Lost,
-    /// The message takes this long on a healthy link. Below one millisecond no time passes.
-    /// Instead, each microsecond stands for one round in which other tasks run first.
+    /// The message takes this long on a healthy link. If the duration is below one millisecond, no
+    /// time passes. Instead, the message lets other tasks run first, once for each microsecond.
     Takes,
     /// The message is delayed by this much extra time.
     Waits,
@@ -23,7 +23,7 @@ pub enum Verb {
     NewDisk,
     /// The server is cut off from all others for this time.
     Cut,
-    /// A fault that the test itself injects into a server or a link takes place. See
+    /// The test injects one of its own faults into a server or a link. See
     /// [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
     Happens,
     /// The server crashes, and stays down.

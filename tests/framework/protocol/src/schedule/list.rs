@@ -4,7 +4,7 @@ use std::{collections::HashMap, error::Error, fmt, io, path::Path, time::Duratio
 
 use crate::schedule::{Decision, Verb};
 
-/// The line that puts the test's own faults under the schedule's control.
+/// With this line in a schedule, the test's own faults happen only if the schedule lists them.
 const ONLY_LISTED: &str = "accidents: as listed";
 /// The prefix of the line that sets the number of servers, for a test that does not fix it.
 const SERVERS: &str = "servers: ";

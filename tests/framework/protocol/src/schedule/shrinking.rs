@@ -14,7 +14,8 @@ pub struct Shrinking<T> {
     size: usize,
     /// The start of the next chunk to try.
     at: usize,
-    /// Whether a chunk was removed in this round, in which case another round is worthwhile.
+    /// Whether a chunk was removed in this pass over the list, in which case another pass is
+    /// worthwhile.
     has_gone: bool,
 }
 
@@ -90,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn what_matters_stays_and_nothing_else() {
+    fn only_the_needed_items_remain() {
         for at_once in [1, 2, 7] {
             for wanted in [&[][..], &[0], &[99], &[17, 18], &[3, 50, 97]] {
                 let (left, tries) =
@@ -102,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn no_single_item_can_go_in_the_end() {
+    fn no_single_item_can_be_removed_from_the_result() {
         // Any three odd numbers will do.
         let will_do = |list: &[u32]| list.iter().filter(|one| *one % 2 == 1).count() >= 3;
         let (left, _) = shrink(2, will_do);
