@@ -18,7 +18,7 @@ pub use text::in_words;
 
 /// A primitive value, which has no fields or elements.
 #[derive(Clone, Copy, Debug, PartialEq)]
-#[expect(missing_docs, reason = "each is what it is called")]
+#[expect(missing_docs, reason = "the names of the variants describe them")]
 pub enum Value<'a> {
     Nothing,
     Flag(bool),
@@ -216,7 +216,7 @@ impl<'r> Serializer for Part<'r> {
         self.variant(variant).parts(false)
     }
 
-    /// Matches the binary encoding.
+    /// Returns false, so that types serialize as they do for the binary encoding.
     fn is_human_readable(&self) -> bool {
         false
     }

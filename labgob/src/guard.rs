@@ -2,10 +2,10 @@
 //! length in the input when it allocates.
 //!
 //! bincode's own deserializer allocates a buffer of the claimed length before it checks that the
-//! bytes exist, and passes claimed lengths to collections as size hints. This one borrows strings
-//! and byte strings from the input, so the visitor copies only bytes that exist. It also caps size
-//! hints at what the remaining input can hold, and limits the depth and the number of zero-sized
-//! elements.
+//! bytes exist, and passes claimed lengths to collections as size hints. This deserializer borrows
+//! strings and byte strings from the input, so the visitor copies only bytes that exist. It also
+//! caps size hints at what the remaining input can hold, and limits the depth and the number of
+//! zero-sized elements.
 
 use serde::de::value::U32Deserializer;
 use serde::de::{
@@ -27,7 +27,7 @@ macro_rules! items {
 }
 
 /// Implements the methods that only a self-describing format can support. They return an error.
-macro_rules! unanswerable {
+macro_rules! self_describing_only {
     ($($deserialize:ident)*) => {$(
         fn $deserialize<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Fault> {
             Err(Fault::not_self_describing())
@@ -54,7 +54,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         deserialize_char => visit_char,
     }
 
-    unanswerable! { deserialize_any deserialize_identifier deserialize_ignored_any }
+    self_describing_only! { deserialize_any deserialize_identifier deserialize_ignored_any }
 
     #[inline]
     fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
@@ -222,7 +222,7 @@ impl<'de> Elements<'_, 'de> {
         })
     }
 
-    /// Counts off the next element. Returns false if there is none.
+    /// Subtracts one from the number of elements left. Returns false if none was left.
     #[inline]
     fn take(&mut self) -> bool {
         if self.left == 0 {

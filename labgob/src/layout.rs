@@ -142,7 +142,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
     }
 
     fn deserialize_any<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Error> {
-        Err(Error::custom("only a format with types in it can answer"))
+        Err(Error::custom("it needs a self-describing format"))
     }
 
     fn deserialize_identifier<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {

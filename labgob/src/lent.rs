@@ -124,6 +124,6 @@ mod tests {
             assert_eq!(bytes, &crate::encode(text).expect("a text can be encoded"));
         }
         let behind_each_other = |pair: &[Bytes]| pair[0].as_ptr_range().end == pair[1].as_ptr();
-        assert!(encoded.windows(2).any(behind_each_other), "each has memory of its own");
+        assert!(encoded.windows(2).any(behind_each_other), "no two values share a buffer");
     }
 }

@@ -101,7 +101,8 @@ impl<'de> Reader<'de> {
         granted
     }
 
-    /// Releases `count` promised elements, which have now been read or never will be.
+    /// Releases `count` elements that `promise` has reserved, because they have now been read or
+    /// never will be.
     #[inline]
     pub(crate) fn keep_promise(&mut self, count: usize) {
         self.promised -= count;

@@ -81,8 +81,8 @@ impl Tag {
         known(self.0).to_le_bytes()
     }
 
-    /// Overwrites the tag of an encoded value with this one. Use it for a value from another
-    /// program, in which the type has a different name.
+    /// Overwrites the tag of an encoded value with `self`. Use it for a value from another program,
+    /// in which the type has a different name.
     pub fn replace(self, encoded: &mut [u8]) {
         if let Some(tag) = encoded.first_chunk_mut() {
             *tag = self.bytes();
@@ -277,7 +277,7 @@ mod tests {
 
     /// The cache returns the right tag even when several names map to the same slot.
     #[test]
-    fn a_known_tag_is_the_right_one() {
+    fn the_cache_returns_the_right_tag() {
         for number in 1000..2000 {
             let name = format!("type {number}").leak();
             assert_eq!(known(name), of_name(name));

@@ -1,7 +1,8 @@
 //! Checks that decoding allocates memory in proportion to the input, even if the input claims huge
 //! lengths. A counting allocator measures this, which requires `unsafe`.
 
-// An allocator cannot be written without `unsafe`; this one only counts and passes on.
+// An allocator cannot be written without `unsafe`; this allocator only counts bytes and forwards
+// each call.
 #![allow(unsafe_code)]
 
 mod zoo;
@@ -122,7 +123,7 @@ fn a_false_length_causes_no_large_allocation() {
 /// Each level of a tree can claim as many children as there are bytes left. The memory reserved for
 /// all levels together must still be bounded.
 #[test]
-fn nested_claims_do_not_add_up() {
+fn nested_false_lengths_cause_no_large_allocation() {
     for claim in claims() {
         let level = [&[0], &claim[..]].concat();
         check_all(&level.repeat(60));
@@ -142,18 +143,19 @@ fn valid_input_is_allocated_in_full() {
     let (peak_numbers, decoded) = peak::<Vec<u64>>(&encode(&numbers).unwrap());
     assert!(
         decoded && (800_000..800_100).contains(&peak_numbers),
-        "room made once: {peak_numbers}"
+        "expected one allocation: {peak_numbers}"
     );
     let lists = vec![vec![7_u64; 100]; 1000];
     let (peak_lists, decoded) = peak::<Vec<Vec<u64>>>(&encode(&lists).unwrap());
     let needed = 1000 * (size_of::<Vec<u64>>() + 100 * size_of::<u64>());
     assert!(
         decoded && (needed..needed + 100).contains(&peak_lists),
-        "also for the last: {peak_lists}"
+        "expected one allocation per list: {peak_lists}"
     );
 }
 
-/// Elements that take bytes in memory but none in the input are bounded by their number.
+/// Some elements take bytes in memory but none in the input. The limit on their number also limits
+/// the memory that they use.
 #[test]
 fn empty_elements_are_bounded() {
     #[derive(PartialEq, Serialize, Deserialize)]
@@ -172,7 +174,7 @@ fn empty_elements_are_bounded() {
 
 /// No buffer may keep the size of one large message after it has been dropped.
 #[test]
-fn nothing_large_is_kept() {
+fn no_large_buffer_outlives_its_message() {
     let message = bytes::Bytes::from(vec![7; 1 << 20]);
     let uses: [fn(&bytes::Bytes); 3] = [
         |message| drop(encode(message).unwrap()),

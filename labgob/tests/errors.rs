@@ -149,7 +149,7 @@ fn zero_sized_elements_are_limited() {
 }
 
 #[test]
-fn another_type() {
+fn decoding_as_another_type_fails() {
     let error = decode::<Lease>(&vote()).unwrap_err();
     let DecodeError::WrongType { offset: 0, found, expected, .. } = error else {
         panic!("{error:?}")
@@ -181,7 +181,7 @@ fn a_failed_decode_does_not_consume_the_value() {
     let bytes = tagged(&(0_u8, true), &[0, 7]);
     let mut decoder = Decoder::new(&bytes);
     let error = decoder.get::<(u8, bool)>().unwrap_err();
-    assert_eq!(decoder.remaining(), bytes.len(), "also if it was refused half way through");
+    assert_eq!(decoder.remaining(), bytes.len(), "a partly decoded value is not consumed");
     assert_eq!(decoder.get::<(u8, bool)>(), Err(error));
 }
 

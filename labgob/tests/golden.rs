@@ -20,7 +20,7 @@ fn unsigned_integers() {
     assert_eq!(body(&0x1_0000_u32), [252, 0, 0, 1, 0]);
     assert_eq!(body(&u64::MAX), [253, 255, 255, 255, 255, 255, 255, 255, 255]);
     assert_eq!(body(&u128::MAX)[..3], [254, 255, 255]);
-    assert_eq!(body(&255_u8), [255], "a byte is a byte");
+    assert_eq!(body(&255_u8), [255], "a u8 always takes one byte");
     assert_eq!(body(&7_usize), body(&7_u16), "the width of the type does not show");
 }
 

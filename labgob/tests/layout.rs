@@ -7,7 +7,7 @@ use labgob::layout;
 use serde::Deserialize;
 
 #[derive(Deserialize)]
-#[expect(dead_code, reason = "nobody makes one")]
+#[expect(dead_code, reason = "only the type's layout is used")]
 enum Command {
     NoOp,
     Put(String, String),
@@ -15,11 +15,11 @@ enum Command {
 }
 
 #[derive(Deserialize)]
-#[expect(dead_code, reason = "nobody makes one")]
+#[expect(dead_code, reason = "only the type's layout is used")]
 struct Place([u8; 2], BTreeMap<i64, bool>);
 
 #[test]
-fn all_variants_and_fields_are_there_in_their_order() {
+fn a_layout_lists_all_variants_and_fields_in_order() {
     let lines = "\
 one of
   NoOp: nothing
@@ -43,20 +43,20 @@ one of
 fn only_changes_to_the_encoding_change_the_layout() {
     mod other {
         #[derive(serde::Deserialize)]
-        #[expect(dead_code, reason = "nobody makes one")]
+        #[expect(dead_code, reason = "only the type's layout is used")]
         pub(super) struct Renamed {
             pub(super) term: u64,
             pub(super) index: u64,
         }
     }
     #[derive(Deserialize)]
-    #[expect(dead_code, reason = "nobody makes one")]
+    #[expect(dead_code, reason = "only the type's layout is used")]
     struct Before {
         term: u64,
         index: u64,
     }
     #[derive(Deserialize)]
-    #[expect(dead_code, reason = "nobody makes one")]
+    #[expect(dead_code, reason = "only the type's layout is used")]
     struct Swapped {
         index: u64,
         term: u64,
@@ -70,7 +70,7 @@ fn only_changes_to_the_encoding_change_the_layout() {
 #[should_panic = "it contains itself"]
 fn a_recursive_type_has_no_layout() {
     #[derive(Deserialize)]
-    #[expect(dead_code, reason = "nobody makes one")]
+    #[expect(dead_code, reason = "only the type's layout is used")]
     struct List {
         next: Option<Box<List>>,
     }

@@ -24,7 +24,7 @@ fn payloads_share_the_memory_of_a_long_message() {
 }
 
 #[test]
-fn without_a_message_to_share_they_are_copied() {
+fn plain_decode_copies_payloads() {
     let message = labgob::encode(&letters(b"text")).expect("encodes");
     let decoded: Vec<Letter> = labgob::decode(&message).expect("decodes");
     assert_eq!(decoded, letters(b"text"));

@@ -37,15 +37,15 @@ fn each_type_is_reported_once() {
     assert_eq!(warnings(), 1);
     assert!(!check_round_trip(&forgetful), "still wrong");
     assert!(!check_round_trip(&SkipsField { term: 9, voted_for: Some(0) }));
-    assert_eq!(warnings(), 1, "but not said again");
+    assert_eq!(warnings(), 1, "the warning is not repeated");
     assert!(check_round_trip(&SkipsField { term: 1, voted_for: None }), "nothing lost this time");
 
     assert!(!check_round_trip(&vec![forgetful]), "found inside another type");
-    assert_eq!(warnings(), 2, "which is another type");
+    assert_eq!(warnings(), 2, "the outer type gets its own warning");
 
     assert!(
         !check_round_trip(&SkipsFieldWhenEncoding { hint: None }),
-        "what cannot be decoded did not come back"
+        "a decoding error fails the round trip"
     );
     assert_eq!(warnings(), 3);
     assert!(!check_round_trip(&f64::NAN), "what does not equal itself looks like a loss");
@@ -55,7 +55,7 @@ fn each_type_is_reported_once() {
 /// The equivalent of the course's `TestDefault`. Go decodes into an existing variable, which keeps
 /// its old value if a default was sent. This crate always decodes into a new value.
 #[test]
-fn old_values_never_survive() {
+fn decoding_keeps_nothing_of_the_old_value() {
     let bytes = Encoder::new()
         .put(&vec![1, 2, 3])
         .unwrap()

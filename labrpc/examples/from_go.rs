@@ -22,7 +22,7 @@ trait Greeter {
     async fn greet(from: usize) -> String;
 }
 
-/// Go: `type Peer struct`. Clones are handles to the same one.
+/// Go: `type Peer struct`. Clones are handles to the same peer.
 #[derive(Clone)]
 struct Peer {
     shared: Arc<Shared>,
@@ -39,7 +39,7 @@ struct Shared {
 /// Go: `func (p *Peer) Greet(args *GreetArgs, reply *GreetReply)`.
 impl Greeter for Peer {
     async fn greet(self, _: Context, from: usize) -> String {
-        self.shared.greeted.lock().expect("nobody panics with it").push(from);
+        self.shared.greeted.lock().expect("the lock is not poisoned").push(from);
         format!("hello {from}, I am {}", self.shared.me)
     }
 }
@@ -98,7 +98,7 @@ async fn main() {
     for peer in peers {
         // Go: `atomic.StoreInt32(&p.dead, 1)`, as `Kill` does.
         peer.shared.dead.store(true, Ordering::Relaxed);
-        let greeted = peer.shared.greeted.lock().expect("nobody panics with it");
+        let greeted = peer.shared.greeted.lock().expect("the lock is not poisoned");
         println!("{} was greeted by {greeted:?}", peer.shared.me);
     }
 }

@@ -12,7 +12,7 @@ pub enum Chance {
     /// How long the message takes on a healthy link. A value below one millisecond takes no time.
     /// Instead, the message yields to other tasks once per microsecond of the value.
     Takes,
-    /// How long the message is delayed on top of that.
+    /// How long the message is delayed in addition to its time on a healthy link.
     Waits,
     /// How much later a duplicate of the message arrives.
     Again,

@@ -6,7 +6,7 @@ use std::{ops::RangeInclusive, time::Duration};
 
 /// The time in milliseconds until an undeliverable request fails.
 pub const DEAD_DELAY_MS: RangeInclusive<u64> = 0..=99;
-/// The same time when long delays are enabled.
+/// The time in milliseconds until an undeliverable request fails, if long delays are enabled.
 pub const LONG_DEAD_DELAY_MS: RangeInclusive<u64> = 0..=6999;
 /// The delay in milliseconds before an unreliable network delivers a request.
 pub const UNRELIABLE_DELAY_MS: RangeInclusive<u64> = 0..=26;

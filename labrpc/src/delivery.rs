@@ -193,8 +193,9 @@ pub(crate) async fn deliver_unanswered(
     }
 }
 
-/// Returns once a check finds the call dead. Checks happen every 100 ms. A call can only die when
-/// the test changes the network, so no timer is set until that happens.
+/// Returns once a liveness check finds that the call's end is disabled or its server is gone.
+/// Checks happen every 100 ms. Only a change that the test makes to the network can cause this, so
+/// no timer is set before such a change.
 async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
     let start = Instant::now();
     loop {
@@ -247,7 +248,7 @@ fn no_reply(call: u64, why: &str) -> Reply {
     None
 }
 
-/// Waits for as long as the test holds this message. Returns true if the test then drops it.
+/// Waits for as long as the test holds this message back. Returns true if the test then drops it.
 async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
     match held {
         Some(released) => released.await.is_err(),
@@ -255,11 +256,11 @@ async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
     }
 }
 
-/// Waits for one hop on a healthy link. A value below one millisecond only yields to other tasks:
-/// see [`Chance::Takes`](crate::Chance::Takes).
+/// Waits for the time that one message takes on a healthy link. A value below one millisecond only
+/// yields to other tasks: see [`Chance::Takes`](crate::Chance::Takes).
 async fn travel(time: Duration) {
     if time.as_millis() == 0 {
-        let_others_go_first(time.as_micros()).await;
+        yield_repeatedly(time.as_micros()).await;
     } else {
         sleep(time).await;
     }
@@ -267,11 +268,11 @@ async fn travel(time: Duration) {
 
 /// Sleeps for `delay`. If that is zero, still yields to other tasks once.
 async fn pause(delay: Duration) {
-    if delay.is_zero() { let_others_go_first(1).await } else { sleep(delay).await }
+    if delay.is_zero() { yield_repeatedly(1).await } else { sleep(delay).await }
 }
 
 /// Yields to all other ready tasks, `rounds` times.
-async fn let_others_go_first(mut rounds: u128) {
+async fn yield_repeatedly(mut rounds: u128) {
     poll_fn(|cx| {
         if rounds == 0 {
             return Poll::Ready(());

@@ -192,7 +192,7 @@ impl Network {
         self.with_held(end, |held| held.keeps = Some(Box::new(keeps)));
     }
 
-    /// Returns the number of kept requests of this end.
+    /// Returns how many requests of this end are kept back for later delivery.
     pub fn kept(&self, end: impl Display) -> usize {
         self.kept_bytes(end).len()
     }

@@ -14,7 +14,7 @@ const REQUESTS_MANY: u32 = REQUESTS_MAX / 2;
 /// Counts the requests that a network has accepted in the current millisecond.
 #[derive(Default)]
 pub(crate) struct Pace {
-    /// The start of that millisecond.
+    /// The start of the current millisecond.
     since: Option<Instant>,
     requests: u32,
     by_sender: BTreeMap<(String, String), u32>,
@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_storm_is_reported_once_with_its_most_frequent_sender() {
+    fn a_flood_is_reported_once_with_its_most_frequent_sender() {
         let (mut pace, now) = (Pace::default(), Instant::now());
         let sender =
             |n: u32| (format!("{}", u32::from(n.is_multiple_of(4))), "Raft.append".to_owned());
@@ -60,9 +60,9 @@ mod tests {
     }
 
     #[test]
-    fn many_requests_in_many_milliseconds_are_none() {
+    fn requests_spread_over_time_are_not_reported() {
         let (mut pace, start) = (Pace::default(), Instant::now());
-        let sender = || unreachable!("they are not many");
+        let sender = || unreachable!("too few requests to count them by sender");
         for n in 0..3 * REQUESTS_MAX {
             let now = start + Duration::from_millis((n / 5_000).into());
             assert_eq!(pace.count(now, sender), None);

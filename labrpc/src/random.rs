@@ -15,16 +15,17 @@ pub enum Latency {
     /// No delay is added. On the real clock, scheduling provides enough jitter, as in the course's
     /// labrpc.
     None,
-    /// A hop takes either 1 ms or a few yields, with equal probability. Use this on a virtual
-    /// clock. If messages took no time there, they would always arrive in the same order and hide
-    /// races, and a loop without sleeps would stop the clock.
+    /// A message takes either 1 ms or only a few yields to other tasks, with equal probability. Use
+    /// this on a virtual clock. If messages took no time there, they would always arrive in the
+    /// same order and hide races, and a loop without sleeps would stop the clock.
     Jitter,
-    /// A hop takes 1 ms, except that one in four takes a few yields. Use this for a single client
-    /// that never pauses, so that it makes about as many calls per second as in the course's tests.
+    /// A message takes 1 ms, except that one in four takes only a few yields to other tasks. Use
+    /// this for a single client that never pauses, so that it makes about as many calls per second
+    /// as in the course's tests.
     Quick,
-    /// A hop takes 0 to 6 ms. Use this for many clients that never pause. With hops of at most 1
-    /// ms, they would make ten times as many calls as in the course's tests, where CPU time slows
-    /// them down.
+    /// A message takes 0 to 6 ms. Use this for many clients that never pause. With latencies of at
+    /// most 1 ms, they would make ten times as many calls as in the course's tests, where CPU time
+    /// slows them down.
     Slow,
 }
 
@@ -125,7 +126,7 @@ mod tests {
     /// Checks the distribution of each latency, by counting how many of 8000 hops take at least a
     /// millisecond.
     #[test]
-    fn each_latency_has_its_own_hops() {
+    fn each_latency_has_the_expected_distribution() {
         let mut random = Random::new(1);
         let mut share =
             |latency| (0..8000).filter(|_| random.hop(latency).as_millis() > 0).count() / 100;

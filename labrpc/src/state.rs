@@ -23,7 +23,7 @@ use crate::{
     server::Server,
 };
 
-/// The time that a hop takes without faults: normally, and with [`Latency::Slow`].
+/// The time that a message takes without faults: normally, and with [`Latency::Slow`].
 const USUAL_HOP: Duration = Duration::from_millis(1);
 const USUAL_SLOW_HOP: Duration = Duration::from_millis(3);
 /// How long an undeliverable request takes to fail. This must not be zero, or a caller that retries
@@ -70,7 +70,8 @@ pub(crate) struct Port {
     pub(crate) held: Held,
 }
 
-/// The messages of one end that a test has held or kept.
+/// The messages of one end that a test has delayed: held messages, whose callers still wait, and
+/// kept requests, whose calls have failed.
 #[derive(Default)]
 pub(crate) struct Held {
     /// One channel for each held message. Sending on it releases the message, and dropping it loses
@@ -82,7 +83,8 @@ pub(crate) struct Held {
     pub(crate) kept: VecDeque<Kept>,
 }
 
-/// A kept request, which no longer has a caller, and its destination.
+/// A request that the test has kept back to deliver later, and its destination. Its call has
+/// already failed.
 pub(crate) struct Kept {
     pub(crate) call: Call,
     pub(crate) slot: usize,
@@ -185,7 +187,8 @@ impl State {
         !(self.ends[end].enabled && same)
     }
 
-    /// If the test holds this end's messages, returns a channel on which the message must wait.
+    /// If the test holds this end's messages back, returns a channel on which the message must
+    /// wait.
     pub(crate) fn hold(&mut self, end: usize, leg: Leg) -> Option<oneshot::Receiver<()>> {
         let held = &mut self.ends[end].held;
         let waiting = if leg == Leg::Request { &mut held.requests } else { &mut held.replies };

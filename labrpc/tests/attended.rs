@@ -125,7 +125,7 @@ async fn a_reply_is_delivered_only_if_the_end_is_enabled() {
 
 /// Long reordering must delay most of twenty replies, and a call after `cleanup` must fail.
 #[tokio::test(start_paused = true)]
-async fn replies_are_held_back_until_the_network_ends() {
+async fn reordering_delays_replies_and_cleanup_fails_calls() {
     let (net, bell_server, client) = bell_server();
     net.long_reordering(true);
     let mut held = 0;

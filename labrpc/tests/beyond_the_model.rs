@@ -295,6 +295,6 @@ async fn only_the_chosen_faults_happen() {
     assert_eq!(
         call_with_chooser(Latency::Jitter, &[(false, Lost, 0), (false, Again, 300)]).await,
         (vec![301], None),
-        "the copy is the only one"
+        "only the duplicate arrives"
     );
 }

@@ -24,7 +24,7 @@ impl Subscriber for Listener {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_reader_sees_both_ways() {
+async fn a_reader_sees_requests_and_replies() {
     let _recorded = tracing::subscriber::set_default(Listener);
     let net = Network::new(1, Latency::Jitter);
     net.add_server(

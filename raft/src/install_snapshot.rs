@@ -1,5 +1,5 @@
 //! The *InstallSnapshot RPC* of Figure 13. The labs send a snapshot in one message. Only the real
-//! servers send it in chunks (see `server/pieces.rs`).
+//! servers send it in chunks (see `real_server/pieces.rs`).
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
@@ -12,11 +12,11 @@ use crate::{Index, ServerId, Term, Time, ready::Request, state::Core, trace::tra
 pub struct InstallSnapshotArgs {
     /// Leader's term.
     pub term: Term,
-    /// So that a follower can redirect clients.
+    /// The leader's ID, so that a follower can redirect clients.
     pub leader_id: ServerId,
     /// The snapshot replaces all entries up to and including this index.
     pub last_included_index: Index,
-    /// Term of the entry at that index.
+    /// Term of the entry at `last_included_index`.
     pub last_included_term: Term,
     /// The whole snapshot.
     pub data: Bytes,

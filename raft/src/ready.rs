@@ -1,5 +1,6 @@
 //! The I/O that the core asks for. `node.rs` performs it in a fixed order: first it saves, and only
-//! then does it send, reply and apply.
+//! then does it send, reply and apply. On a real disk the save is only queued, and a reply waits
+//! for it in `when_saved`: `real_server/mod.rs` explains what waits for the disk.
 
 use bytes::Bytes;
 
@@ -42,9 +43,9 @@ pub struct Head {
     pub current_term: Term,
     /// Candidate that received this server's vote in the current term.
     pub voted_for: Option<ServerId>,
-    /// The snapshot replaces all entries up to and including this one.
+    /// The snapshot replaces all entries up to and including this index.
     pub last_included_index: Index,
-    /// Term of that entry.
+    /// Term of the entry at `last_included_index`.
     pub last_included_term: Term,
 }
 

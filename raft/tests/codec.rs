@@ -77,6 +77,7 @@ fn types_are_not_confused() {
     let vote = labgob::encode(&RequestVoteReply { term: 1, vote_granted: true })
         .expect("it can be encoded");
     assert!(labgob::decode::<InstallSnapshotReply>(&vote).is_err());
-    let error = labgob::decode::<Head>(&vote).expect_err("a vote is no head").to_string();
+    let error =
+        labgob::decode::<Head>(&vote).expect_err("a vote must not decode as a Head").to_string();
     assert!(error.contains("Head"), "{error}");
 }

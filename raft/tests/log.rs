@@ -103,7 +103,7 @@ fn entries_are_found_by_index() {
 
 /// A slice has the entries from its first index on, without a gap, and no more than were asked for.
 #[test]
-fn a_slice_is_a_run_of_entries() {
+fn a_slice_holds_consecutive_entries() {
     for_random_logs(|rng, model, log| {
         for from in model.dropped as Index + 1..model.last_index() + 3 {
             let (count_max, bytes_max) = (rng.random_range(0..10), rng.random_range(0..100));

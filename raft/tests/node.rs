@@ -16,7 +16,8 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-/// A generous timeout, which is free in virtual time. An election takes at most 0.7 s.
+/// A long timeout. It does not slow the tests down, because they run in virtual time. An election
+/// takes at most 0.7 s.
 const TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts server 0 of `servers`. Its peers are unreachable.
@@ -82,7 +83,7 @@ async fn a_full_store_accepts_a_new_leaders_first_entry() {
     assert_eq!(raft.start("no-op").0, 2);
     let first = ApplyMsg::Command { index: 1, command: "a".into() };
     assert_eq!(timeout(TIMEOUT, applied.recv()).await, Ok(Some(first)));
-    assert_eq!(raft.start("b").0, 0, "the next one has to wait for room");
+    assert_eq!(raft.start("b").0, 0, "a full store refuses the next command");
     raft.kill();
 }
 
@@ -119,7 +120,7 @@ async fn a_server_refuses_partly_undecodable_state() {
     for (head, record) in [("damaged".into(), records[0].clone()), (head, "damaged".into())] {
         let found = Persister::holding(head, first, vec![record], Bytes::new());
         let begin = || drop(server(&Network::new(1, Latency::None), 1, &found));
-        catch_unwind(AssertUnwindSafe(begin)).expect_err("it has come up");
+        catch_unwind(AssertUnwindSafe(begin)).expect_err("the server started from damaged state");
     }
 }
 
@@ -132,7 +133,7 @@ async fn commands_that_are_committed_together_are_all_applied() {
         assert_eq!(raft.start("x").0, index);
     }
     for index in 1..=COUNT {
-        let message = timeout(TIMEOUT, applied.recv()).await.expect("the rest was forgotten");
+        let message = timeout(TIMEOUT, applied.recv()).await.expect("all commands are delivered");
         assert_eq!(message, Some(ApplyMsg::Command { index, command: "x".into() }));
     }
     raft.kill();
@@ -182,7 +183,7 @@ async fn a_lost_request_for_a_vote_is_repeated() {
     raft.watch_state().wait_for(|(term, _)| *term == 1).await.expect("it runs");
     // A call to an unreachable server fails within 100 ms.
     sleep(Duration::from_millis(350)).await;
-    assert_eq!(raft.get_state().0, 1, "that is the next election");
+    assert_eq!(raft.get_state().0, 1, "the next election has started too early");
     assert!(net.total_count() >= 3, "{} requests in 350 ms", net.total_count());
     raft.kill();
 }

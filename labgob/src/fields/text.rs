@@ -27,7 +27,7 @@ struct Words {
 struct Open {
     is_list: bool,
     parts: usize,
-    /// Whether it is omitted from the output.
+    /// Whether this list or struct is omitted from the output.
     is_hidden: bool,
     /// Whether its parts are written without brackets.
     is_bare: bool,
@@ -70,7 +70,7 @@ impl Reader for Words {
             Value::Text(text) => write!(self.text, "{text:?}"),
             Value::Bytes(bytes) => write!(self.text, "<{} bytes>", bytes.len()),
         };
-        written.expect("a String takes everything");
+        written.expect("writing to a String cannot fail");
     }
 
     fn begin(&mut self, name: &'static str, is_list: bool) {
@@ -88,7 +88,7 @@ impl Reader for Words {
             return;
         };
         if is_list && parts > ELEMENTS_MAX {
-            write!(self.text, " … {parts} in all").expect("a String takes everything");
+            write!(self.text, " … {parts} in all").expect("writing to a String cannot fail");
         }
         self.text.push(if is_list { ']' } else { ')' });
     }

@@ -54,8 +54,8 @@ const PIECE_BYTES: usize = 256 << 10;
 /// progress cannot be observed.
 const PIECES_MAX: usize = 8;
 
-/// tarpc requires a deadline. This one is never reached, because [`idle_timeout`] ends the call
-/// first.
+/// tarpc requires a deadline. This deadline is never reached, because [`idle_timeout`] ends the
+/// call first.
 const NEVER: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A connection is replaced if it stays silent for this long while a call is waiting. The peer may

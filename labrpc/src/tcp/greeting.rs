@@ -110,7 +110,7 @@ fn parse_greeting(line: &str, us: &Party) -> io::Result<String> {
     }
     if cluster != &*us.cluster {
         return Err(invalid(format!(
-            "{name} belongs to cluster {cluster}, and this is {}",
+            "{name} belongs to cluster {cluster}, but this process belongs to {}",
             us.cluster
         )));
     }

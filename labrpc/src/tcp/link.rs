@@ -229,7 +229,7 @@ mod tests {
         assert!(lane.connection.is_none());
     }
 
-    /// Otherwise a heartbeat could wait behind a snapshot.
+    /// On a shared connection, a heartbeat could wait behind a snapshot.
     #[test]
     fn large_requests_use_a_separate_connection() {
         let link =
@@ -239,7 +239,7 @@ mod tests {
         assert_eq!(lanes, [false, false, true]);
     }
 
-    /// The limit ensures that a server is found soon after it comes back.
+    /// The limit on the backoff delay ensures that a server is found soon after it comes back.
     #[test]
     fn pauses_grow_up_to_a_limit() {
         for (failures, milliseconds) in [(0, 10), (1, 20), (4, 160), (6, 500), (u32::MAX, 500)] {

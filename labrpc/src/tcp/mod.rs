@@ -235,8 +235,8 @@ async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
-/// Decodes a reply. One that cannot be decoded comes from an incompatible program, and counts as
-/// lost.
+/// Decodes a reply. A reply that cannot be decoded comes from an incompatible program, and counts
+/// as lost.
 pub(crate) fn decoded<Resp: DeserializeOwned>(reply: Option<Vec<u8>>) -> Result<Resp, RpcError> {
     let mut reply = reply.ok_or_else(no_answer)?;
     Tag::of::<Resp>().replace(&mut reply);

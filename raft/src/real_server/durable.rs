@@ -87,7 +87,8 @@ pub(super) struct InFlight {
     /// The last index of the newest snapshot that was passed to the disk.
     newest_snapshot: AtomicU64,
     /// For each peer, 0 if no large request to it is in flight. Otherwise 1 plus the sequence
-    /// number of the core's latest large request to it, which the one in flight will answer.
+    /// number of the core's latest large request to that peer. The reply to the request in flight
+    /// is passed to the core under that number.
     large: Vec<AtomicU64>,
 }
 
@@ -157,8 +158,8 @@ impl Shared {
     /// Sends a large entry, unless one is already in flight.
     ///
     /// The transfer can last for many heartbeats, and the core repeats an unanswered request with
-    /// each of them. On a real network a lost request returns an error, so it is enough to send the
-    /// entry once, and only empty heartbeats in the meantime.
+    /// each of them. On a real network a lost request returns an error, so the entry is sent only
+    /// once, and the repetitions are replaced by empty heartbeats.
     async fn send_large_entry(self: Arc<Self>, to: ServerId, seq: u64, args: AppendEntriesArgs) {
         if !self.begin_large(to, seq, args.term).await {
             return;
@@ -192,8 +193,8 @@ impl Shared {
     /// Sends a heartbeat, and returns whether the large request `seq` may follow it.
     ///
     /// Returns false if another large request to this peer is in flight, whose reply then also
-    /// answers this one. Also returns false if the peer does not answer the heartbeat, so that a
-    /// dead peer is not sent the whole payload again and again.
+    /// answers request `seq`. Also returns false if the peer does not answer the heartbeat, so that
+    /// a dead peer is not sent the whole payload again and again.
     async fn begin_large(self: &Arc<Self>, to: ServerId, seq: u64, term: Term) -> bool {
         let heartbeat = self.heartbeat(term);
         if self.real_server().in_flight.large[to].swap(seq + 1, Ordering::AcqRel) != 0 {

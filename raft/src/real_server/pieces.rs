@@ -30,7 +30,7 @@ pub(super) enum LargeRequest {
     Snapshot(InstallSnapshotArgs),
 }
 
-/// The reply to a [`LargeRequest`] request.
+/// The reply to a [`LargeRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) enum LargeReply {
     Entry(AppendEntriesReply),
@@ -338,8 +338,8 @@ mod tests {
         assert_eq!(take(part).await, PieceReply::Part(2));
     }
 
-    /// A stale leader, or one whose snapshot is not needed, must find out before it sends all of
-    /// it.
+    /// A leader that is stale, or whose snapshot is not needed, must get its reply before it has
+    /// sent the whole snapshot.
     #[tokio::test(start_paused = true)]
     async fn an_unneeded_request_is_answered_at_the_first_piece() {
         let net = Network::new(1, Latency::None);
@@ -396,7 +396,7 @@ mod tests {
 
     /// A follower that has lost the first pieces is sent them again.
     #[tokio::test(start_paused = true)]
-    async fn a_follower_says_which_piece_it_needs() {
+    async fn a_follower_reports_which_piece_it_needs() {
         let (net, peer) = (Network::new(1, Latency::None), Restarted::default());
         let service = Service::new("PieceService", move |ctx, request| {
             peer.clone().serve().serve(ctx, request)
@@ -415,8 +415,8 @@ mod tests {
     }
 
     /// A lost piece must not cause the whole request to be sent at once. Only a peer without the
-    /// piece service gets that. Here, such a peer replaces the original one during the second
-    /// piece.
+    /// piece service is sent an unsplit request. Here, such a peer replaces the original peer
+    /// during the second piece.
     #[tokio::test(start_paused = true)]
     async fn a_lost_piece_does_not_trigger_an_unsplit_resend() {
         let (net, peer) = (Network::new(1, Latency::None), Restarted::default());

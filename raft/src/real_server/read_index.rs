@@ -22,7 +22,7 @@ use crate::{
     timing::ELECTION_TIMEOUT,
 };
 
-/// Reads that wait for the next round.
+/// The reads that wait for the next round of heartbeats to confirm the leader.
 #[derive(Debug, Default)]
 pub(super) struct PendingReads(Mutex<Waiting>);
 
@@ -39,8 +39,6 @@ impl Raft {
     /// Returns `None` if this server is not the leader, or has not committed an entry in its own
     /// term yet. The read must then go through the log. A leader that is cut off from the majority
     /// returns `None` within an election timeout.
-    ///
-    /// A leader that is cut off finds out within an election timeout.
     pub async fn read_index(&self) -> Option<Index> {
         let (sender, answer) = oneshot::channel();
         let is_confirming = {

@@ -1,6 +1,7 @@
 //! How a real server rejoins its group when it starts. Its disk may have been replaced, restored or
 //! damaged, so it asks the other servers first. [`recovery`] has the rule and its proof, and this
-//! file adds the clock, the network and the disk. The labs' storage never forgets, so they skip it.
+//! file adds the clock, the network and the disk. The labs' storage never loses data, so the labs
+//! skip this step.
 
 mod record;
 mod recovery;
@@ -37,15 +38,16 @@ use crate::{
     state::Core,
 };
 
-/// How often a server asks its peers until it takes part fully.
+/// How often a server asks its peers for their state, until it may start elections.
 const ASK_INTERVAL: Duration = Duration::from_millis(100);
-/// How often it asks after that, while its group has no ID yet.
+/// How often a server that may start elections asks its peers, while its group has no ID yet.
 const NO_GROUP_ID_INTERVAL: Duration = Duration::from_secs(1);
-/// How often it asks otherwise, and records the length of its log.
+/// How often a server asks its peers in normal operation, and records the length of its log.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// A peer that has not answered within this time counts as silent.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// How long a request from a peer waits for a server that is still asking, before it is refused.
+/// How long a request from a peer waits for this server to finish asking its peers, before the
+/// request is refused.
 const REQUEST_WAIT_MAX: Duration = Duration::from_secs(1);
 
 const LOST: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
@@ -73,14 +75,15 @@ pub(super) struct Rejoining {
 }
 
 impl Rejoining {
-    /// Returns `None` if the storage never forgets.
+    /// Creates the recovery state from the persister's note. Returns `None` if the storage never
+    /// loses data.
     pub(super) fn new(persister: &Persister, peers: &[RaftEnd], me: ServerId) -> Option<Rejoining> {
         if !persister.is_replaceable() {
             return None;
         }
         let note = persister.note();
         let mut record = if note.is_empty() {
-            // Data format 1 has no note.
+            // A directory in data format 1 has no note, the file in which the record is stored.
             let is_empty = persister.raft_state_size() == 0;
             Record::new(if is_empty { Membership::Empty } else { Membership::Member }, peers.len())
         } else {
@@ -90,8 +93,8 @@ impl Rejoining {
         record.identity.servers = peers.len();
         if persister.may_have_forgotten() {
             record = record.recovering();
-            // Queue this note first, because any other note would erase the mark of a shortened
-            // log.
+            // Save the recovering state first. Writing any note erases the mark that shows that the
+            // log has lost its end.
             drop(persister.save_note(record.encode().into()));
         }
         if record.membership == Membership::Recovering {
@@ -136,7 +139,8 @@ impl Rejoining {
         }
     }
 
-    /// Waits a moment for the server to accept requests from leaders, and returns whether it does.
+    /// Waits up to `REQUEST_WAIT_MAX` until the server may accept requests from leaders. Returns
+    /// false on a timeout.
     pub(super) async fn follows(&self) -> bool {
         timeout(REQUEST_WAIT_MAX, self.wait_for(|recovery| recovery.follows().then_some(())))
             .await
@@ -165,8 +169,8 @@ impl Shared {
         }
     }
 
-    /// Returns whether Raft's requests may be sent to `server`. If its group is not known yet, asks
-    /// it first.
+    /// Returns whether Raft's requests may be sent to `server`. If it is not yet known to belong to
+    /// this group, asks that server first.
     pub(super) async fn is_in_group(self: &Arc<Self>, server: ServerId) -> bool {
         let Some(rejoining) = &self.real_server().rejoining else { return true };
         if !rejoining.recovery().may_send_to(server) {
@@ -178,7 +182,8 @@ impl Shared {
     async fn ask_forever(self: Arc<Self>) {
         let Some(rejoining) = &self.real_server().rejoining else { return };
         let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
-        // Run the first rounds without a pause, so that a restart is as fast as possible.
+        // Run the first rounds of questions without a pause, so that a restart is as fast as
+        // possible.
         let (mut asked_round, mut first_paused_round) = (0, 2);
         while !self.is_killed() {
             let has_saved = self.advance(rejoining).await;
@@ -248,7 +253,8 @@ impl Shared {
         rejoining.answered.notify_one();
     }
 
-    /// Applies the recovery rule, and saves the record if it has changed. Returns whether it has.
+    /// Applies the recovery rule, and saves the record if it has changed. Returns whether the
+    /// record was saved.
     async fn advance(self: &Arc<Self>, rejoining: &Rejoining) -> bool {
         self.update(rejoining, Recovery::advance);
         let Some(record) = rejoining.recovery().unsaved() else { return false };
@@ -357,7 +363,7 @@ impl Raft {
         })
     }
 
-    /// [`Raft::service`] for a server that follows the recovery rule.
+    /// Like [`Raft::service`], but refuses the requests that the recovery rule forbids.
     pub(super) fn service_while_rejoining(&self) -> Service {
         let raft = self.clone();
         Service::new("RaftService", move |ctx, request| {
@@ -371,8 +377,8 @@ impl Raft {
         })
     }
 
-    /// The reply to a request that the recovery rule forbids. Its term is 0, which is older than
-    /// any sender's, so the sender treats it like a lost reply.
+    /// Returns a refusal if the recovery rule forbids this request. The refusal's term is 0, which
+    /// is older than any sender's, so the sender treats it like a lost reply.
     async fn refusal(&self, request: &RaftServiceRequest) -> Option<RaftServiceResponse> {
         let rejoining = self.shared.real_server().rejoining.as_ref()?;
         let follows = rejoining.follows().await;

@@ -177,7 +177,7 @@ fn check_script(script: &str) {
             writeln!(group.text, "{line}").unwrap();
         }
     }
-    assert!(group.text == script, "they said:\n{}", group.text);
+    assert!(group.text == script, "the actual transcript differs:\n{}", group.text);
 }
 
 #[test]

@@ -29,17 +29,17 @@ fn simulate(servers: usize, faults: &Faults) -> Count {
     total
 }
 
-fn assert_eventful(total: Count) {
+fn assert_enough_elections_commits_and_crashes(total: Count) {
     let Count { elections, commits, crashes, .. } = total;
     assert!(elections > 3 * SEEDS.end as usize, "few leaders: {elections}");
     assert!(commits > 20 * SEEDS.end as usize, "few commits: {commits}");
     assert!(crashes > SEEDS.end as usize, "few crashes: {crashes}");
 }
 
-fn assert_some_lag_behind(total: Count) {
+fn assert_snapshots_were_installed(total: Count) {
     assert!(
         total.installs > SEEDS.end as usize,
-        "few snapshots for those who lag behind: {}",
+        "too few snapshots were sent to lagging followers: {}",
         total.installs
     );
 }
@@ -48,23 +48,23 @@ fn assert_some_lag_behind(total: Count) {
 #[test]
 fn three_servers_with_all_faults() {
     let total = simulate(3, &Faults::MANY);
-    assert_eventful(total);
-    assert_some_lag_behind(total);
+    assert_enough_elections_commits_and_crashes(total);
+    assert_snapshots_were_installed(total);
 }
 
 /// Five servers with all kinds of faults.
 #[test]
 fn five_servers_with_all_faults() {
     let total = simulate(5, &Faults::MANY);
-    assert_eventful(total);
-    assert_some_lag_behind(total);
+    assert_enough_elections_commits_and_crashes(total);
+    assert_snapshots_were_installed(total);
 }
 
 /// Leaders crash before their entries are fully replicated, so later leaders inherit entries from
 /// older terms, as in Figure 8 (§5.4.2).
 #[test]
 fn five_servers_whose_leaders_crash() {
-    assert_eventful(simulate(5, &Faults::FIGURE_8));
+    assert_enough_elections_commits_and_crashes(simulate(5, &Faults::FIGURE_8));
 }
 
 /// A network without faults, and servers that do not crash: one leader is elected and stays.

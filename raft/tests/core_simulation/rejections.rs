@@ -76,7 +76,7 @@ fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
     {
         rejected += usize::from(deliver(leader, follower, message));
         requests += 1;
-        assert!(requests < 10_000, "the leader comes no further");
+        assert!(requests < 10_000, "the leader makes no progress");
     }
     assert_eq!(
         follower.log().last_index(),

@@ -15,9 +15,9 @@ pub(crate) const COMMAND_BYTES: usize = 8;
 /// A server, up or down.
 #[derive(Debug)]
 pub(crate) struct Server {
-    /// `None` while it is down.
+    /// The core, or `None` while the server is down.
     pub(crate) core: Option<Core>,
-    /// The number of times that it has started. A reply to an earlier incarnation is lost.
+    /// The number of times that the server has started. A reply to an earlier incarnation is lost.
     pub(crate) incarnation: u32,
     /// The concatenation of all applied commands.
     pub(crate) state: Vec<u8>,
@@ -128,7 +128,7 @@ impl Server {
         was_reset
     }
 
-    /// The service takes a snapshot of what it has seen, except for the last `but` commands.
+    /// Takes a snapshot of all applied commands, except for the last `but` commands.
     pub(crate) fn snapshot(&mut self, but: Index) {
         let index = self.applied().saturating_sub(but);
         let state = Bytes::copy_from_slice(&self.state[..index as usize * COMMAND_BYTES]);
@@ -158,6 +158,6 @@ fn save(disk: &mut Saved, persist: Persist) {
     assert_eq!(
         disk.snapshot.len(),
         head.last_included_index as usize * COMMAND_BYTES,
-        "log and snapshot do not meet"
+        "the log does not start where the snapshot ends"
     );
 }

@@ -182,7 +182,7 @@ fn step_5_a_heartbeat_commits_only_up_to_prev_log_index() {
 
 /// End of §5.3: if the log is too short, the refusal reports where it ends.
 #[test]
-fn a_refusal_tells_the_end_of_a_short_log() {
+fn a_refusal_reports_the_end_of_a_short_log() {
     assert_eq!(conflict(&mut follower(5, &[1, 3]), heartbeat(5, (7, 4), 0)), (2, 3));
 }
 

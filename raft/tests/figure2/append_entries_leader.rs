@@ -36,7 +36,7 @@ fn after_a_refusal_the_leader_goes_back_and_tries_again() {
 
 /// End of §5.3: a follower with a short log is sent the entries after its last one.
 #[test]
-fn a_short_follower_is_continued_from_its_end() {
+fn a_follower_with_a_short_log_is_sent_the_missing_entries() {
     assert_eq!(retries_after(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
 }
 
@@ -115,7 +115,7 @@ fn a_reply_to_an_older_term_is_ignored() {
 /// §5.3: entries that arrive while a request is in flight wait for its reply, and are then sent
 /// together.
 #[test]
-fn commands_that_arrive_together_travel_together() {
+fn commands_are_batched_while_a_request_is_in_flight() {
     let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
     let first = send_to(&mut leader, 1, ELECTION_TIME);

@@ -100,7 +100,7 @@ fn step_6_what_follows_the_snapshot_is_kept() {
 /// Step 6: the entries after a matching snapshot are also kept if the server already had an older
 /// snapshot.
 #[test]
-fn step_6_snapshots_follow_each_other() {
+fn step_6_entries_are_kept_after_a_second_snapshot() {
     let mut server = follower_with_snapshot(5, (2, 1), &[1, 2, 3]);
     receive(&mut server, install(5, (4, 2)));
     assert_eq!((log(&server), server.status().first_index), (vec![3], 5));

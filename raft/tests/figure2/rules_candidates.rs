@@ -97,7 +97,7 @@ fn a_vote_of_an_older_term_does_not_count() {
 
 /// §5.2: votes that arrive after the candidacy has ended do not elect the server.
 #[test]
-fn votes_for_a_follower_do_not_count() {
+fn votes_after_the_candidacy_has_ended_do_not_count() {
     let mut server = candidate(5, &[]);
     server.append_entries(heartbeat(5, (0, 0), 0), ELECTION_TIME);
     for voter in 1..SERVERS {

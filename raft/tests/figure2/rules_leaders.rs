@@ -108,8 +108,7 @@ fn a_command_is_applied_when_it_is_committed() {
     assert_eq!(apply(&mut leader), [applied(1, 5)]);
 }
 
-/// A new leader appends nothing of its own: the labs count indexes (§8 would have it append a
-/// no-op).
+/// A new leader does not append the no-op of §8, because the labs' tests expect particular indexes.
 #[test]
 fn a_new_leader_appends_nothing_of_its_own() {
     assert_eq!(log(&established_leader(5, &[1, 2])), [1, 2]);

@@ -54,7 +54,7 @@ fn the_commit_index_is_the_median_of_the_matches() {
         let messages = send(&mut leader, due);
         accept(&mut leader, &messages[index as usize - 1], due);
     }
-    // Matches: 4 on the leader itself, then 1, 2, 3 and 4.
+    // `match_index` is 4 for the leader itself, and 1, 2, 3 and 4 for the followers.
     assert_eq!(leader.status().commit_index, 3);
 }
 
@@ -198,7 +198,7 @@ fn a_leader_counts_itself_when_it_has_saved() {
     {
         accept(&mut leader, message, ELECTION_TIME);
     }
-    assert_eq!(leader.status().commit_index, 2, "late news of an older save takes nothing back");
+    assert_eq!(leader.status().commit_index, 2, "a late report of an older save is ignored");
 }
 
 /// A majority of followers commits an entry even before the leader's own save has finished.

@@ -259,7 +259,7 @@ fn a_late_reply_does_not_undo_progress() {
 }
 
 /// §5.3, `match_index[]`: it starts at 0 even if `next_index[]` is far ahead. Requests stay small
-/// until the two meet.
+/// until `next_index` is `match_index` + 1.
 #[test]
 fn a_follower_of_unknown_log_is_probed_with_few_entries() {
     let mut leader = leader(2, &[1; 200]);

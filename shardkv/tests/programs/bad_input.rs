@@ -50,7 +50,7 @@ fn kvctl_explains_why_a_server_does_not_answer() {
     ask(
         &plain.addresses(),
         &["--cluster", "other"],
-        "kv-0 belongs to cluster lab, and this is other",
+        "kv-0 belongs to cluster lab, but this process belongs to other",
     );
     ask(&plain.redis(0), &[], "it speaks Redis's protocol");
     ask(&plain.addresses(), &["--tls", &ours], "it has no certificate");

@@ -22,7 +22,7 @@ thread_local! {
     static ZERO_LENGTH_TIMERS: Cell<Option<(Instant, u32)>> = const { Cell::new(None) };
 }
 
-/// Returns how much longer a timer lasts that is due exactly now.
+/// Returns the extra time to add to a timer that is due exactly now.
 fn extension(now: Instant) -> Duration {
     let earlier = ZERO_LENGTH_TIMERS
         .get()

@@ -199,9 +199,9 @@ fn text(bytes: Vec<u8>) -> io::Result<String> {
     match decode(&bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))? {
         text if has_only_cr(text.as_bytes()) => Ok(text.replace('\r', "\n")),
         Cow::Owned(text) => Ok(text),
-        // Without a mark nothing has to be copied.
+        // Without a byte order mark, nothing has to be copied.
         Cow::Borrowed(text) if text.len() == bytes.len() => {
-            Ok(String::from_utf8(bytes).expect("it was looked at"))
+            Ok(String::from_utf8(bytes).expect("the bytes were validated above"))
         }
         Cow::Borrowed(text) => Ok(text.to_owned()),
     }
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_lines_stay_in_their_place() {
+    fn read_damaged_keeps_invalid_lines() {
         let path = std::env::temp_dir().join(format!("plain-text-{}", std::process::id()));
         let read = |bytes: &[u8]| {
             std::fs::write(&path, bytes).unwrap();
@@ -295,6 +295,6 @@ mod tests {
         assert_eq!(error.to_string(), "larger than the limit of 1000 bytes");
         assert_eq!(read_from(&b"12345"[..], 5).unwrap(), "12345");
         let folder = std::env::temp_dir();
-        assert!(read(&folder, 5).is_err(), "a folder is no text");
+        assert!(read(&folder, 5).is_err(), "a folder cannot be read as text");
     }
 }

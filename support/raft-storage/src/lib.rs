@@ -1,4 +1,4 @@
-//! The types through which a Raft server meets the outside world, whatever its design.
+//! The types that connect any implementation of Raft to its storage, its service and the tests.
 //!
 //! * [`persister`] stores the Raft state and the snapshot, so that they survive a crash.
 //! * [`apply`] is the channel that delivers committed commands to the service.

@@ -9,17 +9,17 @@ pub struct Status {
     pub server: ServerId,
     /// `follower`, `candidate` or `leader`.
     pub role: &'static str,
-    /// Latest term it has seen.
+    /// The latest term that the server has seen.
     pub term: Term,
-    /// Its vote in that term.
+    /// The candidate for which the server has voted in that term.
     pub voted_for: Option<ServerId>,
-    /// Highest entry it knows to be committed.
+    /// The highest index that the server knows to be committed.
     pub commit_index: Index,
-    /// Highest entry it has handed to its service.
+    /// The highest index that the server has delivered to its service.
     pub last_applied: Index,
-    /// First index after its snapshot.
+    /// The first index after the server's snapshot.
     pub first_index: Index,
-    /// Last index of its log.
+    /// The last index of the server's log.
     pub last_index: Index,
     /// Term of the last entry.
     pub last_term: Term,

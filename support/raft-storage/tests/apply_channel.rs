@@ -102,7 +102,8 @@ fn each_send_waits_for_its_own_message() {
     assert_eq!(poll_once(&mut send), None, "command 4 was not taken");
 }
 
-/// That also holds if the first send was cancelled after its message had been taken.
+/// Taking one message must not complete the next send, even if the first send was cancelled after
+/// its message had been taken.
 #[test]
 fn a_cancelled_send_does_not_complete_the_next() {
     let (sender, receiver) = apply_channel();
@@ -133,7 +134,7 @@ fn several_messages_are_sent_when_all_are_taken() {
 
 /// An offer does not wait; the caller can wait for it later.
 #[test]
-fn an_offer_is_free_again_when_all_is_taken() {
+fn the_channel_is_free_once_all_offered_messages_are_taken() {
     let (sender, receiver) = apply_channel();
     assert!(sender.is_free());
     assert_eq!(sender.offer((1..=2).map(command)), Ok(()));

@@ -157,7 +157,7 @@ fn a_gap_before_the_first_record_panics() {
 /// Appending records that would end before the first stored one is a bug too.
 #[test]
 #[should_panic(expected = "missing in storage")]
-fn records_cannot_be_put_before_a_gap() {
+fn appending_before_the_first_record_panics() {
     let persister = Persister::new();
     persister.save(Change { keep: 5..5, append: vec!["five".into()], ..Change::default() });
     persister.save(Change { keep: 1..3, append: vec!["three".into()], ..Change::default() });
@@ -211,7 +211,7 @@ fn a_copy_keeps_the_limit_and_the_save_count() {
     assert_eq!((copy.bytes_max(), copy.saves(), copy.durable_saves()), (Some(10), 1, 1));
 }
 
-/// This is how storage is passed to a server in another process.
+/// `Persister::holding` is how storage is passed to a server in another process.
 #[test]
 fn storage_can_be_rebuilt_from_its_contents() {
     let original = filled();

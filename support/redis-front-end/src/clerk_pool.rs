@@ -30,10 +30,11 @@ const UNCERTAIN: &str = "UNCERTAIN no majority answered in time; the write may o
 /// The reply when a command was not executed. Many clients retry on this code, which is safe.
 pub(crate) const NOT_DONE: &str =
     "CLUSTERDOWN no majority answered in time; the command was not executed";
-/// The most writes that are settled concurrently. Without a majority, each retries indefinitely.
+/// The maximum number of timed-out writes whose no-ops are submitted concurrently. Without a
+/// majority, each no-op is retried indefinitely.
 const SETTLING_MAX: usize = 16;
 
-/// The idle clerks, and the number of writes that still have to be settled.
+/// The idle clerks, and the number of timed-out writes whose outcome is still open.
 pub(crate) struct ClerkPool<C> {
     /// Idle clerks that have never had a reply from another server, and so try this server first.
     local: Mutex<Vec<C>>,
@@ -60,7 +61,8 @@ impl<C: Send + 'static> ClerkPool<C> {
         idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns whether no write is unsettled, so that a command starts on its future's first poll.
+    /// Returns true if no timed-out write can still be executed. A command then starts on its
+    /// future's first poll.
     pub(crate) fn are_settled(&self) -> bool {
         self.unsettled.borrow().is_empty()
     }
@@ -105,7 +107,8 @@ impl<C: Send + 'static> ClerkPool<C> {
             return Err(Frame::Error(UNCERTAIN.into()));
         };
         if let Some(no_op) = no_op.filter(|_| output.len() > PIPELINED_REPLY_BYTES_MAX) {
-            // Every server keeps the reply to a clerk's last write, so make that a short one.
+            // Every server keeps the reply to a clerk's last write, so follow a large reply with a
+            // no-op, whose reply is short.
             let clerks = self.clone();
             tokio::spawn(async move {
                 S::submit(&mut clerk, no_op).await;

@@ -192,7 +192,7 @@ mod tests {
 
     /// The replies show which slots are not served, and which server is down.
     #[test]
-    fn a_group_without_a_leader_fails() {
+    fn a_group_without_a_leader_is_reported_as_failed() {
         let groups =
             [(0..=9999, "leader"), (10000..=SLOTS - 1, "follower")].map(|(slots, role)| {
                 let servers = vec![server("a", role), server("b", "down")];

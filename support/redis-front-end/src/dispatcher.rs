@@ -45,8 +45,8 @@ pub struct ClientOptions {
     pub write_timeout: Duration,
 }
 
-/// Is read-locked while a client's commands are in flight. Taking the write lock waits for their
-/// replies, and prevents new commands from starting.
+/// A lock that is held for reading while a client's commands are in flight. Taking the write lock
+/// waits for their replies, and prevents new commands from starting.
 pub type ShutdownLock = Arc<RwLock<()>>;
 
 /// Executes the commands of all Redis clients of one server.
@@ -67,7 +67,8 @@ struct Route {
 }
 
 /// If this server executes a command itself: the term, and whether the command is a read (which may
-/// bypass the log). Commands for one slot keep their order only if these are equal.
+/// bypass the log). Two commands for one slot keep their order only if their `LocalOrder` values
+/// are equal.
 pub(crate) type LocalOrder = Option<(Term, bool)>;
 
 /// A command that is executed when this future is polled.

@@ -6,11 +6,11 @@ pub const COMMAND_BYTES_MAX: usize = 32 << 20;
 /// The most arguments in a command or transaction. Even an empty one takes memory.
 pub const ARGUMENTS_MAX: usize = 1 << 20;
 
-/// The size from which data is large enough to keep a thread or a connection busy for a while.
+/// Data of at least this size can keep a thread or a connection busy for a while.
 pub const LARGE_BYTES: usize = 256 << 10;
 
-// The state machine applies the next three. A change would make it replay old logs differently, so
-// it needs a new kind of step.
+// The state machine enforces the next three limits. Changing one would make it replay old logs
+// differently, so such a change needs a new kind of step.
 
 /// The largest value.
 pub const VALUE_BYTES_MAX: usize = 32 << 20;

@@ -10,7 +10,7 @@ use tokio::{
 
 use crate::{ErrorReply, limits::COMMAND_BYTES_MAX, parser::Parser};
 
-/// The least buffer space for one read.
+/// The minimum free buffer space for one read.
 const READ_BYTES: usize = 4 << 10;
 /// Reads within this interval share one arrival time.
 const ARRIVAL_GRANULARITY: Duration = Duration::from_millis(10);

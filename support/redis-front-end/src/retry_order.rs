@@ -20,7 +20,7 @@ use tokio::sync::Notify;
 /// Makes the failed commands of one client retry in their original order.
 #[derive(Default)]
 pub(crate) struct RetryOrder {
-    /// Notified when a command starts to wait for its turn.
+    /// Notified when a command starts to wait for the earlier commands before it is retried.
     is_waiting: Notify,
     /// Whether all commands before the one being polled have completed.
     is_first: AtomicBool,
@@ -48,7 +48,8 @@ impl RetryOrder {
             _ = join_all(&mut commands) => return,
             () = self.is_waiting.notified() => {}
         }
-        // Poll even the commands whose turn has not come, because one may hold what another needs.
+        // Poll even the commands that may not retry yet, because a later command may hold a
+        // resource that an earlier command needs.
         poll_fn(|context| {
             let mut is_first = true;
             for command in &mut commands {

@@ -145,7 +145,8 @@ async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
             })
         })
         .collect();
-    // This sleep ends after those of the reads at the same instant, whose round has then begun.
+    // This sleep ends after the readers' sleeps that are due at the same instant, so their round of
+    // heartbeats has begun by then.
     sleep(Duration::from_millis(ELECTION_AT)).await;
     fixture.elect_another_leader();
     for read in reads {

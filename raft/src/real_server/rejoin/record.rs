@@ -8,7 +8,7 @@ const RECORD: Tag = Tag::new("raft::Record");
 /// The tag of the note in data format 2: a [`Membership`], and a number for each server.
 const FORMAT_2_NOTE: Tag = Tag::new("raft::Memory");
 
-/// A random number that a group draws when it is founded.
+/// A random number that identifies a group. It is chosen when the group first forms.
 pub(super) type GroupId = u64;
 
 /// Whether a server is a full member of its group, and if not, why. This is stored, so the order of
@@ -21,7 +21,7 @@ pub(super) enum Membership {
     Founder,
     /// The server may have forgotten a vote or an entry.
     Recovering,
-    /// The server has no reason to doubt its directory.
+    /// The server is a full member. Nothing indicates that its directory has lost data.
     Member,
 }
 
@@ -68,9 +68,9 @@ pub enum Mismatch {
          with id {peers:016x}. Check the directory and the list of peers"
     )]
     Group {
-        /// The id in the directory.
+        /// The group id that is recorded in the directory.
         own: u64,
-        /// The id that the peers report.
+        /// The group id that the peers report.
         peers: u64,
     },
     /// The group size in the directory differs from the length of the list of peers.
@@ -81,7 +81,7 @@ pub enum Mismatch {
     DirectorySize {
         /// The length of the list of peers.
         listed: usize,
-        /// The number in the directory.
+        /// The group size that is recorded in the directory.
         recorded: usize,
     },
     /// The group size that the peers report differs from the length of the list of peers.
@@ -92,12 +92,13 @@ pub enum Mismatch {
     PeersSize {
         /// The length of the list of peers.
         listed: usize,
-        /// The number that the peers report.
+        /// The group size that the peers report.
         peers: usize,
     },
 }
 
-/// What a server stores in its note: its membership state and its group.
+/// A server's membership state and its group. It is stored in the note, a small file next to the
+/// log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Record {
     pub(super) membership: Membership,
@@ -117,7 +118,8 @@ impl Record {
     /// Decodes a note of the current data format or of format 2.
     pub(super) fn decode(note: &[u8]) -> Result<Record, DecodeError> {
         match FORMAT_2_NOTE.decode::<(Membership, Vec<u64>)>(note) {
-            // Founders of format 2 have no id to agree on, and have never taken part.
+            // A founder in format 2 has no group id and has never taken part in Raft, so it counts
+            // as empty.
             Ok((Membership::Founder, servers)) => Ok(Record::new(Membership::Empty, servers.len())),
             Ok((membership, servers)) => Ok(Record::new(membership, servers.len())),
             Err(_) => RECORD.decode(note),
@@ -133,7 +135,7 @@ impl Record {
         Err(Mismatch::DirectorySize { listed, recorded })
     }
 
-    /// The group id, unless it is only the proposal of an empty server.
+    /// Returns the group id, or `None` if the server is empty and has only proposed an id.
     pub(super) fn saved_group(&self) -> Option<GroupId> {
         self.identity.group.filter(|_| self.membership != Membership::Empty)
     }
@@ -148,7 +150,8 @@ impl Record {
         Record { membership: Membership::Recovering, identity }
     }
 
-    /// Whether the two servers cannot belong to the same group. A founder's id is not final.
+    /// Whether the two servers cannot belong to the same group. A founder's group id is ignored,
+    /// because it can still change.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
         let final_id =
             |record: &Record| record.identity.group.filter(|_| record.membership.is_founded());

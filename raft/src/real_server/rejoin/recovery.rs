@@ -87,20 +87,22 @@ pub(super) struct Answer {
     pub(super) record: Record,
     pub(super) term: Term,
     pub(super) log_end: LogEnd,
-    /// `Some` from a leader: the last entry that it has counted for the server that asks.
+    /// If the answering server is the leader: the term and index of the entry at its `match_index`
+    /// for the asking server. Otherwise `None`.
     pub(super) acknowledged: Option<LogEnd>,
 }
 
 /// What is known about another server.
 #[derive(Clone, Copy, Debug, Default)]
 struct Peer {
-    /// Its answer in the current round.
+    /// The peer's answer in the current round of questions.
     answer: Option<Answer>,
-    /// The latest call to it has failed or timed out.
+    /// Whether the latest call to the peer has failed or timed out.
     is_silent: bool,
-    /// Its latest answer fits this group. False until it has answered.
+    /// Whether the peer's latest answer shows no conflict with this group's id and size. False
+    /// until the peer has answered.
     is_verified: bool,
-    /// Its identity, if its latest answer shows that it belongs to another group.
+    /// The peer's identity, if its latest answer shows that it belongs to another group.
     foreign: Option<Identity>,
 }
 
@@ -110,17 +112,18 @@ pub(super) struct Recovery {
     me: ServerId,
     /// The record that is in effect.
     record: Record,
-    /// The record that takes effect when it and the log are durable.
+    /// The next record, which takes effect once both it and the log are durable.
     unsaved: Option<Record>,
     /// A random ID, used if this server has to choose the ID of its group.
     proposal: GroupId,
     accepts_loss: bool,
-    /// The directory was empty at this start, so it is not an old copy of a founder's.
+    /// Whether the directory was empty when the server started. If so, it cannot be a restored copy
+    /// of a founder's directory.
     started_empty: bool,
-    /// By server id. The entry of this server is unused.
+    /// What is known about each peer, indexed by server id. This server's own element is unused.
     peers: Vec<Peer>,
     round: u64,
-    /// The answers of the round before the current one.
+    /// The answers from the previous round of questions.
     previous: Option<Vec<Answer>>,
     floor: Option<LogEnd>,
     has_reached_floor: bool,
@@ -172,13 +175,14 @@ impl Recovery {
         self.has_reached_floor && self.record.membership == Membership::Member
     }
 
-    /// Whether Raft's requests may be sent to `server`. They do not name their group, so a wrong
-    /// address in the list of peers would otherwise overwrite the log of another group.
+    /// Whether Raft's requests may be sent to `server`. The requests contain no group id, so a
+    /// wrong address in the list of peers would otherwise overwrite the log of another group.
     pub(super) fn may_send_to(&self, server: ServerId) -> bool {
         self.peers[server].is_verified
     }
 
-    /// Returns whether the server is stuck at step 2, because a majority has lost data.
+    /// Returns whether the server is stuck at step 2 of the recovery rule, because a majority has
+    /// lost data.
     pub(super) fn is_lost(&self) -> bool {
         self.is_lost
     }
@@ -196,12 +200,14 @@ impl Recovery {
 
     // --- Questions and answers ---
 
-    /// The number of the current round. An answer counts for the round in which it was requested.
+    /// Returns the number of the current round of questions. An answer counts for the round in
+    /// which it was requested.
     pub(super) fn round(&self) -> u64 {
         self.round
     }
 
-    /// The servers to ask: those that have not answered in the current round.
+    /// Returns the servers to ask, which are those that have not answered in the current round of
+    /// questions.
     pub(super) fn unanswered(&self) -> Vec<ServerId> {
         // While a peer is silent, a founder asks all peers again, because one may have become a
         // member.
@@ -217,7 +223,7 @@ impl Recovery {
         Question { server: self.me, record: self.record }
     }
 
-    /// Answers another server. The answer may be sent when Raft's state is durable.
+    /// Answers another server. The answer must not be sent before Raft's state is durable.
     pub(super) fn answer(&self, question: &Question, core: &mut Core) -> Answer {
         let mut acknowledged = None;
         if let Role::Leader(leader) = &mut core.role
@@ -225,7 +231,8 @@ impl Recovery {
             && let Some(progress) = leader.progress.get_mut(question.server)
         {
             if question.record.membership == Membership::Recovering {
-                // A leader never sends entries below `match_index` again.
+                // Reset `match_index`, or the leader would never resend the entries that the server
+                // has lost.
                 progress.match_index = 0;
             }
             let index = progress.match_index;
@@ -280,7 +287,7 @@ impl Recovery {
 
     // --- The rule ---
 
-    /// Makes this a recovering server, at step 1.
+    /// Marks this server as recovering, and restarts the recovery rule at step 1.
     fn begin_recovery(&mut self, core: &mut Core, now: Time) {
         if !matches!(core.role, Role::Follower) {
             core.observe_term(core.current_term + 1, now);
@@ -292,7 +299,8 @@ impl Recovery {
         self.previous = None;
     }
 
-    /// Takes every step that the answers so far and the server's own log allow.
+    /// Performs every step of the recovery rule that the answers so far and the server's own log
+    /// allow.
     pub(super) fn advance(&mut self, core: &mut Core, now: Time) {
         if self.unsaved.is_none() && self.is_round_complete() {
             match self.record.membership {
@@ -349,13 +357,14 @@ impl Recovery {
         missing.is_empty() || may_skip_missing
     }
 
-    /// Begins a new round, and returns the answers of the one that has ended.
+    /// Begins a new round of questions, and returns the answers from the round that has ended.
     fn next_round(&mut self) -> Vec<Answer> {
         self.round += 1;
         self.peers.iter_mut().filter_map(|peer| peer.answer.take()).collect()
     }
 
-    /// Steps 2 to 4.
+    /// Performs steps 2 to 4 of the recovery rule, given the answers from two consecutive rounds of
+    /// questions.
     fn recover(&mut self, first: &[Answer], second: &[Answer], core: &mut Core, now: Time) {
         if !self.learn_group(first, second) || self.has_reached_floor {
             return;
@@ -377,7 +386,8 @@ impl Recovery {
         if !self.follows() {
             core.give_up_vote(term, now);
         }
-        // A recovering peer may be waiting for a dead one, so an ordinary restart ignores its log.
+        // A recovering peer may be waiting for a dead server, so a server that restarts normally
+        // ignores that peer's log.
         let logs = answers()
             .filter(|answer| is_recovering || answer.record.membership == Membership::Member);
         let longest = logs.map(|answer| answer.log_end).max().unwrap_or_default();
@@ -403,7 +413,8 @@ impl Recovery {
         true
     }
 
-    /// Ends a round in which no server has begun to take part.
+    /// Ends a round of questions in which no server has taken part in Raft yet. Makes this server a
+    /// founder if this was the second round, or if a majority is empty.
     fn become_founder(&mut self) {
         let first_server = self.peers[0].answer;
         let answers = self.next_round();
@@ -413,7 +424,7 @@ impl Recovery {
             .count();
         let group = match first_server {
             Some(answer) => answer.record.identity.group,
-            // This is server 0. It may have drawn an id before a crash or on an earlier disk.
+            // This is server 0. It may have chosen a group id before a crash or on an earlier disk.
             None => answers
                 .iter()
                 .find_map(|answer| answer.record.saved_group())
@@ -449,7 +460,8 @@ impl Core {
         (self.log.last_term(), self.log.last_index())
     }
 
-    /// Step 3: moves to `term`, and records a vote for itself so that no candidate gets one.
+    /// Performs step 3 of the recovery rule: moves to `term`, and votes for this server, so that no
+    /// candidate gets its vote in that term.
     fn give_up_vote(&mut self, term: Term, now: Time) {
         self.observe_term(term, now);
         if self.voted_for.is_none() && self.current_term > 0 {

@@ -120,9 +120,9 @@ async fn a_repeated_request_waits_too() {
     raft.kill();
 }
 
-/// Duplicate entries need no new save, but the reply must wait for the original's.
+/// Duplicate entries need no new save, but the reply must wait for the original request's save.
 #[tokio::test]
-async fn repeated_entries_wait_too() {
+async fn repeated_entries_wait_for_the_disk() {
     let folder = folder();
     let (raft, _applied, gate) = server(folder.path(), 3);
     let ask = || Box::pin(raft.clone().append_entries(context::current(), first_entry()));
@@ -153,7 +153,7 @@ async fn a_duplicate_sent_in_pieces_waits_for_the_disk() {
 
 /// The reply to the last piece acknowledges the entry, so the entry must be durable.
 #[tokio::test]
-async fn the_answer_to_the_last_piece_waits_too() {
+async fn the_answer_to_the_last_piece_waits_for_the_disk() {
     let folder = folder();
     let (raft, _applied, gate) = server(folder.path(), 3);
     let asked = Box::pin(raft.take_in_one_piece(first_entry()));
@@ -161,9 +161,9 @@ async fn the_answer_to_the_last_piece_waits_too() {
     raft.kill();
 }
 
-/// A candidate that forgot its own vote could vote for another one in the same term.
+/// A candidate that forgot its own vote could vote for another candidate in the same term.
 #[tokio::test]
-async fn a_candidate_asks_when_its_own_vote_is_on_its_disk() {
+async fn a_candidate_requests_votes_only_after_its_own_is_durable() {
     let (folder, net) = (folder(), Network::new(1, Latency::None));
     let (raft, _applied, gate) = server_on(&net, folder.path(), 3);
     gate.set_open(false);

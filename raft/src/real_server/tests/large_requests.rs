@@ -25,7 +25,7 @@ use crate::{
     storage,
 };
 
-/// A generous timeout, which is free in virtual time.
+/// A long timeout. It does not slow the tests down, because they run in virtual time.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns a payload that is too large to be batched with other entries.

@@ -30,7 +30,7 @@ use pin_project_lite::pin_project;
 
 /// The maximum number of tasks that are queried. More would only repeat the same locations.
 const QUERIED_TASKS_MAX: usize = 500;
-/// How often `waits` yields at most while it waits for the woken tasks to be polled.
+/// The maximum number of times that `waits` yields while it waits for the woken tasks to be polled.
 const ROUNDS_MAX: usize = 10_000;
 
 static REGISTER: Mutex<Register> = Mutex::new(Register { next: 0, entries: BTreeMap::new() });

@@ -28,8 +28,9 @@ const PIECE_BYTES: usize = 1 << 20;
 /// write the file system's journal, which makes it about 50 % slower.
 const STEP_BYTES: u64 = 32 << 10;
 
-/// The file with the note: a checksum, [`POSITION_MAGIC`], a [`Position`], and the note. In data
-/// format 2 the note follows the checksum directly.
+/// The name of the file that stores the note (see `note.rs`). It contains a checksum,
+/// [`POSITION_MAGIC`], a [`Position`], and the note. In data format 2 the note follows the checksum
+/// directly.
 const NOTE: &str = "note";
 const POSITION_MAGIC: &[u8] = b"log position\n";
 
@@ -174,7 +175,8 @@ impl Journal {
             sliced,
         };
         if is_shortened {
-            // The new log would hide the loss if the server crashed before it has recorded it.
+            // The new log would hide the loss of entries if the server crashed before recording
+            // that loss in its note.
             journal.write_note_at(UNREACHABLE, &note)?;
         }
         journal.start_new_log(state, None)?;

@@ -23,7 +23,7 @@ use super::{
 /// The owner's name is always the same, because simulated disks are never shared.
 const OWNER: &str = "a simulated server";
 
-/// The duration of a normal sync in microseconds, and that of the one sync in a hundred that is
+/// The duration of a normal sync in microseconds, and of a slow sync. One sync in a hundred is
 /// slow.
 const SYNC_MICROS: std::ops::Range<u64> = 100..1_000;
 const SLOW_SYNC_MICROS: u64 = 20_000;

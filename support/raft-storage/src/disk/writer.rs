@@ -44,12 +44,12 @@ struct QueueState {
     durable: u64,
     /// The newest snapshot that waits to be written, and the channel that reports its completion.
     snapshot: Option<(Bytes, oneshot::Sender<Bytes>)>,
-    /// The newest unwritten note, and the channels of all callers that wait for it or an earlier
-    /// one.
+    /// The newest unwritten note, and the channels of all callers that wait for it or for an
+    /// earlier note.
     note: Option<Bytes>,
     note_done: Vec<oneshot::Sender<()>>,
     closed: bool,
-    /// No later save is reported as durable, see [`Persister::close`].
+    /// Once this is set, no later save is reported as durable. See [`Persister::close`].
     sealed: bool,
 }
 

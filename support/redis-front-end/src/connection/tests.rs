@@ -19,8 +19,8 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
 #[derive(Clone, Default)]
 struct SlowStore<const SHARDED: bool> {
     times: Arc<Mutex<VecDeque<Duration>>>,
-    /// The completed commands. Each is identified by the number of durations that remained after
-    /// it.
+    /// The completed commands. Each is identified by the length of `times` after the command took
+    /// its duration.
     done: Arc<Mutex<Vec<usize>>>,
     term: Option<Term>,
     /// Whether every command fails locally and has to be retried at another server.
@@ -201,7 +201,8 @@ async fn a_command_past_its_deadline_is_not_started() {
     let answers = answers(store.clone(), &["SET k v", "GET k"]).await;
     assert!(answers[0].starts_with("-UNCERTAIN "), "{answers:?}");
     assert!(answers[1].starts_with("-CLUSTERDOWN "), "{answers:?}");
-    // The same must hold after reads, which need no settling.
+    // A late command must also be rejected after reads that timed out, which are not followed by a
+    // no-op.
     let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT; 4].into()));
     let store = SlowStore::<false> { times: times.clone(), ..SlowStore::default() };
     let answers = self::answers(store, &["GET k", "GET k", "SET k v"]).await;
@@ -339,8 +340,8 @@ async fn a_shutdown_waits_for_replies_and_blocks_new_commands() {
     client.read_exact(&mut [0; "+OK\r\n".len()]).await.expect("an answer");
 }
 
-/// With redirects enabled, a follower executes nothing. The key's group first has a leader on the
-/// second query, then there are no groups, and finally this server is the leader.
+/// With redirects enabled, a follower executes nothing. Tests three cases: the key's group has no
+/// leader until the second query, there are no groups, and this server is the leader.
 #[tokio::test(start_paused = true)]
 async fn a_client_is_sent_to_the_leader_of_its_key() {
     let group = |slots, role, port| Group {

@@ -1,4 +1,5 @@
-//! What a server concludes from its directory alone. The simulation assumes both results.
+//! Checks that a server detects a truncated log and decodes its stored record, using only its
+//! directory. The simulation relies on both.
 
 use std::{fs, path::Path};
 
@@ -29,7 +30,7 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
         let copy = tempfile::tempdir().expect("a directory");
         fs::write(copy.path().join("log-00000001"), &log[..length]).expect("the write succeeds");
         fs::write(copy.path().join("note"), &note).expect("the write succeeds");
-        // The second start stands for a crash right after the first has begun a new log.
+        // The second start simulates a crash right after the first start has created a new log.
         for start in 0..2 {
             let Ok(persister) = open(copy.path()) else { break };
             assert_eq!(
@@ -44,7 +45,7 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
 }
 
 #[test]
-fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
+fn a_format_2_note_gives_the_membership_and_group_size() {
     for (stored, membership) in [
         (0_u32, Membership::Empty),
         (1, Membership::Empty),
@@ -56,7 +57,7 @@ fn a_note_of_format_2_gives_the_standing_and_the_size_of_the_group() {
     }
 }
 
-/// If this fails, the data format and the protocol need new numbers.
+/// If this test fails, raise the version numbers of the data format and the protocol.
 #[test]
 fn a_record_is_stored_as_in_format_3() {
     let stored = Tag::new("raft::Record").encode(&(3_u32, Some(7_u64), 5_u64)).expect("numbers");

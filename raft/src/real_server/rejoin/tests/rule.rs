@@ -34,7 +34,7 @@ impl Server {
         Server { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
     }
 
-    /// Takes the answers of servers 1 and 2. `None` is a failed call.
+    /// Delivers one round of answers from servers 1 and 2. `None` is a failed call.
     fn round(&mut self, answers: [Option<Answer>; 2]) {
         let round = self.recovery.round();
         for (from, answer) in (1..).zip(answers) {
@@ -85,8 +85,9 @@ fn a_recovered_server_takes_no_part_in_past_terms() {
     assert_eq!([4, 5, 6].map(|term| server.votes(term, (0, 0))), [false, false, true]);
 }
 
-/// Server 1 answers, then stores entry 9. Leader 2 commits it with that reply and the forgotten
-/// one, crashes before its own write is durable, and answers without the entry.
+/// Server 1 answers, then stores entry 9. Leader 2 commits it with server 1's reply and the reply
+/// that server 0 has forgotten, crashes before its own write is durable, and answers without the
+/// entry.
 #[test]
 fn the_second_round_finds_a_commit_that_the_first_has_missed() {
     let mut server = Server::after(Membership::Recovering, 1, [Some(member(5, (5, 8))); 2]);
@@ -126,7 +127,8 @@ fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
     assert!(server.recovery.may_campaign());
 }
 
-/// `TestCount2B` counts these questions when it runs with `DISK=1`.
+/// The number of rounds of questions matters, because `TestCount2B` counts their RPCs when it runs
+/// with `DISK=1`.
 #[test]
 fn a_new_group_begins_after_two_rounds() {
     let answer = |membership| {
@@ -148,7 +150,7 @@ fn no_server_votes_when_a_majority_has_forgotten() {
 }
 
 #[test]
-fn servers_of_another_group_count_for_nothing() {
+fn answers_from_another_group_are_not_counted() {
     let foreign = |identity| {
         Some(Answer {
             record: Record { membership: Membership::Member, identity },

@@ -24,9 +24,9 @@ use crate::{
 
 /// A server, up or down.
 struct Machine {
-    /// `None` while it is down.
+    /// The state in memory, or `None` while the server is down.
     up: Option<(Core, Recovery)>,
-    /// The number of times that it has started. A reply to an earlier incarnation is lost.
+    /// The number of times that the server has started. A reply to an earlier incarnation is lost.
     incarnation: u32,
     disk: Saved,
     record: Record,
@@ -63,7 +63,7 @@ enum Event {
         /// The round and the answer, or `None` if the call has failed.
         answer: Option<(u64, Answer)>,
     },
-    /// A server asks the others.
+    /// A server asks its peers for their state.
     Ask {
         server: ServerId,
         incarnation: u32,
@@ -101,7 +101,8 @@ pub(super) struct Simulation<'a> {
     events: BTreeMap<(Time, u64), Event>,
     event_count: u64,
     is_fault_free: bool,
-    /// A server with an undeclared old copy that has not caught up yet.
+    /// The server whose disk was replaced by an old copy without its knowledge, until it has caught
+    /// up.
     restored: Option<ServerId>,
     leaders: BTreeMap<Term, (ServerId, u32)>,
     /// Every committed entry from index 1 on, with the term in which it was committed.
@@ -168,7 +169,7 @@ impl<'a> Simulation<'a> {
             assert_eq!(
                 core.commit_index as usize,
                 self.committed.len(),
-                "server {me} lacks something"
+                "server {me} has not committed all entries"
             );
         }
         self.counts.committed += self.committed.len() as u64;
@@ -341,7 +342,7 @@ impl<'a> Simulation<'a> {
                 let sent = InstallSnapshotSent { term, last_included_index, seq };
                 core.install_snapshot_reply(from, sent, reply, now);
             }
-            _ => unreachable!("an answer of its kind"),
+            _ => unreachable!("a reply has the same kind as its request"),
         });
     }
 

@@ -27,7 +27,7 @@ fn a_folder_that_is_refused_stays_as_it_was() {
     assert_eq!(files(folder.path()), before);
 }
 
-/// Otherwise, repeated snapshots would fill the disk.
+/// Old files must be deleted, or repeated snapshots would fill the disk.
 #[test]
 fn a_folder_holds_one_log_and_one_snapshot() {
     let folder = folder();
@@ -80,7 +80,7 @@ fn several_damaged_saves_are_not_an_incomplete_write() {
     );
 }
 
-/// Otherwise, freeing an old snapshot would block the server.
+/// Freeing an old snapshot on the server's own thread would block the server.
 #[test]
 fn a_snapshot_is_freed_by_another_thread() {
     struct DropReporter(std::sync::mpsc::Sender<std::thread::ThreadId>);

@@ -214,7 +214,7 @@ fn a_read_error_is_not_treated_as_empty_storage() {
     assert!(matches!(journal::read(&gone, "server 1"), Err(Reason::Io { .. })));
 }
 
-/// Otherwise a server that crashes repeatedly would fill its disk.
+/// If unfinished files were kept, a server that crashes repeatedly would fill its disk.
 #[test]
 fn unfinished_files_are_removed_on_opening() {
     let folder = folder();

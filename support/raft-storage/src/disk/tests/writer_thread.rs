@@ -60,7 +60,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
         drop(persister);
     });
     has_begun.recv().expect("the thread starts");
-    // Give a drop that wrongly does not wait the time to return.
+    // If `drop` had a bug and did not wait, this pause would let it return.
     (0..1000).for_each(|_| thread::yield_now());
     assert!(matches!(open_error(folder.path()), Reason::InUse));
     gate.set_open(true);
@@ -145,7 +145,7 @@ fn a_save_returns_after_its_own_sync() {
     let (opener, is_open) = (Arc::clone(&gate), Arc::new(AtomicBool::new(false)));
     let opens = is_open.clone();
     thread::spawn(move || {
-        // Give a call that wrongly does not wait the time to return.
+        // If `wait` had a bug and did not block, this pause would let it return.
         (0..10).for_each(|_| thread::yield_now());
         opens.store(true, Ordering::Release);
         opener.set_open(true);
@@ -210,10 +210,12 @@ async fn nothing_is_written_after_a_disk_error() {
             poll_once(&mut pin!(persister.flushed())).is_none(),
             "flushed returned after a failure"
         );
-        // This waits for the last write.
+        // Dropping the persister waits for the last write.
         drop(persister);
-        let head =
-            open_without_syncs(folder.path()).expect("what was durable is whole").raft_state().head;
+        let head = open_without_syncs(folder.path())
+            .expect("the durable data is intact")
+            .raft_state()
+            .head;
         assert!(
             head == "durable" || head == "uncertain",
             "{head:?} was saved after the disk had failed"
@@ -221,7 +223,7 @@ async fn nothing_is_written_after_a_disk_error() {
     }
 }
 
-/// Otherwise, encoding a snapshot would delay heartbeats.
+/// Encoding a snapshot on the runtime's thread would delay heartbeats.
 #[tokio::test]
 async fn blocking_work_runs_on_another_thread() {
     let worker = Persister::new().run_blocking(|| thread::current().id()).await;

@@ -54,7 +54,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Whether fewer than a majority will have forgotten something if `me` does.
+    /// Returns whether server `me` can lose data without a majority of the servers having lost
+    /// data.
     fn may_forget(&self, me: ServerId) -> bool {
         let forgetful =
             self.others(me).filter(|other| other.record.membership.may_have_forgotten()).count();
@@ -80,7 +81,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Returns a copy from any earlier instant, once the group has been founded.
+    /// Returns a copy of the server's disk from a random earlier instant, once the group has been
+    /// founded.
     fn copy(&mut self, me: ServerId) -> Option<(Saved, Record)> {
         let copy = self.machines[me].copies.choose(&mut self.rng)?;
         self.group
@@ -169,7 +171,7 @@ impl Simulation<'_> {
         self.advance(me);
     }
 
-    /// Applies the rule, and saves the record. The server may crash before that.
+    /// Applies the recovery rule, and saves the record. The server may crash before the save.
     fn advance(&mut self, me: ServerId) {
         self.step(me, |core, recovery, now| recovery.advance(core, now));
         let machine = &mut self.machines[me];
