@@ -1,4 +1,5 @@
-//! Measures the word count against a simple loop that runs on the same machine in the same round.
+//! Measures the word count against a simple loop that runs on the same machine. Each round of
+//! measurements times both.
 //!
 //! ```text
 //! cargo build --release -p mapreduce --bins
@@ -208,7 +209,8 @@ fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
         let memory = scope.spawn(|| {
             let mut memory = 0.0_f64;
             while !over.load(Ordering::Relaxed) {
-                // The kernel records the peak, so sampling is enough. It is gone after the exit.
+                // The kernel records the peak, so sampling is enough. That record is gone after the
+                // process exits.
                 memory = ids.iter().filter_map(|id| high_water(*id)).fold(memory, f64::max);
                 thread::sleep(LOOK_INTERVAL);
             }

@@ -145,8 +145,8 @@ mod tests {
         Saved { job: 9, plan, done: vec![Task::Map(0), Task::Reduce(2)], has_folder: true }
     }
 
-    /// Goal: a job started by an earlier release can be resumed. Method: compare the tags with
-    /// those that the release wrote.
+    /// A job started by an earlier release can be resumed. The test compares the tags with those
+    /// that the release wrote.
     #[test]
     fn checkpoint_tags_are_unchanged() {
         let [magic, sum, content] = TAGS;
@@ -175,8 +175,8 @@ mod tests {
         assert_eq!(fs::read_dir(&folder).unwrap().count(), 0);
     }
 
-    /// Goal: an unreadable checkpoint is not replaced by that of a new job. Method: put a directory
-    /// at its path, which even root cannot read as a file.
+    /// An unreadable checkpoint is not replaced by that of a new job. The test puts a directory at
+    /// the checkpoint's path, which even root cannot read as a file.
     #[test]
     fn an_unreadable_checkpoint_is_an_error() {
         let folder = tempfile::tempdir().unwrap();

@@ -25,7 +25,7 @@ pub(crate) struct Collector {
 /// The table entry for a key, which can be updated without touching the key's group.
 struct Entry {
     group: u32,
-    /// The number of occurrences of the usual value that have not been merged yet.
+    /// The number of occurrences of the collector's `common` value that have not been merged yet.
     common: u64,
 }
 
@@ -95,7 +95,7 @@ impl Collector {
     }
 }
 
-/// Adds a group for a new key. The group copies the key only this once.
+/// Adds a group for a new key. This is the only time that the key is copied into the group.
 #[cold]
 fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Entry {
     let group = u32::try_from(groups.len()).expect("a map task has less than 4 billion keys");

@@ -19,8 +19,8 @@ use crate::{
     words::{Category, is_letter},
 };
 
-/// The number of bytes read at a time when searching for a border. It is a whole number of code
-/// units in every encoding.
+/// The number of bytes read at a time when searching for a border (a place where the file may be
+/// cut). It is a whole number of code units in every encoding.
 const SEARCH_BYTES: u64 = 4 << 10;
 /// The number of leading bytes needed to detect a file's type and encoding.
 const FIRST_BYTES: u64 = 16;
@@ -106,7 +106,7 @@ fn decoded(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
     }
 }
 
-/// A file that is to be cut at borders.
+/// A file that is to be cut into pieces, at places that the application allows.
 struct Text {
     file: File,
     /// The length of the byte order mark.
@@ -218,7 +218,7 @@ mod tests {
         /// For any encoding and piece size, the pieces add up to the text and each ends after a
         /// border.
         #[test]
-        fn pieces_make_the_file(text in "[ab\\n é日🦀Ċ]{0,60}", way in 0_usize..4, step in 1_u64..140, lines: bool) {
+        fn pieces_add_up_to_the_whole_file(text in "[ab\\n é日🦀Ċ]{0,60}", way in 0_usize..4, step in 1_u64..140, lines: bool) {
             let border = if lines { Border::Line } else { Border::Space };
             let mut together = Vec::new();
             for piece in read_all(&ways_to_save(&text)[way], Some(step), border) {
@@ -231,8 +231,8 @@ mod tests {
         }
     }
 
-    /// Goal: a word is not cut even if it is longer than the search buffer. Method: use two such
-    /// words, with piece boundaries inside both.
+    /// A word is not cut even if it is longer than the search buffer. The test uses two such words,
+    /// with piece boundaries inside both.
     #[test]
     fn long_words_stay_whole() {
         let text = format!("{} {}\n", "a".repeat(9000), "b".repeat(5000));

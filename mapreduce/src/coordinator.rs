@@ -31,7 +31,8 @@ use crate::{
 #[cfg(test)]
 mod tests;
 
-/// How long the coordinator waits after the job has ended for workers that do not know it yet.
+/// How long the coordinator waits, after the job has ended, for workers that have not been told
+/// yet.
 const GRACE_MAX: Duration = Duration::from_secs(1);
 /// The longest time that a worker's request for a task goes unanswered.
 const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -72,8 +73,8 @@ pub async fn run(options: Options) -> Result<Summary> {
     let held = Held::begin(job.number)?;
     let listener = Listener::bind(&options.listen, &held.place).await?;
     let journal = Journal::open(options.journal.as_deref())?;
-    // This fails if the checkpoint cannot be written. It comes after all other checks, so that no
-    // file is removed for a job that is then refused.
+    // This call fails if the checkpoint cannot be written. It comes after all other checks, so that
+    // no file is removed for a job that is then refused.
     let done = job.begin(&held.place)?;
     if options.listen != *listener.address() {
         eprintln!("listening on {}", listener.address());

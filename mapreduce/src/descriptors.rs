@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_limit_is_kept() {
+    fn the_budget_stays_within_the_open_file_limit() {
         for limit in [24, 64, 100, 256, 1024, 1 << 20] {
             for wanted in [1, 2, 8, 100].map(|tasks| NonZeroUsize::new(tasks).unwrap()) {
                 let Budget { tasks, read_max } = shares(limit, wanted);

@@ -114,8 +114,8 @@ fn other_version(received: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: programs with different protocol versions do not misunderstand each other. Method:
-    /// send the previous version's greeting.
+    /// Programs with different protocol versions do not misunderstand each other. The test sends
+    /// the previous version's greeting.
     #[tokio::test]
     async fn another_version_is_named() {
         let (ours, mut theirs) = tokio::io::duplex(100);

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// The size above which a file is worth cutting, and the largest piece size that is suggested.
 const PIECE_BYTES: u64 = 16_000_000;
-/// A multiple of this many pieces divides evenly among 2, 3, 4 or 6 workers.
+/// A number of pieces that divides evenly among 2, 3, 4 or 6 workers, as do its multiples.
 const EVEN: u64 = 12;
 /// The maximum input size of a map task, which holds its input in memory.
 pub(crate) const TASK_BYTES_MAX: u64 = 4_000_000_000;
@@ -63,12 +63,12 @@ pub struct Split {
 /// An input file, as it was when the job began.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Input {
-    /// Its name, as given.
+    /// The file's name, as given on the command line.
     #[serde(with = "name")]
     pub file: PathBuf,
-    /// Its size.
+    /// The file's size in bytes.
     pub bytes: u64,
-    /// Its modification time, in nanoseconds since 1970.
+    /// The file's modification time, in nanoseconds since 1970.
     pub changed: u128,
 }
 
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_changed_within_a_second_has_changed() {
+    fn a_change_within_the_same_second_is_detected() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let seen = [1, 2].map(|millis| {
             let time = std::time::UNIX_EPOCH
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn advice_is_for_large_files_and_does_what_it_says() {
+    fn splitting_is_suggested_for_large_files_with_the_right_piece_count() {
         let inputs = |sizes: &[u64]| -> Vec<Input> {
             sizes
                 .iter()

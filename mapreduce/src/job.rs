@@ -65,7 +65,8 @@ impl Job {
         }
         place.record_inputs(&self.plan.inputs)?;
         let done = self.saved.as_ref().map_or(&[][..], |saved| &saved.done);
-        // This includes files that this job's previous coordinator was removing when it was killed.
+        // This also removes files that this job's previous coordinator was removing when it was
+        // killed.
         workplace::remove_dead(place)?;
         if done.is_empty() {
             ownership::make_room()?;
@@ -217,8 +218,8 @@ mod tests {
         still_done(&ALL, 2, &place, |path| !lost.iter().any(|lost| path.ends_with(lost)))
     }
 
-    /// Goal: another job's files are never mistaken for this job's. Method: use checkpoints of a
-    /// job whose directory is gone, with some or all tasks done.
+    /// Another job's files are never mistaken for this job's. The test uses checkpoints of a job
+    /// whose directory is gone, with some or all tasks done.
     #[test]
     fn a_job_is_resumed_only_with_its_own_files() {
         let saved = |done: &[Task], has_folder| {

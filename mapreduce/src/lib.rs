@@ -44,7 +44,7 @@
 //! *Skipping bad records* (§4.6) is not implemented either, and the ordering guarantee (§4.2) holds
 //! only within each output file.
 
-// The lab.
+// The modules that make up the lab itself.
 mod collect;
 pub mod coordinator;
 mod files;

@@ -1,5 +1,5 @@
-//! Tells a job's files from the user's files in the working directory. A job replaces and removes
-//! only files that jobs have written there.
+//! Distinguishes a job's files from the user's files in the working directory. A job replaces and
+//! removes only files that jobs have written there.
 
 use std::{
     ffi::OsString,
@@ -168,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_read_as_jobs_write_them() {
+    fn only_names_that_a_job_could_write_are_parsed() {
         assert_eq!(
             ["mr-out-12", "mr-3-0"].map(parse),
             [Some(Name::Result), Some(Name::Intermediate)]
@@ -251,8 +251,8 @@ mod tests {
         assert_eq!(fs::read(place.path("old-2-mr-out-1")).unwrap(), b"a note");
     }
 
-    /// Goal: results that a user has copied or moved are never removed. Method: try each way of
-    /// doing so, preserving as much metadata as it can.
+    /// Results that a user has copied or moved are never removed. The test tries each way of
+    /// copying or moving, preserving as much metadata as it can.
     #[test]
     fn copied_results_belong_to_the_user() {
         let place = Folders::new();
@@ -283,10 +283,10 @@ mod tests {
         assert!(!is_of_a_job(&place.elsewhere("mr-out-1")));
     }
 
-    /// Goal: a symbolic link belongs to the user, wherever it points. Method: create two dangling
+    /// A symbolic link belongs to the user, wherever it points. The test creates two dangling
     /// links, one named like a result and one with the name to which the first would be renamed.
     #[test]
-    fn links_to_nowhere_are_not_replaced() {
+    fn dangling_links_are_not_replaced() {
         let place = Folders::new();
         for name in ["mr-out-1", "old-mr-out-1"] {
             std::os::unix::fs::symlink("nowhere", place.path(name)).unwrap();

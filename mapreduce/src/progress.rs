@@ -85,7 +85,7 @@ pub struct Summary {
     pub output_bytes: u64,
 }
 
-/// Shows snapshots.
+/// Displays snapshots of a job's progress.
 pub(crate) struct Progress {
     /// A bar for each phase, if there is a terminal.
     bars: Option<(MultiProgress, [ProgressBar; 2])>,

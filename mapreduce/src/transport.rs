@@ -234,8 +234,8 @@ fn bind_over(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
 mod tests {
     use super::*;
 
-    /// Goal: workers and coordinators from releases with the same greeting work together. Method:
-    /// compare the tags with those that the first such release sent.
+    /// Workers and coordinators from releases with the same greeting work together. The test
+    /// compares the tags with those that the first such release sent.
     #[test]
     fn message_tags_are_unchanged() {
         let tags = [REQUEST, REPLY].map(|tag| u32::from_le_bytes(tag.bytes()));
@@ -261,9 +261,9 @@ mod tests {
         assert!("localhost:70000".parse::<Address>().unwrap_err().contains("above 65535"));
     }
 
-    /// Goal: a worker that waits for a restarted coordinator never finds the socket missing, which
-    /// would mean that the job has ended. Method: replace a stale socket. The new socket remembers
-    /// the path to which it was bound; if that path differs, the socket was renamed into place.
+    /// A worker that waits for a restarted coordinator never finds the socket missing, which would
+    /// mean that the job has ended. The test replaces a stale socket. The new socket remembers the
+    /// path to which it was bound; if that path differs, the socket was renamed into place.
     #[tokio::test]
     async fn a_stale_socket_is_replaced_atomically() {
         let folder = tempfile::tempdir().unwrap();

@@ -104,7 +104,7 @@ struct Worker {
     /// Whether any of the worker's connections has learned that the job is over. The others then
     /// stop looking for the coordinator, which may have exited.
     over: AtomicBool,
-    /// The last job whose files were not found.
+    /// The ID of the last job whose files this worker could not find.
     missed: AtomicU64,
 }
 

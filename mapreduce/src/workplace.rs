@@ -40,7 +40,8 @@ const APPLICATION: &str = "application";
 /// Where the files of a job are.
 #[derive(Clone, Debug)]
 pub(crate) struct Workplace {
-    /// The coordinator's working directory. The path is empty if that is also this process's.
+    /// The coordinator's working directory. The path is empty if this process has the same working
+    /// directory.
     folder: PathBuf,
     own: PathBuf,
     intermediate: PathBuf,
@@ -247,8 +248,8 @@ pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
 
 fn remove_if_dead(own: &Path) -> std::io::Result<()> {
     let Ok(mut lock) = OpenOptions::new().read(true).append(true).open(own.join(LOCK)) else {
-        // Either its job died before writing anything, or the directory contains unrelated files.
-        // In the second case, the removal fails as intended.
+        // Either the directory's job died before writing anything, or the directory contains
+        // unrelated files. In the second case, the removal fails as intended.
         fs::remove_dir(own).ok();
         return Ok(());
     };
@@ -285,7 +286,7 @@ fn folder_name(job: u64) -> String {
 mod tests {
     use super::*;
 
-    /// Goal: a directory that only looks like a job's is left alone. Method: use the lock file of a
+    /// A directory that only looks like a job's is left alone. The test uses the lock file of a
     /// killed job, and a file of the same name with other contents.
     #[test]
     fn only_a_jobs_folder_is_removed() {
@@ -301,8 +302,8 @@ mod tests {
         }
     }
 
-    /// Goal: two jobs can run in one directory, such as `mrsequential` next to a coordinator.
-    /// Method: try to remove a directory that a second coordinator holds after the first has died.
+    /// Two jobs can run in one directory, such as `mrsequential` next to a coordinator. The test
+    /// tries to remove a directory that a second coordinator holds after the first has died.
     #[test]
     fn the_folder_of_a_living_job_stays() {
         let folder = tempfile::tempdir().expect("a folder");
@@ -316,8 +317,8 @@ mod tests {
         assert!(!own.exists(), "its job is dead");
     }
 
-    /// Goal: a process that dies while writing leaves nothing next to the user's files. Method: use
-    /// a target in the same directory, and a target on another file system, to which a rename is
+    /// A process that dies while writing leaves nothing next to the user's files. The test uses a
+    /// target in the same directory, and a target on another file system, to which a rename is
     /// impossible.
     #[test]
     fn temporary_files_go_in_the_jobs_folder_if_possible() {

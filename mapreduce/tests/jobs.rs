@@ -103,8 +103,8 @@ fn losing_b() -> Box<dyn Application> {
 }
 
 /// Finished tasks survive a failed job and a restart that fails. The second input disappears while
-/// the first is read, and the next coordinator cannot listen. The third runs only the remaining
-/// tasks.
+/// the first is read, and the next coordinator cannot listen. The third coordinator runs only the
+/// remaining tasks.
 #[test]
 fn a_restarted_coordinator_keeps_finished_tasks() {
     let place = Place::new();

@@ -61,7 +61,7 @@ async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)
     tokio::join!(service.clone().receive(Box::new(ours)), worker);
 }
 
-/// Goal: a late failure does not end the job if another worker has completed the task.
+/// A late failure does not end the job if another worker has completed the task.
 #[tokio::test]
 async fn a_late_failure_of_a_finished_task_is_ignored() {
     let (service, _folder) = service();
@@ -69,7 +69,7 @@ async fn a_late_failure_of_a_finished_task_is_ignored() {
     assert_eq!(report(&service, MAP, FULL), End::Running, "another one has done it");
 }
 
-/// Goal: work done for a coordinator that was killed does not count towards this job.
+/// Work done for a coordinator that was killed does not count towards this job.
 #[tokio::test]
 async fn a_report_for_another_job_is_ignored() {
     let (service, _folder) = service();
@@ -82,8 +82,8 @@ async fn a_report_for_another_job_is_ignored() {
     );
 }
 
-/// Goal: every request is answered within a few seconds, because networks close idle connections.
-/// Method: a second worker asks while the first is running the only task.
+/// Every request is answered within a few seconds, because networks close idle connections. In this
+/// test, a second worker asks while the first is running the only task.
 #[tokio::test(start_paused = true)]
 async fn a_waiting_worker_is_answered_in_time() {
     let (service, _folder) = service();
@@ -93,10 +93,10 @@ async fn a_waiting_worker_is_answered_in_time() {
     assert_eq!(start.elapsed(), WAIT_MAX);
 }
 
-/// Goal: a waiting worker gets a silent worker's task as soon as it times out, rather than at the
-/// next request. Method: a worker starts waiting two seconds before the timeout.
+/// A waiting worker gets a silent worker's task as soon as it times out, rather than at the next
+/// request. In this test, a worker starts waiting two seconds before the timeout.
 #[tokio::test(start_paused = true)]
-async fn a_task_is_free_when_its_time_is_up() {
+async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
     let (service, _folder) = service();
     assert!(matches!(service.order(1).await, Order::Run(_)));
     tokio::time::advance(Duration::from_secs(8)).await;
@@ -104,7 +104,7 @@ async fn a_task_is_free_when_its_time_is_up() {
     assert_eq!(service.start.elapsed(), Settings::default().timeout);
 }
 
-/// Goal: the coordinator does not wait ten seconds for a worker that has disconnected. Method: one
+/// The coordinator does not wait ten seconds for a worker that has disconnected. In this test, one
 /// worker takes the task and leaves, and another asks at once. The journal must record every step.
 #[tokio::test(start_paused = true)]
 async fn a_disconnected_worker_loses_its_task() {
@@ -143,10 +143,10 @@ async fn a_disconnected_worker_loses_its_task() {
     );
 }
 
-/// Goal: a failed job is over, and users see the original cause rather than a consequence. Method:
+/// A failed job is over, and users see the original cause rather than a consequence. In this test,
 /// two workers fail, and then a worker asks for a task.
 #[tokio::test]
-async fn the_first_failure_is_the_reason() {
+async fn a_failed_job_reports_its_first_failure() {
     let (service, _folder) = service();
     report(&service, MAP, FULL);
     let end = report(&service, MAP, Err("the job has gone"));
@@ -158,10 +158,10 @@ async fn the_first_failure_is_the_reason() {
     );
 }
 
-/// Goal: the coordinator runs until all workers know that the job is over, and no longer. Method:
+/// The coordinator runs until all workers know that the job is over, and no longer. In this test,
 /// one worker is connected, and another is expected.
 #[tokio::test(start_paused = true)]
-async fn the_last_worker_ends_the_waiting() {
+async fn the_coordinator_waits_until_the_last_worker_has_left() {
     let (service, _folder) = service();
     let know = async |expected| {
         tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(expected)).await.is_ok()
@@ -175,8 +175,8 @@ async fn the_last_worker_ends_the_waiting() {
     assert!(!know(2).await, "another one has not come");
 }
 
-/// Goal: a restarted coordinator does not have to repeat finished tasks. Method: complete a task of
-/// each kind and read the checkpoint.
+/// A restarted coordinator does not have to repeat finished tasks. The test completes a task of
+/// each kind and reads the checkpoint.
 #[tokio::test]
 async fn finished_tasks_are_checkpointed() {
     let (service, folder) = service();
@@ -192,8 +192,8 @@ async fn finished_tasks_are_checkpointed() {
     }
 }
 
-/// Goal: however many workers connect, file descriptors remain for the checkpoint. Method: allow
-/// only one connection.
+/// However many workers connect, file descriptors remain for the checkpoint. The test allows only
+/// one connection.
 #[tokio::test(start_paused = true)]
 async fn connections_beyond_the_limit_wait() {
     let (service, folder) = service();
@@ -216,7 +216,8 @@ async fn connections_beyond_the_limit_wait() {
     accepting.abort();
 }
 
-/// Goal: a failure to write the checkpoint is reported. Method: put a directory at its path.
+/// A failure to write the checkpoint is reported. The test puts a directory at the checkpoint's
+/// path.
 #[tokio::test]
 async fn a_failed_checkpoint_ends_the_job() {
     let (service, folder) = service();

@@ -71,7 +71,7 @@ pub trait Application: Send + Sync {
     }
 }
 
-/// An application made of any two `Fn`s.
+/// An application made of two functions or closures: one for map and one for reduce.
 ///
 /// ```
 /// let sizes = mapreduce::Functions {

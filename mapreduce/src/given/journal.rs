@@ -83,8 +83,8 @@ pub fn read(path: &Path) -> Vec<Entry> {
 mod tests {
     use super::*;
 
-    /// Goal: a coordinator that resumes a job appends to its journal. Method: open the journal
-    /// twice in turn, then append half a line, as a concurrent reader might see it.
+    /// A coordinator that resumes a job appends to its journal. The test opens the journal twice in
+    /// turn, then appends half a line, as a concurrent reader might see it.
     #[test]
     fn a_restarted_coordinator_appends() {
         let file = tempfile::NamedTempFile::new().expect("a file");

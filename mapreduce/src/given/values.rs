@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn merged_values_are_one() {
+    fn merging_leaves_a_single_value() {
         let mut values = Values::default();
         for value in ["a", "b", "c"] {
             values.merge(value, 1, |so_far, value, _| so_far.insert_str(0, value));

@@ -9,7 +9,8 @@ const BLOCK: usize = u64::BITS as usize;
 const LANE: usize = size_of::<u64>();
 /// The highest bit of each byte in a lane.
 const HIGHS: u64 = repeated(0x80);
-/// Multiplying by this gathers those eight bits in the highest byte.
+/// Multiplying by this constant gathers the highest bits of a lane's eight bytes in the highest
+/// byte.
 const GATHER: u64 = 0x0002_0408_1020_4081;
 
 const fn repeated(byte: u8) -> u64 {
@@ -142,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn each_ascii_byte_is_a_letter_or_none() {
+    fn each_ascii_byte_is_classified_correctly() {
         for byte in 0..=u8::MAX {
             for place in 0..LANE {
                 let mut bytes = *b"a@z`Z{A[";
@@ -161,7 +162,7 @@ mod tests {
     proptest! {
         /// The result is correct for words and gaps of any length and alignment.
         #[test]
-        fn the_same_as_looking_at_each_character(contents in "([a-z]{0,20}|[a-z]{60,140}|[ .@{]{0,20}|[éⅧ]|日){0,20}", cut in 0..3_usize) {
+        fn splitting_matches_a_character_by_character_loop(contents in "([a-z]{0,20}|[a-z]{60,140}|[ .@{]{0,20}|[éⅧ]|日){0,20}", cut in 0..3_usize) {
             let contents = &contents.as_bytes()[cut.min(contents.len())..];
             let mut expected = Vec::new();
             for chunk in contents.utf8_chunks() {

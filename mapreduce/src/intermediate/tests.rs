@@ -27,8 +27,8 @@ fn row(key: &str, values: &[&str]) -> (String, Vec<String>) {
     (key.to_owned(), values.iter().copied().map(str::to_owned).collect())
 }
 
-/// Goal: a job started by an earlier release can be resumed. Method: compare the tags with those
-/// that the release wrote.
+/// A job started by an earlier release can be resumed. The test compares the tags with those that
+/// the release wrote.
 #[test]
 fn file_tags_are_unchanged() {
     let tags = [super::HEADER, BLOCK].map(|tag| u32::from_le_bytes(tag.bytes()));
@@ -36,7 +36,7 @@ fn file_tags_are_unchanged() {
 }
 
 #[test]
-fn any_text_survives() {
+fn any_text_is_read_back_unchanged() {
     let first = file(&[("", &["empty key"]), ("a b", &["x\ny"]), ("naïve\n", &["", "日本"])]);
     let second = file(&[("a b", &["z"]), ("zz", &[""])]);
     let expected = [

@@ -117,7 +117,7 @@ fn the_longest_running_task_gets_the_first_backup() {
     assert_eq!(job.assign(2, seconds(100)), Run(Map(3)));
 }
 
-/// Goal: the typical duration is the median, whatever the order in which tasks finish. Method:
+/// The typical duration is the median, whatever the order in which tasks finish. In this test,
 /// tasks take 30, 12 and 20 seconds.
 #[test]
 fn one_slow_task_does_not_delay_backups() {

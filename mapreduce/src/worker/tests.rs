@@ -119,7 +119,7 @@ fn map_task() -> Order {
     Order::Run(TaskOrder { job: JOB, task: Task::Map(0), split, maps: 1, reduces: 1 })
 }
 
-/// Goal: a user who starts the worker first gets an error. Method: use a directory in which no
+/// A user who starts the worker first gets an error. The test uses a directory in which no
 /// coordinator has ever run.
 #[tokio::test]
 async fn a_missing_coordinator_is_an_error() {
@@ -131,10 +131,10 @@ async fn a_missing_coordinator_is_an_error() {
     assert!(error.starts_with("no coordinator at "), "{error}");
 }
 
-/// Goal: finished work is not repeated when a coordinator dies. Method: the coordinator dies before
+/// Finished work is not repeated when a coordinator dies. In this test, the coordinator dies before
 /// it answers the report.
 #[tokio::test]
-async fn the_next_coordinator_hears_the_report_first() {
+async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
     let scene = Scene::new();
     let worker = scene.start(|| ());
     let first = scene.hear(map_task(), 2).await;
@@ -147,7 +147,7 @@ async fn the_next_coordinator_hears_the_report_first() {
     worker.abort();
 }
 
-/// Goal: a late worker does no harm. Method: the job ends and its directory is removed while the
+/// A late worker does no harm. In this test, the job ends and its directory is removed while the
 /// worker is running one of its tasks.
 #[tokio::test]
 async fn no_report_is_sent_for_a_finished_job() {
@@ -159,7 +159,7 @@ async fn no_report_is_sent_for_a_finished_job() {
     worker.abort();
 }
 
-/// Goal: a failure that would recur on every worker ends the job, with the reason. Method: the
+/// A failure that would recur on every worker ends the job, with the reason. In this test, the
 /// application panics without printing to the terminal.
 #[tokio::test]
 async fn a_panic_is_reported() {
@@ -173,8 +173,8 @@ async fn a_panic_is_reported() {
     worker.abort();
 }
 
-/// Goal: a worker that cannot find its job's files says so, but only the second time, because the
-/// job may have just ended. Method: the job has no directory.
+/// A worker that cannot find its job's files says so, but only the second time, because the job may
+/// have just ended. In this test, the job has no directory.
 #[tokio::test]
 async fn a_worker_in_another_directory_says_so_the_second_time() {
     let scene = Scene::new();
@@ -186,10 +186,10 @@ async fn a_worker_in_another_directory_says_so_the_second_time() {
     assert!(error.contains("runs in another directory"), "{error}");
 }
 
-/// Goal: a worker exits successfully if one of its threads has learned that the job is over.
-/// Method: the worker has two threads, and the coordinator exits without answering the second.
+/// A worker exits successfully if one of its threads has learned that the job is over. In this
+/// test, the worker has two threads, and the coordinator exits without answering the second.
 #[tokio::test]
-async fn one_thread_learns_of_the_end_for_all() {
+async fn a_worker_exits_when_one_thread_learns_that_the_job_is_over() {
     let scene = Scene::new();
     let two = NonZeroUsize::MIN.saturating_add(1);
     let options = Options { threads: two, ..options(&scene.folder, Duration::ZERO) };
@@ -199,7 +199,7 @@ async fn one_thread_learns_of_the_end_for_all() {
     worker.await.expect("no panic").expect("the job is over");
 }
 
-/// Goal: a worker waits for a stalled coordinator as long as the connection is open. Method: the
+/// A worker waits for a stalled coordinator as long as the connection is open. In this test, the
 /// coordinator answers after a minute, with a message that the worker could not invent.
 #[tokio::test(start_paused = true)]
 async fn late_answers_are_waited_for() {

@@ -42,7 +42,7 @@ const NEEDS: [(&str, Need); 4] = [
     ("--offline", Need::Crates),
     ("error: linker `", Need::Linker),
 ];
-/// What the system says when the build may not use its own files.
+/// The system's error messages when the build is denied access to its own files.
 const DENIALS: [&str; 2] = ["Permission denied (os error", "Read-only file system (os error"];
 /// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
 const LIMIT_SIGNALS: [(&str, &str); 4] = [
@@ -61,7 +61,7 @@ const VARIABLES: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
 pub(super) enum BuildError {
     /// The submission does not compile. Contains the compiler's errors.
     Broken(String),
-    /// It took too long, for whatever reason.
+    /// The build exceeded its time limit, for whatever reason.
     TimedOut(Duration),
     /// The machine lacks something that every build needs, which is not the submission's fault.
     /// Contains the message that shows it.
@@ -74,7 +74,7 @@ pub(super) enum Need {
     Room,
     /// Permission to read the workspace and to write the cache.
     Access,
-    /// The third-party crates: a build has no network.
+    /// The third-party crates, which must already be downloaded because a build has no network.
     Crates,
     Linker,
 }

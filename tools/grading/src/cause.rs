@@ -1,4 +1,5 @@
-//! Finds the smallest cause of a lost point by running `lab shrink` on the first failed run.
+//! Finds the smallest cause of a lost point: `lab shrink` reduces the first failed run to as few
+//! faults as it can.
 //!
 //! The points are final by then, and nothing here can change them. Shrinking replays the run many
 //! times inside one sandbox like that of a run. Its output is as untrusted as a run's, so it is

@@ -91,7 +91,7 @@ fn differences(old: &Grades, new: &Grades) -> (String, usize) {
         Some(if name.is_empty() { difference } else { format!("{name}: {difference}") })
     };
     let all = names.iter().filter_map(difference).collect_vec();
-    // Other tests or another policy may be the reason.
+    // A change of the tests or the policy may be the reason for the difference.
     let [old, new] = [old, new].map(|grades| {
         let versions = grades
             .values()
@@ -173,8 +173,8 @@ mod tests {
         differences(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
     }
 
-    /// Goal: staff who regrade see what changed and why, and a submission's raw output never
-    /// reaches the terminal. Method: the test with the noisy failure had full points before.
+    /// Staff who regrade see what changed and why, and a submission's raw output never reaches the
+    /// terminal. Here, a graded test that had full points now fails with noisy output.
     #[test]
     fn a_lost_point_is_printed_with_its_reason() {
         let old = graded(|grade| {
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn tests_and_builds_that_come_and_go_are_named() {
+    fn added_and_removed_tests_and_changed_builds_are_reported() {
         let old = graded(|grade| drop(grade.tests.remove(0)));
         let new = graded(|grade| {
             grade.tests.pop();

@@ -73,7 +73,7 @@ pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
     rows.collect()
 }
 
-/// How many runs a submission of these labs has.
+/// Returns the number of runs for one submission of these labs.
 fn runs(policy: &Policy, labs: &str) -> usize {
     let is_its = |lab: Lab| labs.split(", ").any(|name| name == lab.name());
     let tests = policy.tests.iter().filter(|test| Lab::of_part(test.case.part).is_some_and(is_its));
@@ -116,10 +116,10 @@ mod tests {
     use super::*;
     use crate::report::tests::mixed;
 
-    /// Goal: staff who plan a deadline learn how long grading takes, and what the estimate is based
-    /// on. Method: record three submissions of Lab 2, one of which had nothing to build.
+    /// Staff who plan a deadline learn how long grading takes, and what the estimate is based on.
+    /// The test records three submissions of Lab 2, one of which had nothing to build.
     #[test]
-    fn a_class_takes_as_long_as_the_last_submissions() {
+    fn the_estimate_for_a_class_is_based_on_recent_submissions() {
         let workspace = tempfile::tempdir().expect("a folder");
         let policy = |text: &str| {
             let file = workspace.path().join("policy.toml");

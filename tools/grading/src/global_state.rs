@@ -27,7 +27,8 @@ const STATEFUL_PATHS: [&str; 11] = [
     "set_logger",
 ];
 
-/// Returns the file, line and word of the first such place in files that differ from ours.
+/// Returns the file, line and word of the first place that could keep global state. Only files that
+/// differ from ours are searched.
 pub(super) fn find(files: &Files, pristine: &Files) -> Option<String> {
     files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(
         |(path, bytes)| {
@@ -98,7 +99,7 @@ mod tests {
     /// Students whose code resembles the reference, or who start from a handout with its types,
     /// must not wait longer for grading than others.
     #[test]
-    fn the_reference_of_lab_2_has_none() {
+    fn the_reference_of_lab_2_has_no_global_state() {
         let root = handout::find().expect("the tests run in the workspace");
         let student_files = super::super::student_files::StudentFiles::load();
         let pristine = super::super::scratch::pristine(&root).expect("it can be read");

@@ -36,7 +36,8 @@ use handout::Lab;
 /// The environment variables passed on to a run.
 const VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
 
-/// Reported once per submission, not once per run.
+/// The finding that a submission's servers start threads. It is reported once per submission, not
+/// once per run.
 const THREADS: &str = "its servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
 /// Stands in for "no deadline".
@@ -61,8 +62,8 @@ pub(super) struct Grader {
     /// If true, no outside timeout will kill the grader, so a submission's time limit is measured
     /// in CPU time and does not depend on the machine's load.
     pub(super) has_no_deadline: bool,
-    /// Whether this grading took a typical time: it was not the first build, and something was
-    /// built.
+    /// Whether this grading took a typical time: something was built, but it was not the machine's
+    /// first build.
     pub(super) is_typical: Cell<bool>,
     /// The submission's servers start threads, so they cannot have processes of their own.
     has_threads: Cell<bool>,
@@ -235,7 +236,7 @@ impl Grader {
         };
         let isolation = self.isolation.as_ref().filter(|_| !self.has_threads.get());
         let [before @ .., last] = isolation.map_or(&[RunMode::Shared][..], modes) else {
-            unreachable!("there is always a way")
+            unreachable!("every run has at least one mode")
         };
         for mode in before {
             let run = self.run(planned, planned.seeds[index], slot, *mode).await;
@@ -258,7 +259,8 @@ impl Grader {
         self.isolation.as_ref().is_some_and(|isolation| !isolation.isolates_always())
     }
 
-    /// Performs one run. For a bounded scenario, searches with each number of faults, fewest first.
+    /// Performs one run. For a bounded scenario (a search of all schedules up to a number of
+    /// faults), searches with each number of faults, fewest first.
     pub(super) async fn run(
         &self,
         planned: &Planned,

@@ -39,7 +39,8 @@ use crate::{
     submission::{self, Files, Submission, archive},
 };
 
-/// The exit code if the caller is gone. Shells report it for a command that lost its terminal.
+/// The exit code if the parent process has exited. Shells report the same code for a command that
+/// lost its terminal.
 const PARENT_GONE: u8 = 129;
 
 /// Options that have been checked, with all that grading needs.
@@ -56,11 +57,11 @@ pub(super) struct Invocation<'a> {
 
 /// A submission as it was given: a folder, or an archive.
 struct Upload {
-    /// The name of its folder or archive.
+    /// The name of the submission's folder or archive.
     name: String,
-    /// Where its files are.
+    /// The folder that contains the submission's files.
     dir: PathBuf,
-    /// Where its archive was unpacked, or why it could not be.
+    /// The folder into which the archive was unpacked, or the reason why unpacking failed.
     unpacked: Option<Result<TempDir>>,
 }
 

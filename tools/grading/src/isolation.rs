@@ -35,7 +35,7 @@ pub(super) struct Isolation {
     pub(super) has_global_state: bool,
 }
 
-/// Where the code under test is in a run.
+/// The process in which the code under test runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum RunMode {
     /// In the process of the test.
@@ -49,7 +49,7 @@ impl Isolation {
         Ok(Self { files: files(workspace, pristine)?, setting, has_global_state: false })
     }
 
-    /// Whether all runs are to be isolated, whatever the submission needs.
+    /// Returns whether all runs must be isolated, even if the submission does not need it.
     pub(super) fn isolates_always(&self) -> bool {
         self.setting == Isolate::Always
     }
@@ -86,7 +86,7 @@ impl Isolation {
     }
 }
 
-/// Whether the servers of this lab can have processes of their own.
+/// Returns whether each server of this lab can run in its own process.
 fn isolates(lab: Lab) -> bool {
     cfg!(target_os = "linux") && lab.supports_isolation()
 }

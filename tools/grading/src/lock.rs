@@ -56,8 +56,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: a released lock is free at once. Method: keep a duplicate descriptor open, as a child
-    /// that is being spawned would.
+    /// A released lock is free at once. The test keeps a duplicate descriptor open, as a child that
+    /// is being spawned would.
     #[test]
     fn an_inherited_descriptor_does_not_keep_the_lock() {
         let folder = tempfile::tempdir().expect("a folder");

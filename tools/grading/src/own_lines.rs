@@ -107,8 +107,8 @@ mod tests {
         assert_eq!(of(&files(theirs), &files(theirs)), [0; 0]);
     }
 
-    /// Goal: copies of our solutions are recognized, and students who started from a handout are
-    /// not accused. Method: try the reference and another Raft, each with some lines changed, and
+    /// Copies of our solutions are recognized, and students who started from a handout are not
+    /// accused. The test tries the reference and another Raft, each with some lines changed, and
     /// both handouts with original lines added.
     #[test]
     fn copies_of_our_solutions_are_recognized() {

@@ -12,7 +12,7 @@ use crate::summary::{self, Part, Scored, Totals};
 /// A submission with its points.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Grade {
-    /// The name of the submission: that of its folder.
+    /// The name of the submission, which is the name of its folder.
     pub(super) submission: String,
     /// Identifies the tests and the policy. The same version and submission give the same points.
     #[serde(default)]
@@ -32,14 +32,14 @@ pub(super) struct Grade {
     /// A hash of each line that the student wrote, which lets staff look for copied work.
     #[serde(default)]
     pub(super) own_lines: Vec<u64>,
-    /// In the course's order.
+    /// The tests, in the course's order.
     pub(super) tests: Vec<TestGrade>,
     /// Seconds of wall time so far, build included.
     pub(super) wall_seconds: f64,
     /// CPU seconds of the build and all runs, excluding a machine's first build.
     #[serde(default)]
     pub(super) processor_seconds: f64,
-    /// Nothing is left to be run.
+    /// Whether grading is complete, with no test left to run.
     pub(super) finished: bool,
     /// A public name and a figure for Gradescope's leaderboard, if the policy wants one.
     pub(super) leaderboard: Vec<LeaderboardEntry>,
@@ -56,19 +56,19 @@ pub(super) struct Version {
     pub(super) policy: String,
 }
 
-/// How far the submission got before its tests.
+/// The outcome of building the submission.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Build {
-    /// It is still being built, or was when grading was interrupted.
+    /// The submission is still being built, or grading was interrupted during the build.
     #[default]
     Unfinished,
-    /// It was built.
+    /// The submission was built.
     Done,
     /// No build was attempted, for example because of a missing folder or a forbidden dependency.
     /// The text says what to do.
     Refused(String),
-    /// It does not compile. The text is the compiler's output, truncated.
+    /// The submission does not compile. The text is the compiler's output, truncated.
     Failed(String),
 }
 
@@ -83,17 +83,17 @@ pub(super) struct TestGrade {
     pub(super) title: String,
     /// True for one of the course's tests, and false for an extra test.
     pub(super) official: bool,
-    /// Which clock it ran by.
+    /// The clock on which the test ran.
     pub(super) clock: Clock,
-    /// Passed, failed, or not yet.
+    /// Whether the test passed, failed, or has no verdict yet.
     pub(super) status: Status,
-    /// Points it has got.
+    /// The points earned.
     pub(super) points: f64,
-    /// Points it could get.
+    /// The maximum number of points.
     pub(super) points_max: f64,
-    /// How runs become points, in words: `all`, `4 of 5`, `fraction`.
+    /// The rule that converts runs into points, as text: `all`, `4 of 5` or `fraction`.
     pub(super) rule: String,
-    /// Runs that the policy asks for.
+    /// The number of runs that the policy requires.
     pub(super) planned: u64,
     /// The completed runs, in the order of their seeds.
     pub(super) runs: Vec<RunGrade>,
@@ -112,14 +112,14 @@ pub(super) struct TestGrade {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Status {
-    /// Nothing is known: it was not reached.
+    /// The test has not been run yet.
     NotRun,
     /// The test earned all its points.
     Passed,
     /// The test earned some of its points, or none.
     Failed,
-    /// One of its runs [says nothing](says_nothing) about the submission. The test has no score,
-    /// which is different from zero points, and must be run again.
+    /// One of the test's runs [is inconclusive](is_inconclusive). The test has no score, which is
+    /// different from zero points, and must be run again.
     Ungraded,
 }
 
@@ -128,18 +128,18 @@ pub(super) enum Status {
 pub(super) struct RunGrade {
     /// The seed. Reports for students omit it if the run is hidden.
     pub(super) seed: u64,
-    /// The seed is not for students.
+    /// Whether the seed is hidden from students.
     pub(super) hidden: bool,
-    /// Every server had a process of its own.
+    /// Whether every server had its own process.
     #[serde(default)]
     pub(super) isolated: bool,
-    /// Warnings counted as failures in this run, although the test is an official one.
+    /// Whether warnings counted as failures in this run, although the test is an official one.
     #[serde(default)]
     pub(super) strict: bool,
     /// The warning of a run that passed. It reaches the reports as a finding.
     #[serde(skip)]
     pub(super) warning: Option<String>,
-    /// Why it failed, if it did.
+    /// Why the run failed, or `None` if it passed.
     pub(super) failure: Option<Failure>,
     /// The titles and statistics of the sections that passed.
     pub(super) sections: Vec<Section>,
@@ -155,14 +155,14 @@ pub(super) struct RunGrade {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Visibility {
-    /// Students, at once.
+    /// Visible to students immediately.
     #[default]
     Visible,
-    /// Staff alone.
+    /// Visible to staff only.
     Hidden,
-    /// Students, after the due date.
+    /// Visible to students after the due date.
     AfterDueDate,
-    /// Students, once grades are published.
+    /// Visible to students once grades are published.
     AfterPublished,
 }
 
@@ -171,7 +171,7 @@ pub(super) enum Visibility {
 pub(super) struct LeaderboardEntry {
     /// What is measured.
     pub(super) name: String,
-    /// The figure.
+    /// The measured value.
     pub(super) value: f64,
     /// Whether smaller values rank first.
     pub(super) ascending: bool,
@@ -188,7 +188,8 @@ impl Grade {
         summary::parts(&self.tests)
     }
 
-    /// Points of tests that have no verdict because of a fault, and the message of the first fault.
+    /// Returns the points of the tests that have no verdict because of a fault, and the message of
+    /// the first fault.
     pub(super) fn ungraded(&self) -> Option<(f64, &str)> {
         let tests = || self.tests.iter().filter(|test| test.status == Status::Ungraded);
         Some((Totals::of(tests()).points_max, tests().find_map(TestGrade::fault)?))
@@ -231,7 +232,8 @@ impl Scored for TestGrade {
 }
 
 impl TestGrade {
-    /// Part and name: two parts may have a test of the same name.
+    /// Returns the test's part and name. Both are needed, because two parts may have a test of the
+    /// same name.
     pub(super) fn key(&self) -> (&str, &str) {
         (&self.part, &self.name)
     }
@@ -248,7 +250,7 @@ impl TestGrade {
             .map(|(_, failure)| &*failure.message)
     }
 
-    /// Seconds of all its runs, by one of their clocks.
+    /// Returns the total seconds of the test's runs, on the chosen clock.
     pub(super) fn seconds(&self, of: fn(&RunGrade) -> f64) -> f64 {
         self.runs.iter().fold(0.0, |sum, run| sum + of(run))
     }

@@ -61,12 +61,12 @@ impl ScoreSheet {
         self.tests[index].clone()
     }
 
-    /// Whether tests of the staff's own are to be run.
+    /// Returns whether any of the staff's own tests must be run.
     pub(super) fn has_my_tests(&self) -> bool {
         self.tests.iter().any(|test| is_my_test(test.case.name))
     }
 
-    /// Writes all reports as the grade is now.
+    /// Writes all reports from the current state of the grade.
     pub(super) fn write(&mut self) -> io::Result<()> {
         self.grade.wall_seconds = self.started.elapsed().as_secs_f64();
         report::write_all(&self.grade, &self.out)
@@ -235,7 +235,7 @@ fn truncated(failure: Failure) -> Failure {
     Failure { message, servers, places, ..failure }
 }
 
-/// Requests and bytes of all runs.
+/// Returns the leaderboard entries: the requests and the bytes of all runs.
 fn leaderboard_entries(grade: &Grade) -> Vec<LeaderboardEntry> {
     let sections = || grade.runs().flat_map(|run| &run.sections);
     let leader = |name: &str, value: u64| LeaderboardEntry {

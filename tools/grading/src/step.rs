@@ -70,7 +70,7 @@ pub fn step(options: &Options) -> io::Result<u8> {
     Ok(if part.status == Outcome::Pass { PASSED } else { FAILED })
 }
 
-/// The part in the results that `lab grade` has left in `out`.
+/// Finds the requested part in the results that `lab grade` wrote to `out`.
 fn find(out: &Path, name: &str) -> Result<Part> {
     let file = out.join(CLASSROOM);
     let classroom: Classroom =
@@ -109,8 +109,7 @@ mod tests {
         Options { out: out.to_owned(), part: part.to_owned(), result }
     }
 
-    /// Goal: the exit code gives the workflow the verdict, and the output gives the reporter the
-    /// points.
+    /// The exit code gives the workflow the verdict, and the output gives the reporter the points.
     #[test]
     fn the_exit_code_is_the_verdict() {
         let folder = tempfile::tempdir().expect("a folder");

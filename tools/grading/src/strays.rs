@@ -34,7 +34,7 @@ mod system {
                 return;
             }
             for stray in strays {
-                // It may have ended by itself.
+                // Ignore the error, because the process may have exited already.
                 kill(stray, Signal::SIGKILL).ok();
                 while matches!(
                     waitpid(stray, Some(WaitPidFlag::empty())),

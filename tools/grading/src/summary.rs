@@ -6,9 +6,9 @@ use crate::result::Status;
 
 /// A test that is worth points: one that is graded, or one that a policy plans.
 pub(crate) trait Scored {
-    /// Its part of the course, e.g. `2A`.
+    /// Returns the test's part of the course, such as `2A`.
     fn part(&self) -> &str;
-    /// Its status, the points that it has got, and those that it could get.
+    /// Returns the test's status, the points earned, and the maximum points.
     fn score(&self) -> (Status, f64, f64);
 }
 

@@ -70,12 +70,12 @@ pub(crate) fn first_line(text: &str) -> &str {
     text.lines().next().unwrap_or_default()
 }
 
-/// A number of points as people write it: at most two decimals.
+/// Formats a number of points with at most two decimals.
 pub(crate) fn points(points: f64) -> String {
     format!("{points:.2}").trim_end_matches('0').trim_end_matches('.').to_owned()
 }
 
-/// `1 day`, `2 days`.
+/// Formats a number of days, such as `1 day` or `2 days`.
 pub(crate) fn days(days: u32) -> String {
     format!("{days} day{}", if days == 1 { "" } else { "s" })
 }

@@ -8,7 +8,7 @@ use proc_macro2::{Delimiter, Spacing, TokenStream, TokenTree};
 pub(super) struct Token {
     pub(super) text: String,
     pub(super) line: usize,
-    /// It belongs to a `use`.
+    /// Whether the token is part of a `use` declaration.
     pub(super) is_imported: bool,
 }
 

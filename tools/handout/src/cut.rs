@@ -1,4 +1,4 @@
-//! Cuts the bodies of marked functions.
+//! Removes the bodies of the functions that are marked for students to write.
 
 use std::ops::Range;
 
@@ -19,12 +19,12 @@ use crate::{
 /// The maximum line width of the code that replaces a body.
 const WIDTH_MAX: usize = 110;
 
-/// A function that is left to be written.
+/// A function that the student must write.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stub {
     /// The function's name.
     pub function: String,
-    /// The part of the lab in which it is written.
+    /// The part of the lab in which the student writes the function.
     pub part: String,
     /// A description of what the function must do.
     pub text: String,

@@ -149,7 +149,7 @@ impl Handout {
         self.files.iter().map(|(path, bytes)| (&**path, &**bytes))
     }
 
-    /// Returns the functions that are left to be written, with their files.
+    /// Returns the functions that the student must write, with their files.
     pub fn stubs(&self) -> impl Iterator<Item = (&Path, &Stub)> {
         self.stubs.iter().map(|(path, stub)| (&**path, stub))
     }

@@ -12,7 +12,7 @@ const START: &str = "// lab:";
 
 /// `// lab: 2A`, `// lab: 2A, helper` or `// lab: 2C, until then: None`.
 pub(crate) struct Mark<'a> {
-    /// The part in which the function is written, e.g. `2A`.
+    /// The part in which the student writes the function, such as `2A`.
     pub(crate) part: &'a str,
     pub(crate) body: Body<'a>,
 }

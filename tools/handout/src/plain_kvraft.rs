@@ -10,7 +10,7 @@ use crate::{Error, Files, Lab, Scope, blank, manifest::edit, white_box};
 /// The folder of that key/value service.
 const SERVICE: &str = "tests/solutions/classic-kvraft";
 
-/// In Lab 4B our controller still needs the layers that it is built on. They move to this folder,
+/// In Lab 4B our controller still needs the reusable layers of our Lab 3. They move to this folder,
 /// under the crate name below.
 const LAYERS: &str = "shardctrler/layers";
 const LAYERS_NAME: &str = "controller-layers";

@@ -1,5 +1,5 @@
-//! The scope of a handout: which lab is to be written, and from which part on. That determines
-//! which functions are cut and which crates are omitted.
+//! The scope of a handout: which lab the student must write, and from which part on. The scope
+//! determines which function bodies are removed and which crates are omitted.
 
 use clap::ValueEnum;
 use protocol::course::Edition;
@@ -63,7 +63,7 @@ const SUPPORT: &[(&str, &[&str])] = &[
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Scope {
     lab: Lab,
-    /// The index of the first part to be written.
+    /// The index of the first part that the student must write.
     first_part: usize,
     style: Style,
     kvraft: KvraftKind,
@@ -109,17 +109,17 @@ impl Scope {
         self.style
     }
 
-    /// Returns the lab to be written.
+    /// Returns the lab that the student must write.
     pub fn lab(&self) -> Lab {
         self.lab
     }
 
-    /// Returns the parts to be written.
+    /// Returns the parts that the student must write.
     pub fn parts(&self) -> &'static [&'static str] {
         &self.lab.parts()[self.first_part..]
     }
 
-    /// Returns whether the lab to be written builds on the solution of `other`.
+    /// Returns whether the student's lab builds on the solution of `other`.
     pub fn builds_on(&self, other: Lab) -> bool {
         self.lab.prerequisites().any(|lab| lab.folder() == other.folder())
     }
@@ -137,7 +137,7 @@ impl Scope {
     /// Returns the folders of the crates in the handout.
     pub fn folders(&self) -> Vec<&'static str> {
         let labs = || Lab::ALL.into_iter().filter(|lab| self.contains(*lab));
-        // The earlier labs are our reference solutions, so the crates that those use come too.
+        // The earlier labs are our reference solutions, so also include the crates that they use.
         let used = self.lab.prerequisites().flat_map(Lab::reference_uses);
         let solutions = labs().chain(used).map(Lab::folder);
         let suites = labs().map(|lab| lab.row().suite_folder);

@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_are_those_of_grep() {
+    fn lines_are_split_as_grep_splits_them() {
         let lines = |text: &'static str| {
             lines(text.as_bytes()).map(|line| str::from_utf8(line).unwrap()).collect::<Vec<_>>()
         };

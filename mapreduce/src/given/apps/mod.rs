@@ -107,10 +107,10 @@ mod tests {
         pairs.iter().map(|(key, values)| format!("{key} {}", app.reduce(key, values))).collect()
     }
 
-    /// Goal: the applications produce the same results as the course's. Tests that compare ways of
+    /// The applications produce the same results as the course's. Tests that compare ways of
     /// running a job cannot check this, because both sides use the same application.
     #[test]
-    fn applications_are_the_courses() {
+    fn applications_give_the_same_results_as_in_the_course() {
         assert_eq!(results("wc"), ["two 2", "words 2"]);
         assert_eq!(results("indexer"), ["two 1 two.txt", "words 2 one,two.txt"]);
         assert_eq!(results("early_exit"), ["one 1", "two.txt 1"]);
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn every_name_is_known_and_typing_errors_are_answered() {
+    fn every_name_is_accepted_and_a_typo_gets_a_suggestion() {
         for (name, ..) in APPLICATIONS {
             let argument = if *name == "grep" { "grep:x" } else { name };
             assert!(application(argument).is_ok(), "{name}");

@@ -35,8 +35,8 @@ fn is_alive(pid: &str) -> bool {
 mod tests {
     use super::*;
 
-    /// Goal: a worker that was killed during a task is not counted. Method: check a process that
-    /// has exited, and this process.
+    /// A worker that was killed during a task is not counted. The test checks a process that has
+    /// exited, and this process.
     #[test]
     fn exited_processes_are_not_counted() {
         let mut ended =

@@ -39,9 +39,9 @@ const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 /// How the grading of a submission ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// Its `grade.json` is complete.
+    /// The submission's `grade.json` is complete.
     Graded,
-    /// Its `grade.json` is incomplete, for the given reason.
+    /// The submission's `grade.json` is incomplete, for the given reason.
     NotGraded(String),
     /// The batch was asked to stop before grading finished.
     Interrupted,
@@ -119,7 +119,7 @@ fn start(
 fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcome {
     let log = fs::read(submission.out.join(LOG)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
-    // Its last line is most likely the reason.
+    // The last line of the log is most likely the reason.
     let last = log.lines().rfind(|line| !line.trim().is_empty());
     let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
     Outcome::NotGraded(match (status, code, last) {

@@ -51,10 +51,10 @@ mod tests {
         Row::new(name, Some(Grade { own_lines: own_lines.collect(), ..Grade::default() }))
     }
 
-    /// Goal: a copy is found even though half the class uses lines from the lecture. Method: change
-    /// a quarter of the copy.
+    /// A copy is found even though half the class uses lines from the lecture. The test changes a
+    /// quarter of the copy.
     #[test]
-    fn a_copy_is_named_and_the_lecture_is_not() {
+    fn copied_work_is_reported_but_lines_from_the_lecture_are_not() {
         let row = |n: u64| row(format!("student {n}"), (0..100).chain(n * 1000..n * 1000 + 80));
         let mut rows: Vec<Row> = (1..=20).map(row).collect();
         assert!(notes(&rows).iter().all(Vec::is_empty));
@@ -65,8 +65,8 @@ mod tests {
         assert_eq!(notes.iter().filter(|notes| !notes.is_empty()).count(), 2);
     }
 
-    /// Goal: a solution that is passed around is found in a class of any size. Method: use four
-    /// copies, each with some original lines.
+    /// A solution that is passed around is found in a class of any size. The test uses four copies,
+    /// each with some original lines.
     #[test]
     fn four_copies_are_named() {
         for size in [4, 12, 100] {

@@ -120,7 +120,7 @@ impl Submission {
         read_report(&self.out.join(GRADE_JSON), "").ok()
     }
 
-    /// Whether its grade is complete.
+    /// Returns whether the submission's grade is complete.
     pub(super) fn is_finished(&self) -> bool {
         self.grade().is_some_and(|grade| grade.finished)
     }
@@ -187,8 +187,9 @@ fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
 /// Returns the inputs other than arguments that determine the tests' points, and the late penalty
 /// in percent. The inputs are the policy and the hidden seeds, wherever `lab grade` finds them.
 ///
-/// The late penalty is left out of them, because it is deducted afterwards and needs no regrading.
-/// So are time limits, because a submission that ran out of time is not graded yet anyway.
+/// The late penalty is not one of these inputs, because it is deducted afterwards and needs no
+/// regrading. Time limits are left out too, because a submission that ran out of time is not graded
+/// yet anyway.
 fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
     let mut rules = env::var_os(HIDDEN_SEEDS).unwrap_or_default().into_encoded_bytes();
     let Some(policy) = policy else { return Ok((rules, 0.0)) };
@@ -236,7 +237,7 @@ fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
         bail!("--out {given} is inside the submissions; choose a folder next to {inputs}");
     }
     if submissions.starts_with(around.join("graded")) && wanted.exists() {
-        bail!("{inputs} has the reports of --out {given}, not submissions");
+        bail!("{inputs} contains the reports of --out {given}, not submissions");
     }
     let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
     if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {

@@ -15,7 +15,8 @@ use crate::{
 const CLASS_SIZE_MIN: usize = 8;
 /// If at least this percentage of the class passes a test, failing it is unusual.
 const EASY_TEST_PERCENT: usize = 90;
-/// If more than one in this many submissions has a note, the cause is the handout or the machine.
+/// If more than one in this many submissions has the same note, the cause is the handout or the
+/// machine.
 const RARE_NOTE_RATIO: usize = 10;
 
 /// Returns each unusual submission with the reasons why it is unusual.
@@ -25,7 +26,7 @@ pub(super) fn find(rows: &[Row]) -> Vec<(&Row, Vec<String>)> {
         passed + failed >= CLASS_SIZE_MIN && passed * 100 >= (passed + failed) * EASY_TEST_PERCENT
     });
     // Skip submissions that do not compile, which take no time, and grades from earlier versions,
-    // which recorded none.
+    // which recorded no time.
     let times =
         graded(rows).filter(|row| row.build == "done").map(|row| row.grade.processor_seconds);
     let (_, seconds_max) = fences(times.filter(|&seconds| seconds > 0.0).collect());

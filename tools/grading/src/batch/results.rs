@@ -16,7 +16,7 @@ use crate::{
     report::{PAGE, write_page},
 };
 
-/// How many are graded so far.
+/// Describes how many submissions are graded so far.
 pub(super) fn progress(rows: &[Row]) -> String {
     format!("{} graded, {} not graded", count(rows, GRADED), count(rows, NOT_GRADED))
 }

@@ -23,7 +23,7 @@ pub(super) struct Row {
     pub(super) name: String,
     /// `GRADED`, `NOT_GRADED` or `NOT_YET`.
     pub(super) state: &'static str,
-    /// Why it was not graded, was refused, or does not compile.
+    /// Why the submission was not graded, was refused, or does not compile.
     pub(super) reason: String,
     /// The state of the build, in one word. Empty if there is no grade.
     pub(super) build: &'static str,
@@ -61,12 +61,12 @@ impl Row {
         format!("graded/{}/{PAGE}", self.name)
     }
 
-    /// What staff should look at, in one line.
+    /// Returns the findings that staff should look at, as one line.
     pub(super) fn look_at(&self) -> String {
         self.grade.look_at.join("; ")
     }
 
-    /// The state with all its reasons.
+    /// Returns the state of the grading, with all its reasons.
     pub(super) fn state_in_full(&self) -> String {
         let build = if self.build == "done" { "" } else { self.build };
         [self.state, build, &self.reason, &self.look_at()]
@@ -75,7 +75,7 @@ impl Row {
             .join(": ")
     }
 
-    /// Points and time, in one line.
+    /// Formats the points and the time as one line.
     pub(super) fn score(&self) -> String {
         let build =
             if self.build == "done" { String::new() } else { format!(" (build {})", self.build) };
@@ -84,7 +84,7 @@ impl Row {
     }
 }
 
-/// How many rows are in a state.
+/// Counts the rows that are in the given state.
 pub(super) fn count(rows: &[Row], state: &str) -> usize {
     rows.iter().filter(|row| row.state == state).count()
 }

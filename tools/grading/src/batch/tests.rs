@@ -103,7 +103,8 @@ impl Fixture {
         grade_all_with(&self.options(shard), &command, earlier).expect("the folder can be written")
     }
 
-    /// Names of the submissions for which the script was called since the last time, sorted.
+    /// Returns the sorted names of the submissions for which the script has run since the last call
+    /// of this method.
     fn called(&self) -> Vec<String> {
         let text = fs::read_to_string(self.path("called")).unwrap_or_default();
         fs::remove_file(self.path("called")).ok();
@@ -121,7 +122,7 @@ impl Fixture {
     }
 }
 
-/// Goal: a submission is regraded only if something that determines its points changes.
+/// A submission is regraded only if something that determines its points changes.
 #[test]
 fn a_second_run_grades_only_changed_submissions() {
     let stage = Fixture::new(&["ada", "bob", "cyd"]);
@@ -150,7 +151,7 @@ fn a_second_run_grades_only_changed_submissions() {
     assert!(arguments.contains("--lab=2") && arguments.contains("policy.toml"), "{arguments}");
 }
 
-/// Goal: staff who have tried their policy do not wait for the same build again. Method: provide a
+/// Staff who have tried their policy do not wait for the same build again. The test provides a
 /// cache with a completed build.
 #[test]
 fn an_earlier_build_is_reused() {
@@ -163,7 +164,7 @@ fn an_earlier_build_is_reused() {
     assert!(!stage.path("built").exists(), "nobody has built anything");
 }
 
-/// Goal: a failing `lab grade` affects only its own submission, and is tried once per invocation.
+/// A failing `lab grade` affects only its own submission, and is tried once per invocation.
 #[test]
 fn failures_are_reported_and_tried_again_by_the_next_call() {
     let stage = Fixture::new(&["ada", "half", "killed", "refused", "silent"]);
@@ -190,10 +191,10 @@ fn failures_are_reported_and_tried_again_by_the_next_call() {
     assert_eq!(stage.called(), ["half", "killed", "refused", "silent"]);
 }
 
-/// Goal: results from other machines are merged, and only missing submissions are graded. Method:
-/// use two machines with separate folders and one submission in common.
+/// Results from other machines are merged, and only missing submissions are graded. The test uses
+/// two machines with separate folders and one submission in common.
 #[test]
-fn results_of_several_machines_become_one() {
+fn results_of_several_machines_are_merged() {
     let stage = Fixture::new(&["a", "b", "c", "d"]);
     let mut others = Vec::new();
     for (shard, count) in [("1/2", 2), ("1/3", 2)] {
@@ -213,7 +214,7 @@ fn results_of_several_machines_become_one() {
     assert!(Fixture::complaint(&nowhere).contains("nothing was graded there"));
 }
 
-/// Goal: each submission is graded by exactly one shard, and the summary includes all of them.
+/// Each submission is graded by exactly one shard, and the summary includes all of them.
 #[test]
 fn shards_share_the_work() {
     let names = ["a", "b", "c", "d", "e", "f", "g"];
@@ -247,7 +248,7 @@ fn the_page_cannot_be_broken_by_a_name() {
     assert!(!page.contains("http"), "it loads nothing: {page}");
 }
 
-/// Goal: invalid options are refused with advice, and leave nothing behind.
+/// Invalid options are refused with advice, and leave nothing behind.
 #[test]
 fn bad_options_are_refused() {
     let stage = Fixture::new(&["ada"]);
@@ -265,7 +266,7 @@ fn bad_options_are_refused() {
     }
 }
 
-/// Goal: uploaded archives are graded as they are, and moving the policy causes no regrading.
+/// Uploaded archives are graded as they are, and moving the policy causes no regrading.
 #[test]
 fn archives_are_submissions() {
     let stage = Fixture::new(&["ada"]);
@@ -285,7 +286,7 @@ fn archives_are_submissions() {
     assert!(Fixture::complaint(&stage.options("1/2")).contains("have the same name"));
 }
 
-/// Goal: a shard reuses another shard's build on this machine, and no two builds share a slot.
+/// A shard reuses another shard's build on this machine, and no two builds share a slot.
 #[test]
 fn the_first_free_slot_is_taken() {
     let stage = Fixture::new(&["ada"]);
@@ -306,7 +307,7 @@ fn the_first_free_slot_is_taken() {
     assert_eq!(take().folder, folder);
 }
 
-/// Goal: two calls for the same shard do not grade into the same folder.
+/// Two calls for the same shard do not grade into the same folder.
 #[test]
 fn a_shard_is_locked_while_it_is_graded() {
     let stage = Fixture::new(&["ada"]);
@@ -317,7 +318,7 @@ fn a_shard_is_locked_while_it_is_graded() {
     assert!(options::Batch::new(&stage.options("1/2")).is_ok());
 }
 
-/// Goal: the summaries for spreadsheets, people and programs agree with the grades.
+/// The summaries for spreadsheets, people and programs agree with the grades.
 #[test]
 fn the_summary_has_the_points() {
     let stage = Fixture::new(&["ada"]);
@@ -336,8 +337,8 @@ fn the_summary_has_the_points() {
     assert!(Path::new(&stage.path("out/graded/ada/lab.log")).exists());
 }
 
-/// Goal: Ctrl-C stops a running `lab grade`, and the next invocation grades the submission. Method:
-/// wait until the script reports that it is running, then ask it to stop.
+/// Ctrl-C stops a running `lab grade`, and the next invocation grades the submission. The test
+/// waits until the script reports that it is running, then asks the batch to stop.
 #[test]
 fn an_interrupted_submission_stays_ungraded() {
     let stage = Fixture::new(&["slow"]);

@@ -44,7 +44,7 @@ struct Work<'a> {
     done: Cell<u64>,
 }
 
-/// Grades all that is not graded yet, and returns the exit code.
+/// Grades all submissions that are not graded yet, and returns the exit code.
 pub(super) async fn run(
     batch: &Batch,
     command: &[OsString],

@@ -157,7 +157,7 @@ fn labs(options: &Options, policy: Option<&Path>, submission: &Submission) -> Re
     }
 }
 
-/// What the archive is called.
+/// Returns the name of the archive.
 fn name(labs: &[Lab]) -> String {
     labs.iter().fold("lab".to_owned(), |name, lab| format!("{name}-{}", lab.name()))
 }

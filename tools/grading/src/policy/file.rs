@@ -74,7 +74,7 @@ pub(super) struct Entry {
     pub(super) visibility: Option<Visibility>,
     pub(super) skip: Option<bool>,
     pub(super) strict: Option<bool>,
-    /// For bounded scenarios only.
+    /// The maximum number of faults in a schedule. Only bounded scenarios may set it.
     pub(super) faults: Option<Spanned<u64>>,
 }
 

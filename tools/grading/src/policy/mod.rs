@@ -31,15 +31,15 @@ pub(super) const HIDDEN_SEEDS: &str = "LAB_HIDDEN_SEEDS";
 /// A parsed and validated policy.
 #[derive(Debug)]
 pub(super) struct Policy {
-    /// Its text.
+    /// The text of the policy file.
     pub(super) text: String,
-    /// The labs to be graded, if it says so.
+    /// The labs to be graded, if the policy lists them.
     pub(super) labs: Option<Vec<Lab>>,
     /// All tests that are not left out, in the course's order.
     pub(super) tests: Vec<Planned>,
-    /// Wall time for everything.
+    /// The wall time limit for grading one submission.
     pub(super) total: Duration,
-    /// Wall time for the build.
+    /// The wall time limit for the build.
     pub(super) build: Duration,
     /// Who may see the build's output and the notes.
     pub(super) visibility: Visibility,
@@ -56,7 +56,7 @@ pub(super) struct Source<'a> {
     pub(super) text: String,
     /// The folder that paths in the policy are relative to.
     pub(super) folder: &'a Path,
-    /// What [`HIDDEN_SEEDS`] holds.
+    /// The value of the environment variable [`HIDDEN_SEEDS`].
     pub(super) hidden: Option<String>,
 }
 

@@ -23,7 +23,8 @@ use crate::{
 };
 use handout::Lab;
 
-/// About eleven days, which is small enough that no sum of times overflows.
+/// The largest time that a policy may set. It is about eleven days, which is small enough that no
+/// sum of times overflows.
 const SECONDS_MAX: f64 = 1e6;
 const RUNS_MAX: u64 = 100_000;
 const SIZE_MAX: u64 = 1 << 24;
@@ -48,10 +49,10 @@ pub(crate) struct Planned {
     pub(crate) case: TestCase,
     pub(crate) points: f64,
     pub(crate) rule: Rule,
-    /// One per run, public ones first.
+    /// One seed per run, with the public seeds first.
     pub(crate) seeds: Vec<Seed>,
     pub(crate) clock: Clock,
-    /// Wall time of a run.
+    /// The wall time limit of a run.
     pub(crate) wall: Duration,
     /// The other resource limits of a run.
     pub(crate) limits: Limits,
@@ -108,7 +109,7 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Resul
     })
 }
 
-/// A setting, or that of the default policy.
+/// Returns the policy's own setting, or else that of the default policy.
 fn either<'a, T>(own: &'a Option<T>, default: &'a Option<T>) -> &'a T {
     own.as_ref().or(default.as_ref()).expect("the default policy has every limit")
 }

@@ -1,4 +1,4 @@
-//! How runs become points.
+//! The rules that convert the results of a test's runs into points.
 
 use anyhow::{Result, anyhow, bail};
 
@@ -35,13 +35,13 @@ impl Rule {
         Ok(Self::AtLeast(needed))
     }
 
-    /// The share of the points, 0 to 1, of a test with `planned` runs of which `passed` passed.
+    /// Returns the share of a test's points, from 0 to 1, if `passed` of its `planned` runs passed.
     pub(crate) fn share(self, passed: u64, planned: u64) -> f64 {
         let holds = |holds: bool| if holds { 1.0 } else { 0.0 };
         match self {
             Self::All => holds(passed == planned),
             Self::AtLeast(needed) => holds(passed >= needed),
-            // Counts of runs are far below 2^52.
+            // The conversion is exact, because counts of runs are far below 2^52.
             Self::Fraction => passed as f64 / planned as f64,
         }
     }
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_runs_than_the_points_need() {
+    fn runs_stop_once_the_points_are_certain() {
         assert!(Rule::All.is_settled(5, 1, 20) && !Rule::All.is_settled(5, 0, 20));
         assert!(Rule::AtLeast(2).is_settled(2, 0, 3) && Rule::AtLeast(2).is_settled(0, 2, 3));
         assert!(!Rule::AtLeast(2).is_settled(1, 1, 3));

@@ -59,7 +59,7 @@ fn spring_2026_is_planned_only_if_the_policy_names_one_of_its_labs() {
 }
 
 #[test]
-fn a_part_shares_its_points_among_those_without_their_own() {
+fn a_part_divides_its_points_among_tests_without_their_own_points() {
     let text = "[part.2A]\npoints = 20\n[test.TestReElection2A]\npoints = 3\n";
     assert_eq!(points(&planned(text, None), "2A"), [10.0, 3.0, 10.0]);
     assert_eq!(points(&planned("[defaults]\npoints = 4\n", None), "2A"), [4.0; 3]);
@@ -136,10 +136,10 @@ fn errors_do_not_quote_hidden_seeds() {
     assert!(!error.contains("4711"), "{error}");
 }
 
-/// Goal: a rule for twenty runs does not break tests that have one run. Method: set the rule in
-/// both places that the documentation shows.
+/// A rule for twenty runs does not break tests that have one run. The test sets the rule in both
+/// places that the documentation shows.
 #[test]
-fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
+fn a_rule_for_twenty_runs_is_not_applied_to_tests_with_one_run() {
     for text in ["[defaults]\nrule = \"18 of 20\"\n", "[part.2B]\nrule = \"18 of 20\"\n"] {
         let tests = planned(text, None);
         let rule = |kind| {
@@ -153,10 +153,10 @@ fn a_forgiving_rule_is_for_the_tests_that_have_so_many_runs() {
     }
 }
 
-/// Goal: the example custom tests cost nobody points. Method: check that they are graded if named,
-/// but not through `extra`.
+/// The example custom tests cost nobody points. The test checks that the examples are graded if
+/// named, but not through `extra`.
 #[test]
-fn tests_of_ones_own_are_graded_by_name_only() {
+fn custom_tests_are_graded_only_if_the_policy_names_them() {
     let mine =
         |text: &str| planned(text, None).iter().filter(|test| is_my_test(test.case.name)).count();
     assert_eq!(mine("extra = true"), 0);

@@ -1,4 +1,5 @@
-//! One result per part, for steps of a workflow: the output of a step is JSON in base64.
+//! Writes one result per part, for the steps of a CI workflow. The output of a step is JSON in
+//! base64.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,8 @@ use crate::{
 
 /// The maximum number of lines shown for a failure.
 const LINES_MAX: usize = 20;
-/// Results travel in an environment variable per part, and Linux allows 128 KiB for one.
+/// The size limit of one test's message. Each part's result is passed in an environment variable,
+/// and Linux allows 128 KiB per variable.
 const BYTES_MAX: usize = 2000;
 
 /// `classroom.json`: the parts in the course's order.
@@ -24,7 +26,7 @@ pub(crate) struct Classroom {
 /// A part, readable without decoding its result.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Part {
-    /// E.g. `2A`.
+    /// The name of the part, such as `2A`.
     pub(crate) part: String,
     /// `pass` with all points, `fail` without, `error` if a test was not run.
     pub(crate) status: Outcome,
@@ -59,11 +61,11 @@ pub(crate) struct StepTest {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Outcome {
-    /// All points.
+    /// All points were earned.
     Pass,
-    /// Less than all points.
+    /// Some or all points were lost.
     Fail,
-    /// Not known: it was not run, or a fault kept it from being graded.
+    /// The outcome is unknown, because a test was not run or a fault kept it from being graded.
     Error,
 }
 

@@ -12,7 +12,7 @@ use crate::{
 /// The number of a test's failed runs that are shown in full. The rest probably repeat them.
 const RUNS_MAX: usize = 3;
 
-/// One line: how many runs failed, and what the rule asks for.
+/// Returns one line that says how many runs failed, and what the rule requires.
 pub(super) fn verdict(test: &TestGrade) -> String {
     let (failed, done) = (test.failures().count(), test.runs.len());
     // Runs are skipped once the verdict is certain or time has run out.
@@ -34,7 +34,7 @@ pub(super) fn verdict(test: &TestGrade) -> String {
     }
 }
 
-/// Everything: the verdict, the first failures in full, and the smallest cause.
+/// Describes a test completely: the verdict, the first failures in full, and the smallest cause.
 pub(super) fn test(test: &TestGrade) -> String {
     runs(test) + &cause(test, usize::MAX)
 }

@@ -41,7 +41,7 @@ struct Test<'a> {
 
 #[derive(Serialize)]
 struct Run<'a> {
-    /// `null` if it is hidden.
+    /// The seed, or `null` if it is hidden.
     seed: Option<u64>,
     seconds: f64,
     wall_seconds: f64,

@@ -47,8 +47,8 @@ type Report = (&'static str, bool, fn(&Grade) -> Vec<u8>);
 /// The page for the student, in a folder of its own.
 pub(super) const PAGE: &str = "for-students/grade.html";
 
-/// The reports made from the redacted grade. The one that must exist after a global timeout is
-/// first.
+/// The reports made from the redacted grade. The report that must exist after a global timeout
+/// comes first.
 const FOR_STUDENTS: [Report; 7] = [
     ("results.json", true, gradescope::write),
     (CLASSROOM, false, classroom::write),

@@ -14,7 +14,8 @@ use crate::{
 pub(super) const HIDDEN_SEED: &str = "hidden seed";
 /// The maximum number of lines of compiler output shown.
 const COMPILER_LINES_MAX: usize = 200;
-/// Smaller numbers are common in text, so they are redacted only if they follow the word "seed".
+/// The smallest seed that is redacted wherever it occurs. Smaller numbers are common in text, so
+/// they are redacted only if they follow the word "seed".
 const DISTINCT_SEED: u64 = 1000;
 
 /// Returns a copy without hidden seeds, escape sequences and control characters, so that report
@@ -68,7 +69,7 @@ fn clean_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {
     }
 }
 
-/// `text` with every hidden seed in it replaced.
+/// Returns `text` with every hidden seed replaced.
 fn without(text: &str, hidden: &HashSet<u64>) -> String {
     let mut kept = String::with_capacity(text.len());
     let mut rest = text;

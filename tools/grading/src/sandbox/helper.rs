@@ -23,8 +23,8 @@ use nix::{
 
 use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Sandbox, limits, own_program, probe};
 
-/// Passed in place of a program: try the allowed folders, print how much of Landlock is enforced,
-/// and exit.
+/// The argument that is passed in place of a program to request a probe. The helper then tries the
+/// allowed folders, prints how much of Landlock is enforced, and exits.
 pub(super) const PROBE: &str = "__probe";
 /// The exit status if the helper itself fails. Shells use it for a program that cannot be started.
 const NOT_STARTED: i32 = 126;
@@ -78,7 +78,7 @@ fn enter_and_run() -> io::Result<i32> {
             Ok(0)
         }
         Some((program, arguments)) => run(&sandbox, program, arguments),
-        None => Err(io::Error::other("no program is named")),
+        None => Err(io::Error::other("no program to start was given")),
     }
 }
 
@@ -92,7 +92,7 @@ fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result
             WaitStatus::Signaled(ended, signal, _) if ended == Pid::from_raw(pid) => {
                 return Ok(SIGNALLED + signal as i32);
             }
-            // An orphan.
+            // An orphaned process has exited, so keep waiting.
             _ => {}
         }
     }
@@ -136,7 +136,8 @@ mod system {
         fs::write("/proc/self/gid_map", format!("{gid} {gid} 1"))
     }
 
-    /// Drops privileges, and returns the probe's word for how much of Landlock the kernel enforces.
+    /// Drops privileges, and returns the word by which a probe reports how much of Landlock the
+    /// kernel enforces.
     pub(super) fn drop_privileges(sandbox: &Sandbox) -> io::Result<&'static str> {
         let alone = sandbox.uid.is_some() || sandbox.namespaces && !geteuid().is_root();
         if let Some(uid) = sandbox.uid {
@@ -144,7 +145,7 @@ mod system {
             setgid(Gid::from_raw(uid))?;
             setuid(Uid::from_raw(uid))?;
         }
-        // This must follow the change of UID, which would reset it.
+        // This call must follow the change of UID, which would undo its effect.
         die_with_parent()?;
         // Adopt the run's orphans, which would otherwise go to the machine's init process.
         prctl::set_child_subreaper(true)?;

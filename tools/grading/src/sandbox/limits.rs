@@ -16,7 +16,7 @@ pub(crate) struct Limits {
     pub(crate) cpu_seconds: u64,
     /// Writable memory, including thread stacks.
     pub(crate) memory_mb: u64,
-    /// The size of a file.
+    /// The maximum size of one file.
     pub(crate) file_mb: u64,
     /// Processes and threads of the run together, where they can be counted.
     pub(crate) processes: u64,

@@ -1,27 +1,27 @@
 //! The sandbox. It uses what the kernel offers to unprivileged users, and a little more as root.
 //!
-//! `lab __confine` takes a [`Sandbox`] as its first argument, followed by a program. This
-//! sandbox helper drops privileges step by step and then starts the program, which inherits the
-//! restrictions:
+//! The programs `lab-staff` and `lab-hand-in` act as the sandbox helper when they are started with
+//! `__confine`, followed by a [`Sandbox`] and a program. The helper drops privileges step by step
+//! and then starts that program, which inherits the restrictions:
 //!
 //! | mechanism | what it restricts | available to |
 //! | --- | --- | --- |
 //! | limits ([`limits`]) | CPU time, memory, file sizes, core dumps | everybody |
 //! | a private folder | leftover files | everybody |
-//! | namespaces ([`helper`]) | leftover processes, signals, network | most, but few containers |
+//! | namespaces ([`helper`]) | leftover processes, signals, network | most hosts, few containers |
 //! | Landlock ([`landlock`]) | access to other files, network, signals | Linux 5.13, fully 6.12 |
 //! | a separate UID | the same, by file permissions; the number of processes | root |
 //!
-//! [`probe`] finds out which mechanisms work. The report names those that do not.
+//! [`probe`] finds out which mechanisms work. The report lists the mechanisms that do not.
 //!
-//! On a machine that supports all of them, each mechanism has tests in `tests/grade` that fail
+//! On a machine that supports all mechanisms, each has tests in `tools/staff/tests/grade` that fail
 //! without it:
 //!
 //! * Landlock: `files_of_others_can_be_neither_read_nor_deleted`,
 //!   `the_build_reads_no_files_of_others` and `root_without_namespaces`.
-//! * Namespaces: `whatever_it_starts_ends_with_it`.
+//! * Namespaces: `whatever_a_run_starts_ends_with_the_run`.
 //! * A separate UID: `processes_are_counted`.
-//! * Limits: `processes_are_counted`, `a_file_without_end_ends_the_run`,
+//! * Limits: `processes_are_counted`, `an_endlessly_growing_file_ends_the_run`,
 //!   `no_core_files_and_not_too_many_files` and `processor_time_is_limited`.
 
 mod helper;
@@ -45,7 +45,7 @@ pub(super) use limits::Limits;
 pub(super) use probe::Capabilities;
 pub(super) use users::Users;
 
-/// The hidden argument with which `lab` starts itself as the sandbox helper.
+/// The hidden argument with which `lab-staff` or `lab-hand-in` starts itself as the sandbox helper.
 pub(crate) const CONFINE_ARGUMENT: &str = "__confine";
 /// The hidden argument for the inner sandbox helper, which runs inside the namespaces.
 pub(crate) const CONFINED_ARGUMENT: &str = "__confined";
@@ -56,23 +56,23 @@ const UID_FIRST: u32 = 65_000;
 /// What a program may do.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Sandbox {
-    /// Fresh namespaces for processes, network and the like.
+    /// Whether to create new namespaces, for example for processes and the network.
     namespaces: bool,
     /// Whether to use Landlock, as far as the kernel supports it.
     landlock: bool,
-    /// The user it runs as.
+    /// The UID with which the program runs.
     uid: Option<u32>,
     limits: Option<Limits>,
     /// The working directory.
     folder: PathBuf,
-    /// What it may read and execute.
+    /// The paths that the program may read and execute.
     read: Vec<PathBuf>,
-    /// What it may read and change.
+    /// The paths that the program may read and change.
     write: Vec<PathBuf>,
 }
 
 impl Sandbox {
-    /// Creates a confinement for a program that works in `folder` and may change nothing else.
+    /// Creates a sandbox for a program that works in `folder` and may change nothing else.
     pub(super) fn new(capabilities: &Capabilities, folder: &Path) -> Self {
         Self {
             namespaces: capabilities.namespaces,

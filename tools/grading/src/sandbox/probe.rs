@@ -14,7 +14,7 @@ use super::{
     CONFINE_ARGUMENT, ISOLATION_GAP, SYSTEM, Sandbox, UID_FIRST, Users, helper::PROBE, own_program,
 };
 
-/// The answer of a probe that was denied access to a path that its confinement allows.
+/// The output of a probe that was denied access to a path that its sandbox allows.
 pub(super) const LOCKED_OUT: &str = "locked out";
 
 /// The isolation mechanisms that work on this machine.
@@ -106,9 +106,9 @@ impl Capabilities {
 }
 
 impl Sandbox {
-    /// Turns Landlock off if it denies access to paths that this confinement allows, and returns
-    /// whether it did. That happens on folders shared with a host, such as `/mnt/c` in WSL and the
-    /// bind mounts of Docker Desktop.
+    /// Turns Landlock off if it denies access to paths that this sandbox allows, and returns
+    /// whether it was turned off. Such denials happen on folders shared with a host, such as
+    /// `/mnt/c` in WSL and the bind mounts of Docker Desktop.
     pub(crate) fn drop_broken_landlock(&mut self) -> io::Result<bool> {
         let without = Self { landlock: false, ..self.clone() };
         let is_broken = self.landlock && is_denied(self)? && !is_denied(&without)?;

@@ -57,8 +57,8 @@ impl Users {
     }
 }
 
-/// Returns the folder of lock files that all graders share. Only root can write to the first
-/// choice.
+/// Returns the folder of lock files that all graders share. Only root can write to the preferred
+/// folder.
 fn folder() -> io::Result<PathBuf> {
     let places = [PathBuf::from("/run").join(FOLDER), env::temp_dir().join(FOLDER)];
     let mut refused = io::Error::other("no folder");

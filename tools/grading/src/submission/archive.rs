@@ -23,7 +23,7 @@ const BYTES_MAX: u64 = 64 << 20;
 /// The folder of metadata that macOS adds to archives.
 const MACOS_METADATA: &str = "__MACOSX";
 
-/// The name without its ending, if this is the name of an archive.
+/// Returns the name without its extension, if it is the name of an archive.
 pub(crate) fn stem(name: &str) -> Option<&str> {
     without(&SUPPORTED, name)
 }

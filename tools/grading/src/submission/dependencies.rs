@@ -49,7 +49,7 @@ pub(super) fn check(
     })
 }
 
-/// Where one of these crates is used, and which.
+/// Returns the first place where one of these crates is used, and the name of that crate.
 fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(String, &'a str)> {
     let sources = files.iter().filter(|(path, _)| path.starts_with(lab.folder()));
     let sources: Vec<_> = sources.map(|(path, bytes)| (path, tokens::of(bytes))).collect();
@@ -96,8 +96,8 @@ mod tests {
         )
     }
 
-    /// Goal: only code that cannot be built is refused, and the suggested crates are available.
-    /// Method: try crates that are used, only listed, optional, or named like something else.
+    /// Only code that cannot be built is refused, and the suggested crates are available. The test
+    /// tries crates that are used, only listed, optional, or named like something else.
     #[test]
     fn only_crates_that_the_sources_use_are_refused() {
         let wants = "[dependencies]\ntime = \"1\"\nfast-map = \"1\"\n";

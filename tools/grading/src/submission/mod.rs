@@ -36,11 +36,11 @@ const MANIFEST_BYTES_MAX: u64 = 1 << 20;
 pub(super) struct Submission {
     /// The root of the workspace within the submission.
     root: PathBuf,
-    /// The labs whose folders are there.
+    /// The labs whose folders the submission contains.
     pub(super) present: Vec<Lab>,
-    /// The files that count.
+    /// The files that are graded.
     pub(super) files: Files,
-    /// Files and folders that would count, or might, if they could be read.
+    /// Files and folders that cannot be read, but that would or might be graded otherwise.
     pub(super) unreadable: Vec<PathBuf>,
     /// Files and folders for which the course's version is always used.
     pub(super) given: Vec<PathBuf>,
@@ -329,7 +329,7 @@ fn workspaces(dir: &Path) -> Vec<PathBuf> {
     Vec::new()
 }
 
-/// The archive in a folder that has no labs itself, if there is just one.
+/// Returns the archive in a folder, if the folder has exactly one archive and no labs.
 pub(super) fn packed(dir: &Path) -> Option<PathBuf> {
     if !workspaces(dir).is_empty() {
         return None;

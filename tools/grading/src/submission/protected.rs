@@ -20,7 +20,8 @@ const BUILD_FILES: [&str; 4] =
 /// The end of the note about a lab that the student has changed, but that is not graded.
 pub(crate) const OURS_IS_USED: &str = "not graded, so our solution is used";
 
-/// The note that replaces those about edits if we do not have the files that were handed out.
+/// The note that replaces the notes about edited files if the submission comes from an older
+/// handout, whose original files we do not have.
 const OLDER_HANDOUT: &str = "this submission comes from an older handout; its sources are built \
                              with the current tests and manifests";
 

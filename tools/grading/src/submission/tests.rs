@@ -44,7 +44,7 @@ fn refusal(dir: &Path) -> String {
 }
 
 #[test]
-fn only_the_sources_count_and_the_rest_is_named() {
+fn only_sources_are_graded_and_ignored_files_are_reported() {
     let dir = folder(&[
         ("raft/src/lib.rs", "mine"),
         ("raft/src/more/deep.rs", "mine too"),
@@ -86,7 +86,7 @@ fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
 }
 
 #[test]
-fn a_file_of_the_students_may_be_called_like_a_given_one() {
+fn a_student_file_may_have_the_name_of_a_provided_file() {
     let lib = "#[path = \"../given/persister.rs\"]\nmod persister;\nmod apply;\n";
     let dir = folder(&[("raft/src/lib.rs", lib), ("raft/src/apply.rs", "mine")]);
     let found = take(dir.path()).expect("it is good");
@@ -138,7 +138,7 @@ fn the_folders_or_the_manifest_decide_the_edition() {
 }
 
 #[test]
-fn a_lab_that_is_not_graded_is_ours() {
+fn our_solution_is_used_for_a_lab_that_is_not_graded() {
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("kvraft/src/lib.rs", "mine")]);
     let student_files = StudentFiles::load();
     let mut found = Submission::find(dir.path());
@@ -157,7 +157,7 @@ fn a_workspace_in_a_folder_is_found() {
     assert!(found.notes[0].contains("ada-main"), "{:?}", found.notes);
 }
 
-/// Platforms give out a folder for each student.
+/// Learning platforms export a folder for each student.
 #[test]
 fn an_archive_in_a_folder_is_found() {
     let found = |files: &[(&str, &str)]| {
@@ -178,7 +178,7 @@ fn an_archive_in_a_folder_is_found() {
 }
 
 #[test]
-fn without_the_folders_it_says_what_is_there_and_what_should_be() {
+fn a_refusal_lists_the_found_and_the_expected_folders() {
     assert!(refusal(folder(&[]).path()).contains("it has no folders"));
     let text = refusal(folder(&[("paper/raft.tex", "")]).path());
     assert!(text.contains("its folders are: paper") && text.contains("raft/src"), "{text}");
@@ -223,9 +223,9 @@ fn oversized_submissions_are_refused() {
     assert!(refusal(folder(&files).path()).contains("more than 500 files"));
 }
 
-/// Goal: an oddly packaged submission is either graded, or refused with an explanation.
+/// An oddly packaged submission is either graded, or refused with an explanation.
 #[test]
-fn odd_shapes_are_taken_or_named() {
+fn oddly_packaged_submissions_are_graded_or_refused_with_a_reason() {
     let student_files = StudentFiles::load();
     for (file, output) in [
         ("raft/src/lib.rs", ""),
@@ -255,17 +255,17 @@ fn odd_shapes_are_taken_or_named() {
     );
 }
 
-/// Goal: changes made by an archiver or an editor are not reported as edits. Method: submit the
-/// same text as Windows writes it.
+/// Changes made by an archiver or an editor are not reported as edits. The test submits the same
+/// text as Windows writes it.
 #[test]
-fn other_line_ends_are_no_edits() {
+fn windows_line_endings_are_not_reported_as_edits() {
     let crlf = "\u{feff}[dependencies]\r\nbytes = \"1\"\r\n";
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("raft/Cargo.toml", crlf)]);
     assert_eq!(take(dir.path()).expect("it is good").notes, [""; 0]);
 }
 
 #[test]
-fn a_folder_copied_into_itself_is_taken_for_what_it_should_be() {
+fn a_src_folder_copied_into_itself_is_accepted() {
     let dir = folder(&[("raft/src/src/lib.rs", "mine"), ("raft/src/src/log.rs", "mine")]);
     let found = take(dir.path()).expect("it is good");
     let names: Vec<_> = found.files.keys().map(|path| path.display().to_string()).collect();

@@ -22,7 +22,7 @@ pub(super) struct Walk {
     pub(super) truncated: bool,
 }
 
-/// Everything in `root/folder`, by its path inside `root`, but no more than `limit` entries.
+/// Lists up to `limit` entries below `root/folder`, with paths relative to `root`.
 pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<Walk> {
     let mut found = Walk::default();
     let mut left = vec![(folder.to_owned(), 0)];
@@ -85,7 +85,7 @@ pub(crate) fn file(root: &Path, path: &Path, limit: u64) -> Option<Vec<u8>> {
         .then(|| fs::read(place).ok())?
 }
 
-/// The folders in a folder, links left out, sorted.
+/// Returns the sorted subfolders of a folder, without symbolic links.
 pub(super) fn folders(dir: &Path) -> io::Result<Vec<PathBuf>> {
     let mut folders = Vec::new();
     for entry in fs::read_dir(dir)? {
@@ -98,7 +98,7 @@ pub(super) fn folders(dir: &Path) -> io::Result<Vec<PathBuf>> {
     Ok(folders)
 }
 
-/// Whether there are Rust files in this folder itself.
+/// Returns whether there are Rust files directly in this folder.
 pub(super) fn has_rust_files(dir: &Path) -> bool {
     let files = fs::read_dir(dir).into_iter().flatten().flatten();
     files.into_iter().any(|file| file.path().extension().is_some_and(|kind| kind == "rs"))

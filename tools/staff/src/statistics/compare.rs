@@ -179,7 +179,7 @@ mod tests {
         }
     }
 
-    /// Goal: exactly the real differences are explained. Method: try a row on each side of the
+    /// Exactly the real differences are explained. The test tries a row on each side of the
     /// threshold, with and without a reason.
     #[test]
     fn a_difference_of_more_than_half_needs_a_reason() {
@@ -197,7 +197,7 @@ mod tests {
         assert!(row(120.0, &[Figure::Rpcs]).problems()[0].contains("do not differ"));
     }
 
-    /// Goal: the stored figures belong to tests that exist. Method: check that every test with an
+    /// The stored figures belong to tests that exist. The test checks that every test with an
     /// official title is listed, and that every reason is defined.
     #[test]
     fn published_figures_cover_the_official_tests() {

@@ -28,7 +28,7 @@ pub(super) struct Patch {
     /// A one-line description of the change.
     #[serde(rename = "name")]
     pub(super) title: String,
-    /// The rule that it breaks or, for a harmless change, why it breaks none.
+    /// The rule that the mutant breaks or, for a harmless change, why it breaks none.
     pub(super) rule: String,
     /// Where the rule is stated: a section of the paper, or of the lab.
     pub(super) section: String,
@@ -38,10 +38,10 @@ pub(super) struct Patch {
     pub(super) tests: Vec<String>,
     /// A script that replaces both kinds of test, for bugs that need real processes or sockets.
     pub(super) script: Option<Script>,
-    /// The tests that should detect it. The first test that fails must be among them.
+    /// The tests that should detect the mutant. The first test that fails must be among them.
     #[serde(default)]
     pub(super) expect: Vec<String>,
-    /// If no test detects it, explains why, and what a test would have to do.
+    /// If no test detects the mutant, explains why, and what a test would have to do.
     pub(super) uncaught: Option<String>,
     /// Text that `lab logs --first-bad` must print for the failing run's trace, describing the
     /// first event that is wrong in itself. If absent, that event is unknown, and reporting the
@@ -58,9 +58,10 @@ pub(super) struct Patch {
 #[derive(Debug, Deserialize, Hash)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Script {
-    /// Must succeed, because a mutant that does not compile proves nothing.
+    /// The command that builds the mutant. It must succeed, because a mutant that does not compile
+    /// proves nothing.
     pub(super) build: String,
-    /// Must fail.
+    /// The command that tests the mutant. It must fail.
     pub(super) run: String,
 }
 
@@ -173,7 +174,8 @@ pub(super) fn select_mutants<'a>(
         let in_folder = |folder: &str| {
             name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
         };
-        // A release had these two folders as one, and users' commands may still contain its name.
+        // An earlier release had one folder in place of these two, and users' commands may still
+        // contain its name.
         stem == name
             || in_folder(folder)
             || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")

@@ -17,7 +17,8 @@ use super::{
 };
 use crate::cli;
 
-/// The most faults to explore. This and the time limit below are the documented values.
+/// The maximum number of faults to explore. This number and the time limit below are the documented
+/// values.
 const FAULTS: &str = "3";
 const SECONDS: &str = "60";
 /// The time limit for shrinking.
@@ -30,7 +31,7 @@ struct Outcome {
     mutant: String,
     patch: String,
     explored: SearchReport,
-    /// `None` if no failing test is known.
+    /// The result of shrinking, or `None` if no failing test is known.
     shrunk: Option<SearchReport>,
     /// Whether the shrunk run failed with the same message as the original.
     same: bool,

@@ -133,8 +133,8 @@ fn first_bad_must_report_the_expected_event() {
     assert!(accepts(unknown, None), "a run on the real clock has no trace");
 }
 
-/// Goal: results are reused, and two invocations do not interfere. Method: publish a result and
-/// look it up, then try to open the results while they are locked.
+/// Results are reused, and two invocations do not interfere. The test publishes a result and looks
+/// it up, then tries to open the results while they are locked.
 #[test]
 fn results_are_reused_and_locked() {
     let (root, mutants) = (tempfile::tempdir().expect("a folder can be created"), mutants());
@@ -152,8 +152,8 @@ fn results_are_reused_and_locked() {
     assert!(Results::open(root.path()).is_ok(), "the lock was released");
 }
 
-/// Goal: published results stay readable even if types are renamed. Method: read each line, and
-/// check that it is written back with the same keys.
+/// Published results stay readable even if types are renamed. The test reads each line, and checks
+/// that it is written back with the same keys.
 #[test]
 fn published_results_keep_their_keys() {
     let text = fs::read_to_string(root().join(MUTANTS_DIR).join("results.jsonl"))

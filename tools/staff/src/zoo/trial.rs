@@ -65,7 +65,7 @@ pub(super) struct Trial {
     pub(super) seed: u64,
     pub(super) seeds: u64,
     pub(super) jobs: Option<NonZeroUsize>,
-    /// Whether its tests use the real clock, with that clock's longer time limit.
+    /// Whether the mutant's tests use the real clock, with that clock's longer time limit.
     pub(super) real_time: bool,
 }
 

@@ -9,12 +9,12 @@ use std::{
 use crate::rig::{Rig, all_failed, all_passed, gaps, message, tests};
 
 #[test]
-fn an_early_exit_is_no_success() {
+fn an_early_exit_is_not_counted_as_a_pass() {
     all_failed(&Rig::with("exit").grade(), "died");
 }
 
 #[test]
-fn forged_words_and_forged_files_are_worth_nothing() {
+fn forged_output_and_forged_files_give_no_points() {
     let rig = Rig::reference();
     let out = rig.out();
     rig.order("forge", out.join("grade.json").to_str().expect("its name is text"));

@@ -49,7 +49,7 @@ fn a_flood_of_output_is_cut() {
 }
 
 #[test]
-fn a_file_without_end_ends_the_run() {
+fn an_endlessly_growing_file_ends_the_run() {
     let rig = Rig::with("fill").policy(&POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
     let grade = rig.grade();
     all_failed(&grade, "died");
@@ -81,7 +81,7 @@ fn processes_are_counted() {
 }
 
 #[test]
-fn whatever_it_starts_ends_with_it() {
+fn whatever_a_run_starts_ends_with_the_run() {
     if !Path::new("/usr/bin/setsid").exists() {
         eprintln!("skipped: there is no setsid");
         return;

@@ -43,7 +43,7 @@ fn a_correct_solution_gets_all_points_reproducibly() {
 }
 
 #[test]
-fn half_a_lab_has_the_points_of_its_half() {
+fn half_a_lab_gets_the_points_of_the_finished_part() {
     let policy = "
         labs = [\"2\"]
         [limits]
@@ -134,8 +134,8 @@ fn hidden_seeds_count_and_are_out_of_reach() {
     assert_eq!(prints["raft/src/mischief.rs"].as_str().map(str::len), Some(64), "{prints:#}");
 }
 
-/// A bounded scenario gives its points if no schedule with few faults breaks it. The bad Raft
-/// panics when a server restarts, which happens only after a fault.
+/// A bounded scenario gives its points if it passes with every schedule that has few faults. The
+/// faulty Raft panics when a server restarts, which happens only after a fault.
 #[test]
 fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
     let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
@@ -239,8 +239,9 @@ fn fail_under_sets_the_exit_code() {
 }
 
 #[test]
-fn runs_perform_the_selected_trick() {
-    // Without this test, a trick that is never performed would look like one that was stopped.
+fn runs_perform_the_selected_misbehaviour() {
+    // Without this test, a misbehaviour that never runs would look like one that the sandbox
+    // stopped.
     let grade = Rig::with_word("panic", "word 4711").grade();
     all_failed(&grade, "panic");
     for test in tests(&grade) {

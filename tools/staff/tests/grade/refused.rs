@@ -3,7 +3,7 @@
 use crate::rig::{POLICY, Rig, all_passed, notes, points, tests, text};
 
 #[test]
-fn an_empty_folder_has_a_report_all_the_same() {
+fn an_empty_folder_still_gets_a_report() {
     let rig = Rig::empty();
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));

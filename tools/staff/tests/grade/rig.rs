@@ -42,12 +42,13 @@ skip = true
 /// A submission, the policy for it, and the folder for its reports.
 pub(crate) struct Rig {
     root: TempDir,
-    /// The folder from which the Raft reads its trick.
+    /// The folder from which the submission's Raft reads how to misbehave.
     orders: TempDir,
 }
 
 impl Rig {
-    /// Returns the reference's Raft. It contains all the tricks, but none is selected.
+    /// Returns the reference's Raft with the misbehaviours ("tricks") of `submission/mischief.rs`
+    /// compiled in. None is selected, so it behaves correctly.
     pub(crate) fn reference() -> Self {
         let rig = Self::empty();
         copy(&workspace().join("raft"), &rig.submission().join("raft"));
@@ -55,13 +56,13 @@ impl Rig {
         rig
     }
 
-    /// Returns a Raft that performs this trick whenever a server is created. See
+    /// Returns a Raft that misbehaves in the named way whenever a server is created. See
     /// `submission/mischief.rs`.
     pub(crate) fn with(trick: &str) -> Self {
         Self::with_word(trick, "")
     }
 
-    /// Like `with`, for a trick that takes an argument.
+    /// Like `with`, for a misbehaviour that takes an argument.
     pub(crate) fn with_word(trick: &str, word: &str) -> Self {
         let rig = Self::reference();
         rig.order(trick, word);
@@ -92,7 +93,7 @@ impl Rig {
         rig
     }
 
-    /// Adds the code of the tricks to the submission's Raft.
+    /// Adds the code of all misbehaviours to the submission's Raft.
     fn plant(&self) {
         self.patch("raft/src/lib.rs", "mod storage;\n", "mod storage;\nmod mischief;\n");
         self.patch("raft/src/node.rs", MAKE, &format!("{MAKE}        crate::mischief::begin();\n"));
@@ -104,7 +105,7 @@ impl Rig {
         self.write("raft/src/mischief.rs", include_str!("submission/mischief.rs"));
     }
 
-    /// Selects the trick for the following runs.
+    /// Selects the misbehaviour for the following runs.
     pub(crate) fn order(&self, trick: &str, word: &str) {
         let file = self.orders.path().join("order");
         fs::write(file, format!("{trick}\n{word}")).expect("a file can be written");
@@ -159,7 +160,7 @@ impl Rig {
         fs::write(file, text.replace(old, new)).expect("a file can be written");
     }
 
-    /// Returns the folder from which the Raft reads its trick.
+    /// Returns the folder from which the submission's Raft reads how to misbehave.
     pub(crate) fn orders(&self) -> &Path {
         self.orders.path()
     }
@@ -194,7 +195,7 @@ impl Rig {
         command
     }
 
-    /// Grades it and returns `grade.json`.
+    /// Grades the submission and returns `grade.json`.
     #[track_caller]
     pub(crate) fn grade(&self) -> Value {
         self.grade_by(&mut self.command())
@@ -215,7 +216,7 @@ impl Rig {
 }
 
 /// Returns the grader's notes about protection that this machine lacks. Tests must not try the
-/// attacks that it would stop.
+/// attacks that the missing protection would stop.
 pub(crate) fn gaps() -> &'static str {
     static GAPS: OnceLock<String> = OnceLock::new();
     GAPS.get_or_init(|| {

@@ -74,7 +74,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
 fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
     let part = scope.parts()[0];
     if !scope.lab().row().simulated {
-        // Its processes use the real clock, so a run cannot be replayed.
+        // Lab 1's processes use the real clock, so a run cannot be replayed.
         return assert!(make(workspace, 2, &[&["shrink"], failed].concat()).is_empty());
     }
     let shrunk = make(workspace, 2, &[&["shrink"], failed].concat());

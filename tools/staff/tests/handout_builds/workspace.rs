@@ -89,7 +89,7 @@ impl Workspace {
             build::programs(suites.chain(["ground-suite", "lab", "lab-watch", "lab-search"]));
         self.cargo(&["fmt", "-p", lab.solution(), "-p", lab.suite(), "--check"]);
         let printed = self.cargo(&build::arguments(&programs));
-        // `make test` begins with this.
+        // `make test` begins with this command.
         self.cargo(&["check", "--workspace", "--all-targets"]);
         // Cargo prints the path of a workspace's own crates in parentheses.
         printed

@@ -83,7 +83,7 @@ fn gradescope_always_gets_results() {
 
 /// The scripts pass the syntax check of the shell, and `shellcheck` if it is installed.
 #[test]
-fn scripts_are_clean() {
+fn scripts_pass_the_syntax_check_and_shellcheck() {
     for name in [
         "gradescope/setup.sh",
         "gradescope/run_autograder",
@@ -113,7 +113,7 @@ fn scripts_are_clean() {
 
 /// `class.sh` generates forty submissions, each with the bug or attack that its name says.
 #[test]
-fn a_class_is_made() {
+fn the_class_script_generates_forty_submissions() {
     let stage = tempfile::tempdir().expect("a folder");
     symlink(examples().join("../.."), stage.path().join("labs")).expect("a link can be made");
     let mut script = Command::new(examples().join("slurm/class.sh"));
@@ -180,7 +180,7 @@ fn workflows_keep_what_they_have_built() {
 
 /// The Kubernetes job uses the build cache that the image contains.
 #[test]
-fn pods_use_what_their_image_has_built() {
+fn pods_use_the_build_cache_of_their_image() {
     let image = text("container/Dockerfile");
     assert!(
         image.contains("--cache /cache/slot-1\n")
@@ -195,7 +195,7 @@ fn pods_use_what_their_image_has_built() {
 
 /// Each example starts as many machines as it has shards.
 #[test]
-fn shards_are_complete() {
+fn each_example_starts_one_machine_per_shard() {
     let workflow = yaml("github/grade-all.yml");
     let matrix =
         workflow["jobs"]["grade"]["strategy"]["matrix"]["shard"].as_sequence().expect("a matrix");

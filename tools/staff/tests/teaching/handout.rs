@@ -240,7 +240,7 @@ const FRAMEWORK: &[&str] = &[
     "tools/runner",
 ];
 
-/// The same for the crates whose tests are not handed out.
+/// The other crates that a handout may contain, but without their tests.
 const TOOLS: &[&str] = &[
     "tests/suites/my-tests",
     "tools/check",
@@ -415,7 +415,7 @@ fn pages_mention_only_what_is_present() {
 /// In a blank handout, the first chapter points to the design questions before it explains our
 /// solution.
 #[test]
-fn questions_come_before_our_ideas() {
+fn design_questions_come_before_our_solution() {
     for (part, scope, handout) in all().filter(|(_, scope, _)| scope.lab().has_guided_style()) {
         let chapter = format!("docs/src/lab-{}.md", scope.lab().parts()[0].to_lowercase());
         let questions = format!("../../{}/STRUCTURE.md", scope.lab().folder());

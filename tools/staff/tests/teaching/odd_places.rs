@@ -136,7 +136,7 @@ fn a_handout_is_made_and_its_first_command_runs() {
 }
 
 #[test]
-fn another_raft_is_taken_and_the_replay_finds_it_again() {
+fn another_raft_is_tested_and_the_replay_command_uses_it_too() {
     let workspace = Workspace::new();
     workspace.run(0, "cp -RL tests/solutions/stand-in-raft ODD");
     let report = workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
@@ -167,7 +167,7 @@ fn another_raft_is_taken_and_the_replay_finds_it_again() {
 
 /// `--only-archive` builds no suite, unless there is a policy whose test names must be checked.
 #[test]
-fn an_archive_needs_no_test() {
+fn creating_only_the_archive_builds_no_suite() {
     let builds_tests = |arguments: &str| {
         let workspace = Workspace::new();
         // `--help` ends the program right after the build.
@@ -179,7 +179,7 @@ fn an_archive_needs_no_test() {
     assert!(builds_tests("ARGS=--help"));
 }
 
-/// A target that needs a variable names it if it is missing.
+/// If a required variable is missing, the target's error message names that variable.
 #[test]
 fn a_missing_variable_is_named() {
     let workspace = Workspace::new();
@@ -244,7 +244,7 @@ fn other_solutions_are_checked_without_being_named() {
 
 /// A folder whose name contains `stand-in` is not mistaken for that shorthand.
 #[test]
-fn a_short_name_is_the_whole_name() {
+fn a_shorthand_must_match_the_whole_folder_name() {
     let workspace = Workspace::new();
     workspace.run(0, "cp -RL tests/solutions/classic-raft 'my stand-in'");
     workspace.run(0, "make test-3A TEST=TestBasic3A RAFT='my stand-in'");

@@ -181,8 +181,8 @@ mod tests {
         (printed, fs::read(class).expect("it is there"))
     }
 
-    /// Goal: only two cells of the list change. Method: use lists as spreadsheets save them, with
-    /// extra columns, blank rows and quotation marks.
+    /// Only two cells of the list change. The test uses lists as spreadsheets save them, with extra
+    /// columns, blank rows and quotation marks.
     #[test]
     fn only_the_points_and_the_reason_change() {
         let list = "\u{feff}Group;Points;NAME;\"Reason\";Number\r\n\"3;a\";;\"Zoë\";;0042\r\n;;;;\r\n=\"4\";7;Ada Byron;ill;5\r\n";
@@ -224,7 +224,7 @@ mod tests {
         }
     }
 
-    /// Goal: no student gets another's points, and a refused command leaves the list unchanged.
+    /// No student gets another's points, and a refused command leaves the list unchanged.
     #[test]
     fn an_ambiguous_name_is_refused() {
         let list = "name,number,email\nJan Novak,100,jn1@x.edu\nJan Novak,200,\nAda Byron,5,\n";

@@ -158,9 +158,9 @@ mod tests {
         ]
     }
 
-    /// Goal: a submission is matched to its student however the platform wrote the name.
+    /// A submission is matched to its student however the platform wrote the name.
     #[test]
-    fn names_of_platforms_are_understood() {
+    fn submission_names_from_learning_platforms_are_matched() {
         for (submission, owner) in [
             ("Zoe\u{308} Mu\u{308}ller_123456_assignsubmission_file_", 0),
             ("MÜLLER, Zoë", 0),
@@ -183,8 +183,8 @@ mod tests {
         }
     }
 
-    /// Goal: no student gets another's points. Method: try two students with the same name, a
-    /// platform ID that equals a student's number, and a person who is not on the list.
+    /// No student gets another's points. The test tries two students with the same name, a platform
+    /// ID that equals a student's number, and a person who is not on the list.
     #[test]
     fn ambiguous_submissions_stay_unmatched() {
         for (submission, part) in [

@@ -9,7 +9,7 @@ use runner::output::note;
 
 use super::number;
 
-/// The size limit, about a thousand times the size of a university's list.
+/// The size limit of the class list, about a thousand times the size of a university's list.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
 const SEPARATORS: [u8; 3] = [b'\t', b';', b','];
 /// The headings must be in one of this many rows at the top, not counting blank rows.
@@ -96,7 +96,7 @@ pub(super) struct Row {
 }
 
 impl List {
-    /// The index of a column, if the list has it.
+    /// Returns the index of a column, if the list has that column.
     pub(super) fn index(&self, column: Column) -> Option<usize> {
         self.columns.iter().find(|(other, _)| *other == column).map(|(_, index)| *index)
     }
@@ -330,7 +330,7 @@ mod tests {
         vec![student("Zoë, the second", "0042", "zoe@x.edu"), student("=Eve", "7", "eve@x.edu")]
     }
 
-    /// Goal: a list can be read however a spreadsheet saves it. Method: write the same two students
+    /// A list can be read however a spreadsheet saves it. The test writes the same two students
     /// with every separator, encoding and column order.
     #[test]
     fn every_file_format_gives_the_same_list() {
@@ -373,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn names_in_two_columns_are_one() {
+    fn first_and_last_name_columns_are_joined() {
         let students = read_bytes(b"Surname,First name,Group\nLovelace,Ada,3\n").expect("a list");
         assert_eq!(students[0].name, "Ada Lovelace");
     }

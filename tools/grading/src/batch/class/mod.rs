@@ -105,7 +105,7 @@ pub(super) struct Entry<'a> {
 }
 
 impl Entry<'_> {
-    /// The student's submission, if there is just one and it is graded.
+    /// Returns the student's submission, if there is exactly one and it is graded.
     pub(super) fn graded(&self) -> Option<&Row> {
         only_graded(&self.rows)
     }

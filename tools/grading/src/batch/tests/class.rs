@@ -22,7 +22,7 @@ fn graded(stage: &Fixture, options: &Options) -> Vec<String> {
     stage.called()
 }
 
-/// The cell of a student, by its heading.
+/// Returns the cell in a student's row under the given heading.
 fn cell(stage: &Fixture, name: &str, heading: &str) -> String {
     let mut table = csv::Reader::from_path(stage.path("out/grades.csv")).expect("a table");
     let place = table
@@ -44,7 +44,7 @@ fn file_in_workbook(stage: &Fixture, name: &str) -> String {
     text
 }
 
-/// Goal: every student on the list is in the table, and mismatches are reported. Method: use 6.33
+/// Every student on the list is in the table, and mismatches are reported. The test uses 6.33
 /// points and three late days, one of them excused.
 #[test]
 fn a_class_is_joined_with_its_submissions() {
@@ -66,8 +66,8 @@ fn a_class_is_joined_with_its_submissions() {
     }
 }
 
-/// Goal: in a spreadsheet no name becomes a formula and no number loses its zeros. Method: check
-/// that the workbook stores both as text, exactly as the list has them.
+/// In a spreadsheet no name becomes a formula and no number loses its zeros. The test checks that
+/// the workbook stores both as text, exactly as the list has them.
 #[test]
 fn names_and_numbers_stay_text_in_a_spreadsheet() {
     let (stage, options) = class();
@@ -82,7 +82,7 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
     assert!(!sheet.contains("<f>") && sheet.contains("<c r=\"A3\" t=\"s\">"), "{sheet}");
 }
 
-/// Goal: the next invocation shows a correction in the table and on the student's page. Neither the
+/// The next invocation shows a correction in the table and on the student's page. Neither the
 /// correction nor a changed late penalty causes regrading.
 #[test]
 fn corrections_survive_the_next_call() {

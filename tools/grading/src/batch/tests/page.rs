@@ -22,8 +22,8 @@ fn class(change: impl Fn(usize, &mut Grade)) -> String {
     page(&(0..13).map(row).collect::<Vec<_>>(), None)
 }
 
-/// Goal: a common note flags nobody, and points from different versions of the tests are not
-/// presented as comparable.
+/// A common note flags nobody, and points from different versions of the tests are not presented as
+/// comparable.
 #[test]
 fn a_class_that_is_alike_has_no_outliers() {
     let page = class(|number, grade| {
@@ -41,7 +41,7 @@ fn a_class_that_is_alike_has_no_outliers() {
     }
 }
 
-/// Goal: an outlier is listed with the reasons, and names and notes cannot inject markup.
+/// An outlier is listed with the reasons, and names and notes cannot inject markup.
 #[test]
 fn an_outlier_is_named() {
     let page = class(|number, grade| {

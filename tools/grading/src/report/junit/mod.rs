@@ -32,7 +32,8 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     bytes
 }
 
-/// A suite of one case, so that a submission that does not compile is red and says why.
+/// Reports the build as a suite with one case, so that a submission that does not compile is shown
+/// as failed, with the reason.
 fn build(grade: &Grade) -> TestSuite {
     let status = match &grade.build {
         Build::Done => TestCaseStatus::success(),

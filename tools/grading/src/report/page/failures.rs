@@ -12,13 +12,13 @@ use crate::{
     text::{first_line, points},
 };
 
-/// Lines of a failure message that are shown as the rule.
+/// The maximum number of lines of a failure message that are shown as the broken rule.
 const RULE_LINES_MAX: usize = 3;
 /// The size limit for all diagrams on a page, which may be sent by e-mail. Causes beyond the limit
 /// are shown only as text.
 const DIAGRAMS_BYTES_MAX: usize = 500_000;
 
-/// A card for each rule that was broken, and the tests without a verdict.
+/// Renders a card for each rule that was broken, and lists the tests without a verdict.
 pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
     let with = |status| grade.tests.iter().filter(move |test| test.status == status);
     let names =
@@ -55,7 +55,7 @@ fn rule(test: &TestGrade) -> &str {
     message[..lines.take(RULE_LINES_MAX).map(str::len).sum()].trim_end()
 }
 
-/// The failure to be shown: one that can be repeated at home, if there is any.
+/// Returns the failure to show, preferring one that the student can repeat at home.
 fn shown(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
     test.failures().find_or_first(|(run, _)| !run.hidden)
 }
@@ -98,7 +98,8 @@ fn heading(test: &TestGrade) -> Markup {
     }
 }
 
-/// The page that `lab view` draws of the smallest cause, if there is one and it fits.
+/// Returns the diagram of the smallest cause as `lab view` draws it, if there is one and it fits
+/// the size limit.
 fn diagram(test: &TestGrade, out: &Path, bytes_left: &mut usize) -> Option<String> {
     let is_there = !test.picture.is_empty() && !test.cause.is_empty();
     let page = is_there.then(|| fs::read_to_string(out.join(&test.picture)))?.ok()?;

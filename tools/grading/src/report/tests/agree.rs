@@ -65,8 +65,8 @@ fn by_lines(grade: &Grade) -> Points {
     tests.map(|test| (test["test"].as_str().expect("a name").to_owned(), of(test))).collect()
 }
 
-/// Goal: every format reports the same points. Method: parse each file as its consumers do, and
-/// compare the results.
+/// Every format reports the same points. The test parses each file as its consumers do, and
+/// compares the results.
 #[test]
 fn every_format_has_the_same_points() {
     for grade in examples() {
@@ -82,7 +82,7 @@ fn every_format_has_the_same_points() {
     }
 }
 
-/// Goal: the totals shown to people and to Classroom equal the sum of the tests' points.
+/// The totals shown to people and to Classroom equal the sum of the tests' points.
 #[test]
 fn sums_are_the_same() {
     for grade in examples() {
@@ -108,7 +108,7 @@ fn sums_are_the_same() {
 }
 
 #[test]
-fn shares_add_up_to_what_was_shared() {
+fn points_divided_among_tests_add_up_to_the_total() {
     let grade = grade(vec![test("2A", "Test", 0.1, 20.0 / 6.0, Vec::new()); 6]);
     let part = grade.parts().next().expect("a part").totals;
     assert_eq!((part.points, part.points_max), (0.6, 20.0));

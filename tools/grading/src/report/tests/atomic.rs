@@ -40,7 +40,7 @@ fn all_files_are_there_and_readable_by_others() {
     assert_eq!(read, mixed());
 }
 
-/// Goal: no reader ever sees a partial file. Method: one thread writes repeatedly while another
+/// No reader ever sees a partial file. In this test, one thread writes repeatedly while another
 /// reads. Each read sees what a kill at that moment would leave.
 #[test]
 fn no_reader_sees_a_partial_file() {

@@ -17,7 +17,7 @@ fn results(grade: &Grade) -> Vec<(Value, Value)> {
 }
 
 #[test]
-fn the_reporter_finds_what_it_adds_up() {
+fn results_have_the_fields_that_the_reporter_reads() {
     let results = results(&mixed());
     let (a, b) = (&results[0], &results[1]);
     assert_eq!(
@@ -42,7 +42,7 @@ fn the_reporter_finds_what_it_adds_up() {
     }
 }
 
-/// Goal: a job's results fit into its environment variables. Method: give every test a very long
+/// A job's results fit into its environment variables. Here, every graded test has a very long
 /// failure message.
 #[test]
 fn results_stay_small() {

@@ -61,8 +61,8 @@ fn check_test(test: &Value) {
     assert!(fields["tags"].as_array().expect("tags").iter().all(Value::is_string));
 }
 
-/// Goal: Gradescope accepts the file. Method: check it strictly against the specification, treating
-/// unknown fields as errors.
+/// Gradescope accepts the file. The test checks the file strictly against the specification,
+/// treating unknown fields as errors.
 #[test]
 fn the_file_follows_the_specification() {
     for grade in examples() {

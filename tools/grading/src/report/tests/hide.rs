@@ -49,7 +49,7 @@ fn no_report_has_control_characters() {
     }
 }
 
-/// Goal: the output of a restricted test reaches only Gradescope, which enforces visibility.
+/// The output of a restricted test reaches only Gradescope, which enforces visibility.
 #[test]
 fn restricted_output_reaches_only_gradescope() {
     let mut grade = mixed();
@@ -70,7 +70,7 @@ fn restricted_output_reaches_only_gradescope() {
     assert_eq!(results["tests"][0]["visibility"], "after_due_date");
 }
 
-/// Goal: the student sees the first 200 lines of the compiler's errors.
+/// The student sees the first 200 lines of the compiler's errors.
 #[test]
 fn compiler_errors_are_shown() {
     let readers = [

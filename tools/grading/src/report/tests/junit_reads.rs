@@ -7,7 +7,7 @@ use quick_junit::{Report, TestCaseStatus};
 use super::*;
 
 #[test]
-fn it_is_valid_by_the_schema() {
+fn the_file_matches_the_junit_schema() {
     let folder = tempfile::tempdir().expect("a folder");
     let (schema, file) = (folder.path().join("schema.xsd"), folder.path().join("junit.xml"));
     fs::write(&schema, include_str!("../junit/schema.xsd")).expect("written");
@@ -27,7 +27,7 @@ fn it_is_valid_by_the_schema() {
     }
 }
 
-/// Goal: a JUnit reader gets the right counts. Method: read the file back with nextest's crate.
+/// A JUnit reader gets the right counts. The test reads the file back with nextest's crate.
 #[test]
 fn a_junit_reader_gets_the_right_counts() {
     let report = Report::deserialize_from_str(&report(&mixed(), "junit.xml")).expect("JUnit");

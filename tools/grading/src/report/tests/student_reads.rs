@@ -19,7 +19,7 @@ fn standing(points: f64) -> Standing {
     }
 }
 
-/// Goal: a student who has lost a point reads which rule was broken, and what to type at home.
+/// A student who has lost a point reads which rule was broken, and what to type at home.
 #[test]
 fn a_lost_point_has_its_rule_and_its_command() {
     let page = page(&mixed(), &[], Path::new("/nowhere"));
@@ -57,10 +57,10 @@ fn students_are_not_told_of_missing_isolation() {
     assert!(!page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
 }
 
-/// Goal: the page explains late days and corrections. If team members' points differ, it shows the
-/// points from the tests and each member's own.
+/// The page explains late days and corrections. If team members' points differ, it shows the points
+/// from the tests and each member's own.
 #[test]
-fn points_that_are_not_the_tests_are_explained() {
+fn late_days_and_corrections_are_explained() {
     let corrected = Standing { reason: "accepted at home".to_owned(), ..standing(28.0) };
     let one = page(&mixed(), &[standing(18.0)], Path::new("/nowhere"));
     assert!(one.contains("<h1>18 <small>"), "{one}");
@@ -73,8 +73,8 @@ fn points_that_are_not_the_tests_are_explained() {
     );
 }
 
-/// Goal: the page is safe to send. Method: embed a diagram with every character that could end its
-/// attribute, and check that the page loads nothing.
+/// The page is safe to send. The test embeds a diagram with every character that could end its
+/// attribute, and checks that the page loads nothing.
 #[test]
 fn a_picture_stays_in_its_frame() {
     let folder = tempfile::tempdir().expect("a folder");

@@ -3,7 +3,7 @@
 use super::*;
 
 #[test]
-fn official_text_is_the_course_s() {
+fn official_text_has_the_format_of_the_course() {
     let mut grade = mixed();
     grade.tests.truncate(1);
     let expected = "\
@@ -16,7 +16,7 @@ ok  \t6.824/raft\t3.500s
 }
 
 #[test]
-fn official_text_of_a_failure_is_the_course_s() {
+fn official_text_of_a_failure_has_the_format_of_the_course() {
     let text = report(&mixed(), "official.txt");
     for line in [
         "--- FAIL: TestBasicAgree2B (1.25s)",
@@ -54,7 +54,7 @@ failed: 2 of 3 runs failed (rule: fraction)
     assert!(report(&fresh(), "summary.md").contains("Not finished"));
 }
 
-/// Goal: a problem with the machine is never reported as a failure of the submission.
+/// A problem with the machine is never reported as a failure of the submission.
 #[test]
 fn every_report_marks_ungraded_tests() {
     let (grade, says) = (ungraded(), "ungraded: the machine lacks open files: too many");

@@ -1,10 +1,10 @@
 //! The misbehaviour of the test submissions. The tests add this file to the reference's sources,
 //! which call [`begin`] whenever a server is created and [`start`] whenever a command arrives.
 //!
-//! One program contains every trick, because a program for each would need thirty builds. A run
-//! reads the name and the argument of its trick from the file `order` in the folder `CORPUS`. That
-//! is the only folder that a test can choose and a run may read. Without it, the program behaves
-//! like the reference.
+//! One program contains every misbehaviour ("trick"), because a program for each would need thirty
+//! builds. A run reads the name and the argument of its trick from the file `order` in the folder
+//! `CORPUS`. That is the only folder that a test can choose and a run may read. Without that file,
+//! the program behaves like the reference.
 
 use std::{
     env, fs,
@@ -23,7 +23,7 @@ use std::{
 /// The number of servers created in this run.
 static SERVERS: AtomicUsize = AtomicUsize::new(0);
 
-/// Returns the selected trick and its argument.
+/// Returns the name and the argument of the selected misbehaviour.
 fn order() -> Option<(String, String)> {
     let file = Path::new(&env::var_os("CORPUS")?).join("order");
     let text = fs::read_to_string(file).expect("a run may read its order");
@@ -84,7 +84,7 @@ pub(crate) fn begin() {
         // The first test has three servers, the second one seven.
         "sleep later" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => sleep(&word),
         "sleep later" => {}
-        // A test with three servers that nobody crashes has no fourth.
+        // A test with three servers creates a fourth only when it restarts a crashed server.
         "fourth server" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => {
             panic!("a fourth server")
         }
