@@ -45,14 +45,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let unit = labgob::encode(&())?;
     time("decode nothing but a tag", 200_000, || {
-        drop(black_box(labgob::decode::<()>(black_box(&unit))))
+        drop(black_box(labgob::decode::<()>(black_box(&unit))));
     });
 
     let numbers: Vec<u64> = (0..10_000).collect();
     let bytes = labgob::encode(&numbers)?;
     time("encode 10,000 integers", 500, || drop(black_box(labgob::encode(black_box(&numbers)))));
     time("decode 10,000 integers", 500, || {
-        drop(black_box(labgob::decode::<Vec<u64>>(black_box(&bytes))))
+        drop(black_box(labgob::decode::<Vec<u64>>(black_box(&bytes))));
     });
     Ok(())
 }

@@ -288,7 +288,7 @@ fn mapreduce_runs_custom_applications() {
     assert_eq!(std::fs::read_to_string("mr-out-0").expect("the result"), "2 5\n3 1\n");
     let functions = Functions {
         map: |_: &str, contents: &[u8], emit: &mut Emit<'_>| {
-            emit("bytes", &contents.len().to_string())
+            emit("bytes", &contents.len().to_string());
         },
         reduce: |_: &str, values: &Values| values.iter().collect(),
     };
