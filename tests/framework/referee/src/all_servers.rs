@@ -11,9 +11,9 @@ use crate::{
     timers::{self, TimerReset},
 };
 
-/// A leader must have stepped down this long after receiving a reply with a higher term.
+/// The time within which a leader must step down after it receives a reply with a higher term.
 const STEP_DOWN_WITHIN: Duration = Duration::from_millis(150);
-/// Delivering a committed entry to the service never takes this long.
+/// The time within which a committed entry is expected to reach the service.
 const APPLIED_WITHIN: Duration = Duration::from_secs(1);
 
 /// Checks the term of a server's reply to the leader of term `asked`.
@@ -41,7 +41,7 @@ pub(crate) fn check_reply_term(
         let when = when.as_secs_f64();
         let why = || {
             format!(
-                "server {name} answers {leader} in term {term}, and was in term {known} at {when:.3} s already"
+                "server {name} answers {leader} in term {term}, but was already in term {known} at {when:.3} s"
             )
         };
         group.suspicions.note(call.to, at, Rule::AnswerTerm, why);
@@ -84,14 +84,14 @@ pub(crate) fn record_leader_request(group: &mut Group, leader: usize, term: u64,
         let (name, when) = (group.name(leader).to_owned(), when.as_secs_f64());
         let why = || {
             format!(
-                "server {name} still leads term {term}, and was answered in term {higher} at {when:.3} s"
+                "server {name} still leads term {term}, although it received a reply with term {higher} at {when:.3} s"
             )
         };
         group.suspicions.note(leader, at, Rule::StepDown, why);
     }
 }
 
-/// Checks that an entry that a server has applied can be committed. Indexes start at 1.
+/// Checks that an applied entry may really have been committed. Indexes start at 1.
 pub(crate) fn check_applied_entry(
     group: &mut Group,
     number: usize,
@@ -118,7 +118,7 @@ pub(crate) fn check_applied_entry(
     if campaign.leads && server.term.term == term {
         let have = 1 + campaign.matched.iter().filter(|&&last| last >= entry).count();
         let why = format!(
-            "server {name} applies entry {entry} as the leader of term {term}, and {have} of {servers} servers can have accepted it: a majority is {majority}"
+            "server {name} applies entry {entry} as the leader of term {term}, but at most {have} of {servers} servers have accepted the entry: a majority is {majority}"
         );
         return Some(Violation::new(Rule::Replicated, why));
     }
@@ -127,7 +127,7 @@ pub(crate) fn check_applied_entry(
         server.incarnation > 0 && matches!(server.last_timer_reset, Some((TimerReset::Started, _)));
     let when = if is_restarted { " right after its restart" } else { "" };
     let why = format!(
-        "server {name} applies entry {entry}{when}, and no leader has confirmed more than {last} to it as committed"
+        "server {name} applies entry {entry}{when}, but leaders have confirmed to it only that entries up to {last} are committed"
     );
     Some(stale::mention(group, number, Violation::new(Rule::FollowerCommit, why)))
 }
@@ -153,7 +153,7 @@ pub(crate) fn check_applied_command(
         return None;
     }
     let why = format!(
-        "server {} has accepted the leader's log up to entry {entry} of term {term}, and applies another command there: it did not check the previous entry's term, or it kept a conflicting entry",
+        "server {} has accepted the leader's log up to entry {entry} of term {term}, but applies a different command at that index: it did not check the previous entry's term, or it kept a conflicting entry",
         server.name
     );
     Some(Violation::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))

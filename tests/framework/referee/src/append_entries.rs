@@ -69,7 +69,7 @@ pub(crate) fn record_arrival(
     server.confirmed.record_arrival(number, append.term, last, commit);
     server.commit_max = server.commit_max.max(server.confirmed.committed());
     if server.incarnation == 0 && server.end_max.is_none() && server.appends == 1 {
-        // This is its first request, so its log must still be empty.
+        // This is the follower's first request, so its log must still be empty.
         server.end_max = before_first.filter(|_| server.campaign.term == 0);
     }
     let end_max = server.end_max;
@@ -168,7 +168,7 @@ fn check_stale_leader(
     }
     let (follower, leader, at) = (group.name(call.to), group.name(call.from), at.as_secs_f64());
     let why = format!(
-        "server {follower} accepts entries of {leader} from term {term}, and was in term {known} at {at:.3} s already"
+        "server {follower} accepts entries of {leader} from term {term}, but was already in term {known} at {at:.3} s"
     );
     Some(
         Violation::new(Rule::OldLeader, why)

@@ -24,12 +24,13 @@ pub(crate) struct Group {
     pub(crate) is_applying: bool,
     /// The first server that was seen to lead each term.
     pub(crate) leaders: FxHashMap<u64, usize>,
-    /// A reply to RequestVote has been readable. Until then, votes may travel in some other way.
+    /// Whether any reply to RequestVote has been readable. Until one is, the solution may be
+    /// sending its votes in some other way.
     pub(crate) has_readable_votes: bool,
-    /// A follower has rejected a heartbeat of its own term. Until then, accepting a heartbeat may
-    /// mean no more than recognising the leader, and says nothing about the log.
+    /// Whether a follower has rejected a heartbeat of its own term. Until then, accepting a
+    /// heartbeat may mean no more than recognising the leader, and says nothing about the log.
     pub(crate) checks_heartbeats: bool,
-    /// A leader has sent an entry whose command is empty.
+    /// Whether a leader has sent an entry whose command is empty.
     pub(crate) has_entries_without_commands: bool,
 }
 
@@ -37,24 +38,24 @@ pub(crate) struct Group {
 /// value in every field.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct IndexConvention {
-    /// In RequestVote's last log index.
+    /// The "no entry yet" value of RequestVote's last log index.
     vote: Option<i64>,
-    /// In AppendEntries' previous log index.
+    /// The "no entry yet" value of AppendEntries' previous log index.
     append: Option<i64>,
-    /// In AppendEntries' commit index.
+    /// The "no entry yet" value of AppendEntries' commit index.
     commit: Option<i64>,
 }
 
 impl IndexConvention {
-    /// Learns from the position at which a candidate's log ends.
+    /// Infers RequestVote's "no entry yet" value from a candidate whose log is empty.
     pub(crate) fn ends(&mut self, last: Option<LogPosition>) {
         if let Some(LogPosition { term: 0, index }) = last {
             self.vote.get_or_insert(index);
         }
     }
 
-    /// Learns from an AppendEntries request. The very first request is sent before anything can be
-    /// committed.
+    /// Infers the "no entry yet" values from an AppendEntries request. The very first request is
+    /// sent before anything can be committed.
     pub(crate) fn follow(&mut self, prev: Option<LogPosition>, commit: Option<i64>) {
         if self.commit.is_none() {
             self.commit = commit;

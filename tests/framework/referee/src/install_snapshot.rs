@@ -68,7 +68,7 @@ pub(crate) fn check_sent(
     let (name, last) = (group.name(leader).to_owned(), entry(last));
     let why = || {
         format!(
-            "server {name} sends a snapshot up to {last}, and that entry is of term {known}: an entry keeps its term when it is in a snapshot"
+            "server {name} sends a snapshot up to {last}, but that entry has term {known}: an entry keeps its term when it is in a snapshot"
         )
     };
     group.suspicions.note(leader, at, Rule::EntryBefore, why);
@@ -89,7 +89,7 @@ pub(crate) fn check_conflict_discarded(
     let (name, snapshot, last) = (group.name(candidate).to_owned(), entry(snapshot), entry(last));
     let why = || {
         format!(
-            "server {name} has got a snapshot up to {snapshot}, and its log still ends with {last}: a log that conflicts with a snapshot is discarded"
+            "server {name} has received a snapshot up to {snapshot}, but its log still ends with {last}: a log that conflicts with a snapshot is discarded"
         )
     };
     group.suspicions.note(candidate, at, Rule::DiscardLog, why);

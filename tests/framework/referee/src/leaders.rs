@@ -11,10 +11,11 @@ use crate::{
     stale,
 };
 
-/// A leader must have reacted to a reply this long after receiving it.
+/// The time within which a leader must react to a reply that it has received.
 const REACTION_WITHIN: Duration = Duration::from_millis(50);
 
-/// Backing up one entry at a time this often cannot be explained by short terms.
+/// The number of single-entry steps back in a follower's log at which a leader is suspected of
+/// backing up too slowly. Fewer steps may only mean that each term has few entries.
 const SINGLE_BACKUPS_MAX: u32 = 20;
 
 /// Checks that a server that acts as the leader of `term` has won its election.
@@ -26,7 +27,7 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
     if campaign.leads && term > campaign.term && server.other_request.is_zero() {
         let (name, led) = (&server.name, campaign.term);
         let why = format!(
-            "server {name} has led term {led}, and acts as the leader of term {term} without an election in that term"
+            "server {name} was the leader of term {led}, and now acts as the leader of term {term} without an election in that term"
         );
         return Some(Violation::new(Rule::StepDown, why));
     }
@@ -49,7 +50,7 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
         return None;
     }
     let why = format!(
-        "server {} leads term {term} when {votes} of {servers} votes of this term have reached it: a majority is {majority}",
+        "server {} leads term {term} although only {votes} of {servers} votes of this term have reached it: a majority is {majority}",
         server.name
     );
     Some(Violation::new(Rule::Majority, why))
@@ -108,7 +109,7 @@ fn note_resent_rejected_entries(group: &mut Group, call: &Call, prev: LogPositio
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
-                "server {leader} sends entries after {} to server {follower} again, which has refused them",
+                "server {leader} sends entries after {} to server {follower} again, although that server has refused them",
                 entry(prev)
             )
         };
@@ -153,7 +154,7 @@ pub(crate) fn note_resent_snapshot(
         let (last, when) = (entry(place), when.as_secs_f64());
         let why = || {
             format!(
-                "server {leader} sends its snapshot up to {last} to server {follower} again, which has answered it at {when:.3} s"
+                "server {leader} sends its snapshot up to {last} to server {follower} again, although that server acknowledged the snapshot at {when:.3} s"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -172,7 +173,7 @@ fn replaced_entry_finding(
     let (name, had) = (group.name(leader), entry(known));
     if prev == (LogPosition { term: 0, index: known.index }) {
         let why = format!(
-            "server {name} had {had}, and now gives its term as 0: an entry keeps its term when it is in a snapshot"
+            "server {name} had {had}, but now sends 0 as that entry's term: an entry keeps its term when it is in a snapshot"
         );
         return Violation::new(Rule::EntryBefore, why);
     }
@@ -190,7 +191,9 @@ fn replaced_entry_finding(
     }
     let is_own = group.servers[leader].leads.is_some_and(|(term, _)| term == known.term);
     let rule = if was_accepted && !is_own { Rule::Conflict } else { Rule::AppendOnly };
-    let why = format!("server {name} had {had}, and now sends another one as the leader");
+    let why = format!(
+        "server {name} had {had}, but as the leader it now sends a different entry at that index"
+    );
     stale::mention(group, leader, Violation::new(rule, why))
 }
 
@@ -249,7 +252,7 @@ fn check_commit_index(
     if last < commit {
         let have = 1 + campaign.matched.iter().filter(|&&last| last >= commit).count();
         let why = format!(
-            "server {name} commits entry {commit}, which {have} of {servers} servers can have accepted: a majority is {majority}"
+            "server {name} commits entry {commit}, which at most {have} of {servers} servers have accepted: a majority is {majority}"
         );
         return Some(Violation::new(Rule::Replicated, why));
     }
@@ -261,7 +264,7 @@ fn check_commit_index(
         return None;
     };
     let why = format!(
-        "server {name} commits entry {commit} as the leader of term {term}, and no entry of that term is on a majority yet: the last one there is of term {of}"
+        "server {name} commits entry {commit} as the leader of term {term}, but no entry of that term is on a majority yet: the last entry on a majority has term {of}"
     );
     Some(Violation::new(Rule::OwnTerm, why))
 }

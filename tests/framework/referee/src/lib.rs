@@ -224,7 +224,7 @@ impl Referee {
         self.group.servers[server].incarnation
     }
 
-    /// Returns how often servers could have broken this rule but obeyed it.
+    /// Returns how often servers obeyed this rule in a situation where it applied.
     pub fn kept(&self, rule: Rule) -> u32 {
         if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.times(rule) }
     }

@@ -81,7 +81,7 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
     (last.is_some() || is_called("vote")).then_some(request)
 }
 
-/// What is in a message besides the fields that were recognised.
+/// A summary of the parts of a message that the referee did not recognise.
 pub(crate) struct Unrecognized {
     /// The name of the message.
     pub(crate) method: &'static str,
@@ -169,15 +169,15 @@ struct MessageReader<'n> {
     unknown: usize,
     has_conflict: bool,
     has_other_list: bool,
-    /// While a list other than the entries is being read, its depth. Its contents are not fields of
-    /// the message itself.
+    /// The depth of the list that is being read, if it is not the list of entries. Its contents are
+    /// not fields of the message itself.
     other_list: Option<usize>,
     entries: Option<Vec<Entry>>,
     /// How many entries have been read, with a term or without.
     count: Option<usize>,
     /// The number of entries that were not recorded; see [`LEFT_OUT`].
     left_out: usize,
-    /// While the list of entries is being read, its depth.
+    /// The depth of the list of entries, while that list is being read.
     list: Option<usize>,
     entry: EntryReader,
 }
@@ -186,7 +186,7 @@ struct MessageReader<'n> {
 struct EntryReader {
     term: Option<u64>,
     command: Command,
-    /// While the entry's command is being read, its depth.
+    /// The depth of the entry's command, while the command is being read.
     inside: Option<usize>,
     has_command: bool,
     has_command_field: bool,

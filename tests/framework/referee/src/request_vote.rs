@@ -71,7 +71,7 @@ fn check_term_persisted(group: &Group, candidate: usize, term: u64) -> Option<Vi
     }
     let (name, at) = (&server.name, at.as_secs_f64());
     let why = format!(
-        "server {name} asks for votes in term {term}, and was in term {before} at {at:.3} s, before it crashed"
+        "server {name} asks for votes in term {term}, but was already in term {before} at {at:.3} s, before it crashed"
     );
     Some(Violation::new(Rule::StoredTerm, why))
 }
@@ -99,8 +99,9 @@ fn check_entries_persisted(
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
     let (rule, since) = cause_of_lost_entries(server).unwrap_or((late, ""));
     let (name, last, known) = (&server.name, end(last), entry(known));
-    let why =
-        format!("server {name} asks for votes with a log that {last}, and had {known}{since}");
+    let why = format!(
+        "server {name} asks for votes with a log that {last}, although it had {known}{since}"
+    );
     Some(stale::mention(group, candidate, Violation::new(rule, why)))
 }
 
@@ -110,10 +111,10 @@ fn cause_of_lost_entries(server: &Server) -> Option<(Rule, &'static str)> {
     if server.log.incarnation != server.incarnation {
         return Some((Rule::StoredLog, ", before it crashed"));
     }
-    server
-        .log
-        .has_snapshot
-        .then_some((Rule::KeepBehindSnapshot, ", before a snapshot came that agrees with it"))
+    server.log.has_snapshot.then_some((
+        Rule::KeepBehindSnapshot,
+        ", before it received a snapshot that matches its log",
+    ))
 }
 
 /// Checks a server's reply to a request for its vote.
@@ -150,8 +151,8 @@ fn examine_refusal(
     at: Duration,
 ) {
     let voter = &group.servers[call.to];
-    // It may have saved a vote whose reply was never sent, or voted for itself and crashed before
-    // sending its requests.
+    // The voter may have saved a vote whose reply was never sent, or voted for itself and crashed
+    // before sending its requests.
     let may_have_voted = voter.contested >= term || before.term.incarnation != voter.incarnation;
     let has_reason =
         voter.votes.contains_key(&term) || voter.campaign.term >= term || may_have_voted;
@@ -290,7 +291,7 @@ fn check_stale_candidate(
     }
     let (voter, candidate, at) = (group.name(call.to), group.name(call.from), at.as_secs_f64());
     let why = format!(
-        "server {voter} gives its vote to {candidate} in term {term}, and was in term {known} at {at:.3} s already"
+        "server {voter} gives its vote to {candidate} in term {term}, but was already in term {known} at {at:.3} s"
     );
     Some(
         Violation::new(Rule::OldCandidate, why)
@@ -314,7 +315,7 @@ fn check_candidate_up_to_date(
     }
     let (voter, candidate, last, known) =
         (group.name(call.to), group.name(call.from), end(last), entry(known));
-    // Either it has lost the entry, or it still has it and compares logs wrongly.
+    // Either the voter has lost the entry, or it still has it and compares logs wrongly.
     let (rule, alternative, since) = match cause_of_lost_entries(&group.servers[call.to]) {
         Some((rule, since)) => (rule, Rule::UpToDate, since),
         None => (
@@ -324,7 +325,7 @@ fn check_candidate_up_to_date(
         ),
     };
     let why = format!(
-        "server {voter} gives its vote to {candidate}, whose log {last}, and had {known}{since}"
+        "server {voter} gives its vote to {candidate}, whose log {last}, although the voter had {known}{since}"
     );
     Some(stale::mention(group, call.to, Violation::new(rule, why).or(Some(alternative))))
 }

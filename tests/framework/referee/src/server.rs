@@ -16,7 +16,7 @@ pub(crate) struct Server {
     pub(crate) incarnation: u64,
     /// When it last crashed.
     pub(crate) crashed_at: Option<Duration>,
-    /// The highest term that it must have been in, and when it was.
+    /// The highest term that the server is known to have reached, and when that was observed.
     pub(crate) term: TermObservation,
     /// For each term, the candidate that it voted for, and when.
     pub(crate) votes: FxHashMap<u64, (usize, Duration)>,
@@ -49,7 +49,8 @@ pub(crate) struct Server {
     /// When it last sent or received an unrecognized request, which may stand in for a candidacy or
     /// for a leader's message.
     pub(crate) other_request: Duration,
-    /// The highest term above that of its own campaign that it has received in a reply, and when.
+    /// The highest term that the server has received in a reply, and when, if that term is above
+    /// the term of its own campaign.
     pub(crate) outdated: Option<(u64, Duration)>,
     pub(crate) applied: Applied,
     /// The last term in which it sent a request as the leader, and when it first did so.
@@ -58,7 +59,7 @@ pub(crate) struct Server {
     pub(crate) sent: Option<i64>,
     /// The highest term in its replies.
     pub(crate) answered_term: u64,
-    /// The highest term of a leader that it has answered with a lower term.
+    /// The highest term of any leader to which this server has replied with a lower term.
     pub(crate) answered_below: u64,
 }
 
@@ -128,7 +129,7 @@ pub(crate) struct Applied {
     confirmed: Option<i64>,
     committed: i64,
     applied: i64,
-    /// Since when the service has been behind without making progress.
+    /// The time since which the service has had committed entries to apply, but has applied none.
     since: Option<Duration>,
 }
 

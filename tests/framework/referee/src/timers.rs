@@ -5,9 +5,11 @@ use std::time::Duration;
 
 use crate::{Rule, group::Group};
 
-/// Shorter than any election timeout that is compatible with ten heartbeats per second.
+/// A lower bound for election timeouts. Any timeout that works with ten heartbeats per second is
+/// longer.
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(90);
-/// Longer than any election timeout that elects a new leader within five seconds.
+/// An upper bound for election timeouts. Any timeout that elects a new leader within five seconds
+/// is shorter.
 const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1500);
 /// Requests up to this far apart count as simultaneous.
 const SIMULTANEOUS_WITHIN: Duration = Duration::from_millis(40);
@@ -75,7 +77,7 @@ pub(crate) fn check_election_timing(
             let later = (at - began).as_secs_f64();
             let why = || {
                 format!(
-                    "server {name} asks server {asked} for its vote in term {term} {later:.3} s after the first one"
+                    "server {name} asks server {asked} for its vote in term {term} {later:.3} s after it asked the first server"
                 )
             };
             group.suspicions.note(candidate, at, Rule::AskAll, why);

@@ -246,7 +246,8 @@ mod tests {
         Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
     }
 
-    /// Each of these is inferred, or is not a safety violation, so the course would not notice it.
+    /// Each finding in this test is inferred, or is not a safety violation, so the course would not
+    /// notice it.
     #[test]
     fn a_warning_fails_only_a_strict_run() {
         let causes: [fn(&Checks); 4] = [

@@ -227,8 +227,8 @@ impl Sim {
         self.shared.notes.lock().reporter = Some(Arc::new(reporter));
     }
 
-    /// Sets the function that reports how much is done, e.g. `300 operations`, for the report of a
-    /// run that is too slow. It must not block.
+    /// Sets the function that reports how much work is done, e.g. `300 operations`, for the report
+    /// of a run that is too slow. It must not block.
     pub fn count_by(&self, counter: impl Fn() -> String + Send + Sync + 'static) {
         self.shared.notes.lock().counter = Some(Arc::new(counter));
     }

@@ -29,14 +29,15 @@ use crate::{
 const INTERVAL: Duration = Duration::from_millis(250);
 /// The guard sends a heartbeat after this many samples, which is once a second.
 const SAMPLES_PER_HEARTBEAT: u32 = 4;
-/// How many samples a failed run has to report its failure by itself.
+/// The number of samples for which the guard waits for a failed run to report its own failure.
 const SAMPLES_TO_REPORT: u32 = 8;
-/// More tasks than this, most of which have never run, would exhaust memory before any other limit
-/// ends the run.
+/// The maximum number of tasks. A loop that spawns more, most of which never run, would exhaust
+/// memory before any other limit ends the run.
 const TASKS_MAX: usize = 200_000;
 /// How many stack samples are taken to locate slow code.
 const STACK_SAMPLES: usize = 15;
-/// The CPU time within which a new task would run, if the other tasks yielded at all.
+/// The CPU time that the guard allows for its probe task to run. If the probe does not run in that
+/// time, the other tasks are not yielding.
 const YIELD_CPU_TIME: Duration = Duration::from_millis(500);
 
 /// Starts the guard, which ends the run when it stops making progress or exceeds its time limit.

@@ -6,8 +6,8 @@ use tokio::time::Instant;
 
 use crate::lock::Lock;
 
-/// Live servers have timers that fire several times a second. If the clock skips this much time,
-/// nothing is alive.
+/// The length of a clock jump that indicates a deadlock. Live servers have timers that fire several
+/// times a second, so if the clock skips this much time, nothing is alive.
 const STANDSTILL: Duration = Duration::from_secs(5);
 
 /// The maximum number of intermediate stops of tokio's clock on its way to a distant timer, one per

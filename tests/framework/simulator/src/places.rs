@@ -5,7 +5,7 @@
 
 use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
 
-/// More frames than this add no information.
+/// The maximum number of stack frames that a report shows.
 const SHOWN_MAX: usize = 6;
 
 /// The provided crates that the labs build on. Their frames are attributed to the caller.
@@ -18,7 +18,7 @@ const FRAMEWORK: &str = "tests/framework/";
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct SourceLine {
     pub(crate) function: String,
-    /// Relative to the workspace.
+    /// The file's path, relative to the workspace.
     pub(crate) file: String,
     pub(crate) line: u32,
 }
@@ -201,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lines_of_labs_are_shown_and_nothing_else() {
+    fn only_frames_in_lab_code_are_shown() {
         let root = root().expect("a workspace");
         let stack = format!(
             "   0: std::panicking::begin\n             at /rustc/0123/library/std/src/panicking.rs:80:14\n   \
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn files_next_to_src_have_their_own_path() {
+    fn parent_folders_in_a_path_are_resolved() {
         assert_eq!(normalize_path("raft/src/../given/apply.rs"), "raft/given/apply.rs");
         assert_eq!(
             normalize_path("raft/src/../given/../server/disk/mod.rs"),
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_short_enough_to_be_read() {
+    fn function_names_omit_closures_and_type_arguments() {
         assert_eq!(
             short_function_name("take_command<kvraft::session::ExactlyOnce<kvraft::kv::Kv>>"),
             "take_command"

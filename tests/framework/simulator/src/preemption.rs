@@ -42,10 +42,10 @@ use crate::{
     },
 };
 
-/// Two threads that compete for this many rounds without waiting for each other share no mutex. A
-/// few rounds are usually enough.
+/// The maximum number of rounds of calls in `find_mutex`. If its two threads never wait for each
+/// other in that time, they are assumed to share no mutex. A few rounds are usually enough.
 const ROUNDS_MAX: usize = 1000;
-/// Calls in one round.
+/// The number of calls in one round of `find_mutex`.
 const CALLS: usize = 50;
 
 /// Preempts calls at one mutex of the code under test.
@@ -77,14 +77,15 @@ impl Sim {
         let _own_work = self.own_work();
         let Some(mutex) = find_mutex(&locks) else {
             self.skip(
-                "this test preempts a thread when it unlocks a std::sync::Mutex, and has found no such unlock",
+                "this test preempts a thread when it unlocks a std::sync::Mutex, but has found no such unlock",
             );
         };
         Preemption { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
     }
 }
 
-/// Calls `locks` on two threads until this one has to wait for the other.
+/// Calls `locks` on two threads until the current thread has to wait for the other, and returns the
+/// mutex that it waited for.
 fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
     let (is_over, calls, found) =
         (AtomicBool::new(false), AtomicU64::new(0), Rc::new(Cell::new(None)));
@@ -259,7 +260,8 @@ impl SecondThreadState {
         if self.unlocks_left.get() > 0 { self.mutex.try_lock() } else { None }
     }
 
-    /// Waits for the next turn. Returns whether that turn lasts only until this thread blocks.
+    /// Waits until the run's thread lets this thread continue. Returns whether it may continue only
+    /// until it blocks.
     fn halt(&self) -> bool {
         self.stops.send(Stop::Halted).ok();
         matches!(self.turns.recv(), Ok(Turn::ResumeUntilBlocked))

@@ -145,7 +145,7 @@ mod tests {
     /// On a busy machine, a run may get no CPU time for minutes. It may also sleep, as long as it
     /// makes progress.
     #[test]
-    fn on_a_busy_machine_nobody_is_blamed_for_waiting() {
+    fn a_run_that_waits_for_a_cpu_is_not_reported_as_stuck() {
         assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(0.1, 0.1, 1.0, 5)]), None);
         assert_eq!(
             judge(&[look(1.0, 100.0, 1.0, 5), look(2.0, 500.0, 9.0, 9), look(2.0, 500.2, 9.0, 9)]),

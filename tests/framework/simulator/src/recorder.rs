@@ -309,7 +309,7 @@ mod tests {
     /// A correct Raft is not blamed for events that its crashed server still emits. The test
     /// reports two leaders of one term, without incarnations.
     #[test]
-    fn events_without_an_incarnation_accuse_nobody() {
+    fn events_without_an_incarnation_cause_no_violation() {
         let checks = Checks::new(true);
         let recorder = Recorder { tape: None, checks: checks.clone(), start: Instant::now() };
         tracing::subscriber::with_default(recorder, || {

@@ -19,7 +19,7 @@ const SLEPT: &str = "it sleeps in std::thread::sleep: that blocks all other task
 /// The maximum number of names on one line.
 const NAMES_MAX: usize = 5;
 
-/// The maximum number of lines, since nobody would read more.
+/// The maximum number of lines in the report of where tasks wait.
 const LINES_MAX: usize = 16;
 
 /// A description of a run that makes no progress.

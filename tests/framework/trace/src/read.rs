@@ -60,7 +60,7 @@ impl fmt::Display for Refusal {
             ),
             Refusal::OtherVersion(version) => write!(
                 f,
-                "a trace of version {version}, and this is lab for version {VERSION}: record it again from its seed"
+                "a trace of version {version}, but this lab command reads version {VERSION}: record it again from its seed"
             ),
         }
     }

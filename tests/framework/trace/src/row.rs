@@ -69,7 +69,8 @@ pub(crate) enum Lane {
 /// How an event affects the folding of repeated events.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Effect {
-    /// Part of the servers' start if nothing else has happened yet, and a step otherwise.
+    /// The event is part of the servers' start if nothing else has happened yet, and counts as
+    /// progress otherwise.
     Start,
     /// The title of the test.
     Title,
@@ -110,7 +111,7 @@ impl From<&'static str> for Text {
     }
 }
 
-/// The wording of several events of one row that are folded away.
+/// A function that summarizes folded events that belong to the same row of the table.
 pub(crate) struct Tally(pub(crate) fn(&[&Event]) -> Vec<String>);
 
 /// A type that a field in the table can have.

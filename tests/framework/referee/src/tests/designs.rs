@@ -1,4 +1,5 @@
-//! Habits of other designs that must not be reported, and evidence that fits two rules.
+//! Tests that the referee accepts correct Raft designs that differ from the reference solution, and
+//! that it names both rules when the evidence fits two.
 
 use super::*;
 
@@ -7,7 +8,7 @@ fn said<'a>(method: &'a str, text: &'a str) -> Said<'a> {
 }
 
 #[test]
-fn a_vote_may_travel_as_a_request_of_its_own() {
+fn a_vote_may_be_sent_as_a_separate_request() {
     for (method, text) in [
         ("request_vote_reply", "term=1"),
         ("step", "term=1 granted=true"),
@@ -94,7 +95,7 @@ fn installing_the_snapshot_of_an_old_leader_breaks_figure_13() {
 }
 
 #[test]
-fn a_log_that_an_ignored_request_would_explain_names_both_rules() {
+fn a_finding_names_both_rules_if_a_stale_request_may_explain_the_log() {
     let mut run = snapshot_of_an_old_leader();
     run.send(1, 2, &append(2, (9, 1), &[2], 0), true);
     let finding = &run.found[0];
@@ -156,7 +157,7 @@ fn one_reply_with_the_previous_term_is_not_suspicious() {
 
 /// Some designs send the number of committed entries, including a dummy entry at index 0.
 #[test]
-fn a_commit_index_that_counts_differently_is_not_compared() {
+fn a_commit_index_with_different_numbering_is_not_compared() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 2, &append(1, (0, 0), &[1], 1), true);

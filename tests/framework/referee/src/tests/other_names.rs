@@ -202,7 +202,7 @@ fn a_field_under_another_name_is_reported() {
 }
 
 #[test]
-fn serde_gives_a_field_the_name_of_the_paper() {
+fn a_field_renamed_with_serde_is_recognized() {
     let mut watched = started();
     watched.elect(0, 1, (0, 0));
     let request = Renamed { term: 1, anchor: 0, anchor_term: 0 };
@@ -231,7 +231,8 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     }
 }
 
-/// Checks that a greeting does not disable any check.
+/// Checks that a greeting (an extra request that a server sends at startup) does not disable any
+/// check.
 ///
 /// A server that has just started sends one, and then a leader commits without a majority.
 #[test]
@@ -249,7 +250,7 @@ fn a_greeting_is_not_mistaken_for_a_snapshot() {
 /// Servers greet each other first, as real servers do, and the first follower later becomes the
 /// leader.
 #[test]
-fn an_unknown_request_does_not_fix_the_end_of_the_log() {
+fn a_leaders_log_may_grow_after_an_unknown_request() {
     let mut watched = started();
     watched.exchange(0, 1, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
     watched.elect(0, 1, (0, 0));

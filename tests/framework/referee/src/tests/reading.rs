@@ -80,7 +80,7 @@ fn a_pre_vote_is_not_read_as_a_vote() {
 }
 
 #[test]
-fn the_term_of_a_reply_is_not_that_of_its_hint() {
+fn the_term_in_a_conflict_hint_is_not_read_as_the_term_of_the_reply() {
     let read = reply(&Answer { conflict: Some(Hint { term: 1 }), term: 7 }, &mut Names::default());
     assert_eq!((read.term, read.is_free_of_conflict), (Some(7), false));
     assert!(reply(&Answer { conflict: None, term: 7 }, &mut Names::default()).is_free_of_conflict);

@@ -126,7 +126,7 @@ const COMMITS: &[Run] = &[
         run.send(1, 2, &append(2, (2, 1), &[2], 2), true);
         run.send(1, 2, &append(2, (3, 2), &[], 3), true);
     }),
-    // A snapshot is all that the second server of a majority accepts.
+    // The follower that completes the majority accepts only a snapshot, and no entries.
     (None, |run| {
         run.elect(0, 1, (0, 0));
         run.ask(0, 2, &append(1, (0, 0), &[1], 0));

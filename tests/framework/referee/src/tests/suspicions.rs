@@ -70,7 +70,7 @@ const RUNS: &[Failed] = &[
             run.vote(2, 1, term, false);
         }
     }),
-    // It may have crashed as a candidate.
+    // The voter may have crashed as a candidate.
     (None, 500, |run| {
         for term in [3, 4] {
             run.crash(2);
@@ -78,7 +78,7 @@ const RUNS: &[Failed] = &[
             run.vote(0, 2, term, false);
         }
     }),
-    // It has voted for a rival, but the reply was never sent.
+    // The voter has voted for a rival, but the reply was never sent.
     (None, 500, |run| {
         for term in [3, 4] {
             for to in [0, 2] {
@@ -116,7 +116,7 @@ const RUNS: &[Failed] = &[
             run.calls += 100;
         }
     }),
-    // The refusal may have been a late one, of a request from before the leader went back.
+    // The refusal may be a late reply to a request that was sent before the leader backed up.
     (None, 500, |run| {
         run.elect(0, 1, (0, 0));
         run.send(0, 2, &append(1, (5, 1), &[], 0), false);

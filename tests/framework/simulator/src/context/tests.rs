@@ -60,7 +60,7 @@ async fn a_failure_names_the_steps_that_are_under_way() {
 
 /// A hanging run is still ended after the framework has finished lengthy work of its own.
 #[tokio::test(start_paused = true)]
-async fn only_ongoing_framework_work_excuses_a_run() {
+async fn hang_detection_is_suspended_only_during_framework_work() {
     let sim = Sim::unwatched(1);
     let (first, second) = (sim.own_work(), sim.own_work());
     drop(first);

@@ -218,7 +218,7 @@ impl Scheduler {
         }
     }
 
-    /// From now on, only runs that have already had a fault get more.
+    /// From now on, a search injects faults only into runs that have already had a fault.
     pub(crate) fn nothing_new(&self) {
         if let Mode::Searched(search) = &self.mode {
             search.nothing_new();
@@ -234,7 +234,7 @@ impl Scheduler {
                 let noted = Schedule::new(std::mem::take(&mut *decisions.lock()));
                 if let Err(error) = fs::write(file, noted.to_string()) {
                     eprintln!(
-                        "note: the decisions of this run cannot be kept in {}: {error}",
+                        "note: the decisions of this run cannot be saved to {}: {error}",
                         file.display()
                     );
                 }

@@ -87,8 +87,8 @@ mod tests {
     fn a_message_is_not_a_repeat_after_a_state_change() {
         assert_eq!(repeated(&["1 a", "1 a", "1 a", "-", "1 a", "1 a"]), [1, 2, 5]);
         assert_eq!(repeated(&["1 a", "1 b", "1 a"]), [0; 0]);
-        // The other receiver has heard something new in the meantime, which may affect this one
-        // too.
+        // The other receiver has heard something new in the meantime, which may affect this
+        // receiver too.
         assert_eq!(repeated(&["1 a", "2 a", "1 a", "2 a", "1 a", "2 b", "1 a"]), [3, 4]);
     }
 }

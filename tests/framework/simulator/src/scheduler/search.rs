@@ -62,21 +62,21 @@ const SHORT_DELAY: u64 = 300;
 /// An outage long enough for the other servers to elect a leader and make progress.
 const LONG_OUTAGE: u64 = 1000;
 
-/// The faults of a request.
+/// The faults that a search tries on a request.
 pub(super) const REQUEST_FAULTS: Faults =
     &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY), (Verb::Again, LONG_DELAY)];
-/// The faults of a client's request. A duplicate may also arrive while the client is waiting for
-/// the reply to its next request.
+/// The faults that a search tries on a client's request. A duplicate may also arrive while the
+/// client is waiting for the reply to its next request.
 pub(super) const CLIENT_REQUEST_FAULTS: Faults = &[
     (Verb::Lost, 0),
     (Verb::Waits, LONG_DELAY),
     (Verb::Again, SHORT_DELAY),
     (Verb::Again, LONG_DELAY),
 ];
-/// The faults of a reply.
+/// The faults that a search tries on a reply.
 pub(super) const REPLY_FAULTS: Faults = &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY)];
-/// The faults of a server. After the short crash, it still receives the others' messages from the
-/// same term. During the long crash, they move on without it.
+/// The faults that a search tries on a server. After the short crash, the server still receives the
+/// others' messages from the same term. During the long crash, they move on without it.
 pub(super) const SERVER_FAULTS: Faults = &[
     (Verb::Crash, 20),
     (Verb::Crash, LONG_OUTAGE),

@@ -9,7 +9,7 @@ use crate::context::Sim;
 const MS: Duration = Duration::from_millis(1);
 
 #[tokio::test(start_paused = true)]
-async fn a_schedule_hits_servers_after_saves() {
+async fn a_schedule_injects_server_faults_after_saves() {
     let sim = Sim::playing(
         "1 after save 3: crash for 20 ms\n2 after save 1: cut for 1 s\n0 after save 1: new disk after 2 ms\n",
     );
@@ -20,7 +20,7 @@ async fn a_schedule_hits_servers_after_saves() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_schedule_hits_servers_at_given_times() {
+async fn a_schedule_injects_server_faults_at_given_times() {
     let lines = [
         "crash for 5 ms",
         "new disk after 5 ms",

@@ -9,11 +9,12 @@ use std::{
 
 use super::cpu;
 
-/// A sleeping thread uses the CPU for less than one part in this many of the time.
+/// Threads count as idle if their CPU time is less than the elapsed time divided by this number.
 const IDLE_SHARE: u32 = 100;
 /// The amount of CPU work that is timed to see whether a CPU is available.
 const SAMPLE: Duration = Duration::from_millis(5);
-/// No CPU is available if that work takes this many times as long in wall time.
+/// No CPU counts as available if the wall time of the [`SAMPLE`] work is this many times its CPU
+/// time.
 const CONTENDED_SLOWDOWN: u32 = 10;
 
 /// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time

@@ -133,7 +133,7 @@ mod tests {
         assert_eq!(drawn.len(), 65);
     }
 
-    /// This is how rand 0.8 gets its seed.
+    /// The raw `getrandom` system call must be seeded too, because rand 0.8 gets its seed that way.
     #[test]
     #[cfg(all(target_env = "gnu", any(target_arch = "x86_64", target_arch = "aarch64")))]
     fn the_raw_system_call_follows_the_seed() {

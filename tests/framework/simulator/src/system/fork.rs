@@ -7,7 +7,8 @@
 
 use std::{io, ptr, time::Duration};
 
-/// More CPU seconds than any run of a bounded scenario needs.
+/// The limit on a forked run's CPU time, in seconds. The scenarios of a search are short, and
+/// none of them needs this much.
 const CPU_SECONDS_MAX: libc::time_t = 1;
 /// The limit on wall time, which catches a blocked run that uses no CPU time. It is long because
 /// the machine may be busy.

@@ -90,8 +90,8 @@ impl Page {
         let mut order: Vec<&Event> = trace.events.iter().collect();
         order.sort_by_key(|event| event.micros());
         let lanes = Lanes::new(trace);
-        // The two halves take about equally long and the user waits for both, so run them in
-        // parallel.
+        // Encoding and analysing the events take about equally long and the user waits for both, so
+        // run them in parallel.
         let page = thread::scope(|scope| {
             let judged = scope.spawn(|| {
                 (with_analysis(trace, &order), spans::spans(order.iter().copied(), &lanes))

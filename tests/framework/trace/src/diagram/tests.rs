@@ -69,7 +69,7 @@ fn events_become_columns() {
 
 /// Events written out of order are shown in order.
 #[test]
-fn time_never_goes_back() {
+fn events_are_sorted_by_time() {
     let page = page(&[server(25, "0", "CRASH", "crash"), server(5, "1", "CRASH", "start")]);
     assert_eq!(page["events"]["t"], json!([5, 20]));
     assert_eq!(page["events"]["line"], json!([3, -1]));

@@ -8,8 +8,8 @@ use std::{
 
 use crate::{Event, Name, What, row::Effect};
 
-/// The fields in which repeated events may differ: the time, counters that grow with each round,
-/// and the state, whose changes have their own events. The reason is compared
+/// The fields in which repeated events may differ: the time, counters that grow with each
+/// repetition, and the state, whose changes have their own events. The reason is compared
 /// [without its numbers](in_general).
 const LEFT_OUT: [&str; 13] = [
     "t",

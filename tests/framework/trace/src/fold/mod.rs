@@ -66,7 +66,7 @@ pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -
 #[derive(Default)]
 struct Folding {
     rows: Vec<Row>,
-    /// Kinds that have been shown since the last step.
+    /// The kinds of event that have been shown since the run last made progress.
     seen: HashSet<u64>,
     /// Repetitions since the last row.
     repeated: Vec<usize>,

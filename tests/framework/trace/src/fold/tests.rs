@@ -62,7 +62,7 @@ fn failed_elections_are_counted() {
     assert_eq!(rows.last(), Some(&Row::Event(21)), "the reason is new: {rows:?}");
 }
 
-/// Rounds of heartbeats, whose hops come in any order.
+/// Repeated heartbeats are folded, whatever the order of their events.
 #[test]
 fn heartbeats_are_counted() {
     let round = |n: u64| {
@@ -90,7 +90,7 @@ fn heartbeats_are_counted() {
 /// After the run makes progress, every event is new again, even if the event that shows the
 /// progress is filtered out.
 #[test]
-fn a_step_begins_again() {
+fn folding_starts_again_after_progress() {
     let step = json!({"t": 5_000_000, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 3});
     let rounds = |from: u64| (from..from + 4).flat_map(|n| election(n * 300_000, 1, n, 1));
     let list: Vec<Value> = rounds(0).chain([step]).chain(rounds(20)).collect();
@@ -124,7 +124,7 @@ fn entries_that_nobody_commits_are_counted() {
 
 /// A key event is shown, however often it has occurred before.
 #[test]
-fn the_key_is_shown() {
+fn a_key_event_is_never_folded() {
     let list: Vec<Value> =
         (0..10).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
     let all = events(&list);
@@ -135,7 +135,7 @@ fn the_key_is_shown() {
 
 /// Two repetitions are too few to fold.
 #[test]
-fn a_few_are_shown() {
+fn two_repetitions_are_not_folded() {
     let list: Vec<Value> =
         (0..3).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
     assert_eq!(folded(&list), (0..6).map(Row::Event).collect::<Vec<_>>());
@@ -143,7 +143,7 @@ fn a_few_are_shown() {
 
 /// The start of all servers becomes one line, but later starts and crashes do not.
 #[test]
-fn the_start_is_one_line() {
+fn the_start_of_all_servers_is_folded_into_one_line() {
     let server = |t: u64, topic: &str, event: &str, server: &str| json!({"t": t, "topic": topic, "event": event, "server": server});
     let list = [
         server(0, "NET", "disconnect", "0"),

@@ -84,7 +84,8 @@ impl Evidence<'_> {
             return read.answered_by().zip(read.answered_at());
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
-        findings.add(snapshot.at, format!("{server} has saved a {name} that has it twice"));
+        findings
+            .add(snapshot.at, format!("{server} has saved a {name} that contains the write twice"));
         Some((snapshot.server, snapshot.at))
     }
 
@@ -103,7 +104,7 @@ impl Evidence<'_> {
                 && restore.snapshot.at > entry.at
                 && contains(&restore.snapshot.bytes, marker.as_bytes())
         })?;
-        findings.add(restore.at, format!("{}, which has it", restore.describe()));
+        findings.add(restore.at, format!("{}, which contains the write", restore.describe()));
         let (name, index) = (server_name(server), entry.index);
         Some(match restore.snapshot.index {
             Some(last) if last < index => format!(
@@ -111,7 +112,7 @@ impl Evidence<'_> {
                  entry again. A snapshot's index must be that of the last entry in its state."
             ),
             _ => format!(
-                "the write is in the log only once, and {name} has it twice after restoring a snapshot that has \
+                "the write is in the log only once, but {name} has it twice after restoring a snapshot that has \
                  it. Entries that a snapshot covers must not be applied again."
             ),
         })
@@ -140,8 +141,8 @@ impl Evidence<'_> {
                     (first.index..last.index).contains(&index)
                 })
         };
-        // The witness may have got its state from any server of the group that applied both
-        // entries.
+        // The server that has the write twice may have got its state from any server of the group
+        // that applied both entries.
         let mut restores = self.restores(server);
         if group_of(server) != group_of(first.server) {
             restores = self.restores(last.server);
@@ -214,7 +215,8 @@ impl Evidence<'_> {
                  Duplicates must be detected when an entry is applied."
             ));
         };
-        let moved = format!("shard {shard} goes from {} to {} with it", transfer.from, transfer.to);
+        let moved =
+            format!("shard {shard} goes from {} to {} with the write", transfer.from, transfer.to);
         let Some(id) = self.id_of(write) else {
             findings.add(transfer.at, moved);
             return Some(format!(

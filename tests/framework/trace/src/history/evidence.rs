@@ -18,7 +18,9 @@ use crate::{Message, Messages, Trace, What, cut, gid_of};
 /// How much larger than a client's request its log entry may be.
 const ENTRY_OVERHEAD_MAX: usize = 64;
 
-/// A leader sends an entry within this many microseconds, even if it is cut off.
+/// The maximum time, in microseconds, from a request's arrival at a leader until the leader sends
+/// its log entry. Later entries are not attributed to the request. Even a leader that is cut off is
+/// assumed to try to send the entry within this time.
 const SENT_WITHIN: u64 = 10_000_000;
 
 /// How many characters of a message a report shows.
@@ -91,8 +93,8 @@ impl<'a> Evidence<'a> {
         Moment { event, micros: self.trace.events[event].micros() }
     }
 
-    /// Returns whether writes can be recognized in the logs. Only then does it mean something that
-    /// a call has no entry.
+    /// Returns whether writes can be recognized in the logs. If they cannot, a call without an
+    /// entry proves nothing.
     pub(super) fn sees_entries(&self) -> bool {
         let writes = self.calls.iter().filter(|call| call.is_write());
         writes.take(20).any(|write| !self.entries_of(write).is_empty())

@@ -22,7 +22,8 @@ const CALLS_MAX: usize = 10;
 struct Hang<'e> {
     evidence: &'e Evidence<'e>,
     call: &'e Call<'e>,
-    /// The middle of the call's wait. What happens after it counts as the steady state.
+    /// The moment halfway through the call's wait. Events after this moment are taken to show what
+    /// keeps happening while the call is stuck.
     recently: Moment,
     findings: Findings,
 }
@@ -741,7 +742,7 @@ impl<'e> Hang<'e> {
         let kept = snapshots.iter().rposition(|snapshot| data.is_in(&snapshot.bytes));
         if let Some(lacking) = kept.and_then(|kept| snapshots.get(kept + 1)) {
             let text = format!(
-                "{} has saved a {}, its first without shard {shard}",
+                "{} has saved a {}, its first snapshot without shard {shard}",
                 lacking.server,
                 snapshot_name(lacking)
             );
@@ -806,7 +807,7 @@ impl<'e> Hang<'e> {
     fn follow_polling(&mut self, gid: u64, num: u64, needed: u64) -> End {
         let (evidence, next) = (self.evidence, num + 1);
         self.state(format!(
-            "group {gid} has never taken configuration {next}, and the call needs {needed}"
+            "group {gid} has never taken configuration {next}, but the call needs configuration {needed}"
         ));
         let has_transfers = self.describe_last_transfer(gid, num);
         let mut queries =

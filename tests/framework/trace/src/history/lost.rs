@@ -14,7 +14,7 @@ use crate::gid_of;
 /// A text of this length is unlikely to appear in a payload by chance.
 pub(super) const DISTINCTIVE_LENGTH: usize = 5;
 
-/// A committed write that a read lacks.
+/// A committed write that is missing from the value that a read returned.
 struct LostWrite<'e> {
     evidence: &'e Evidence<'e>,
     write: &'e Call<'e>,
@@ -48,7 +48,7 @@ impl<'e> Evidence<'e> {
             .or_else(|| self.unconfirmed_read(read, &mut findings))
             .or_else(|| self.trail(write, read)?.follow(&mut findings))
             .or_else(|| self.empty_repeated_read(read, &mut findings));
-        self.describe_read(read, "without it", &mut findings);
+        self.describe_read(read, "without the write", &mut findings);
         let summary = format!(
             "{} was acknowledged, but a later {} lacks it",
             write.operation(),
@@ -361,12 +361,14 @@ impl<'e> LostWrite<'e> {
             };
             let (from, to) = (transfer.from, transfer.to);
             if !self.has_write(&transfer.bytes) {
-                findings
-                    .add(transfer.at, format!("shard {shard} goes from {from} to {to} without it"));
+                findings.add(
+                    transfer.at,
+                    format!("shard {shard} goes from {from} to {to} without the write"),
+                );
                 break self.lost_while_owned(entry, (from, transfer.at), findings);
             }
             hops.lines.clear();
-            hops.add(transfer.at, format!("shard {shard} goes from {from} to {to} with it"));
+            hops.add(transfer.at, format!("shard {shard} goes from {from} to {to} with the write"));
             let mut installs = self.installs(to).filter(|install| install.at >= transfer.at);
             match installs.find(|install| self.has_write(&install.bytes)) {
                 Some(install) => entry = install,
@@ -555,7 +557,7 @@ impl<'e> LostWrite<'e> {
         };
         if let Some(Transfer { at, from, to, bytes }) = self.transfers().rfind(is_incoming) {
             let copy = if self.has_write(bytes) { "with" } else { "without" };
-            findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} it"));
+            findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
             return None;
         }
         if let Some((num, logged, _)) = self.configuration(reader, |entry| entry.at < at) {
@@ -641,7 +643,7 @@ impl<'e> LostWrite<'e> {
         }
         findings.add(
             stale.at,
-            evidence.describe_entry(stale, &format!("a copy of shard {shard} without it")),
+            evidence.describe_entry(stale, &format!("a copy of shard {shard} without the write")),
         );
         let logged = evidence.logged_configurations(entry.server);
         let foreign = logged.iter().filter(|(num, other)| {
@@ -684,7 +686,10 @@ impl<'e> LostWrite<'e> {
         if is_seen {
             return None;
         }
-        findings.add(self.reader.1, "no snapshot, transfer or read has ever had it".to_owned());
+        findings.add(
+            self.reader.1,
+            "no snapshot, transfer or read has ever contained the write".to_owned(),
+        );
         let entries = evidence.entries_of(write);
         let first = entries.iter().find(|entry| entry.committed.is_some())?;
         let rejection = write.attempts.iter().find(|attempt| {
@@ -737,7 +742,7 @@ impl<'e> LostWrite<'e> {
             return self.not_restored(entry, observer, findings);
         };
         let (server, name) = (server_name(snapshot.server), snapshot_name(snapshot));
-        findings.add(snapshot.at, format!("{server} has saved a {name} without it"));
+        findings.add(snapshot.at, format!("{server} has saved a {name} without the write"));
         if let Some(cause) = self.not_restored(entry, (snapshot.server, snapshot.at), findings) {
             return Some(cause);
         }
@@ -756,7 +761,7 @@ impl<'e> LostWrite<'e> {
         findings.add(
             restore.at,
             format!(
-                "{}, which {} it",
+                "{}, which {} the write",
                 restore.describe(),
                 if is_lacking { "lacks" } else { "has" }
             ),
@@ -803,7 +808,8 @@ impl<'e> LostWrite<'e> {
                 && self.has_write(&other.bytes)
         })?;
         let (name, peer) = (server_name(lacking.server), server_name(other.server));
-        findings.add(other.at, format!("{peer} has saved a {} with it", snapshot_name(other)));
+        findings
+            .add(other.at, format!("{peer} has saved a {} with the write", snapshot_name(other)));
         let restores = self.evidence.restores(lacking.server);
         let restore = restores.iter().rfind(|restore| restore.at < lacking.at);
         findings.lines.extend(restore.map(|restore| Line::at(restore.at, restore.describe())));
@@ -836,7 +842,7 @@ impl<'e> LostWrite<'e> {
             {
                 return None;
             }
-            findings.add(restore.at, format!("{}, which has it", restore.describe()));
+            findings.add(restore.at, format!("{}, which contains the write", restore.describe()));
             return Some(if restore.is_restart {
                 format!(
                     "{name} restarted from a snapshot that has the write, and lacks the write afterwards. The \

@@ -158,7 +158,7 @@ impl Evidence<'_> {
             if let Some(key) = keys.first().filter(|_| !groups.contains(&gid)) {
                 let (name, count) = (snapshot_name(snapshot), keys.len());
                 let text = format!(
-                    "{server} has saved its last {name}, with {count} such values, one of key '{key}'"
+                    "{server} has saved its last {name}, with {count} values of other groups' shards, including a value of key '{key}'"
                 );
                 findings.add(snapshot.at, text);
                 groups.push(gid);

@@ -60,7 +60,7 @@ impl ElectionSafety {
         }
         let (server, candidate, first) = (state.server, state.peer(candidate), state.peer(first));
         violation!(
-            "server {server} votes for {candidate} in term {term}, and has voted for {first}: one vote per term, and it \
+            "server {server} votes for {candidate} in term {term}, but has already voted for {first}: one vote per term, and it \
              must survive a crash"
         )
     }

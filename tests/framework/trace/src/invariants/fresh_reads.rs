@@ -10,7 +10,7 @@ use super::{Violation, tables::Table, violation};
 use crate::{VALUE_CHARACTERS, What};
 
 const RULE: &str = "Linearizability (Lab 3, §8)";
-/// Characters of a value that a message shows.
+/// The number of characters of a value that a failure message shows.
 const SHOWN: usize = 20;
 
 #[derive(Default)]

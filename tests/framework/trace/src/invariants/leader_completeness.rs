@@ -26,7 +26,7 @@ pub(super) fn leader(
     };
     let (index, theirs) = state.tail().find(other)?;
     violation!(
-        "server {server} leads term {term} with an entry {index} of term {theirs}, and another one is committed"
+        "server {server} leads term {term} with entry {index} of term {theirs}, but a different entry is committed at that index"
     )
 }
 

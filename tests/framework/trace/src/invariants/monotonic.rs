@@ -51,7 +51,9 @@ impl Monotonic {
         if commit >= before {
             return None;
         }
-        violation!("server {server} had committed up to {before}, and now up to {commit}")
+        violation!(
+            "server {server} had committed up to index {before}, but its commit index is now {commit}"
+        )
     }
 
     /// Records a crash, in which a server forgets only its commit index. `durable` is its term on

@@ -17,7 +17,7 @@ pub(super) fn commit(state: &State<'_>) -> Option<Violation> {
         return None;
     }
     violation!(
-        "server {server}, leader of term {term}, commits entry {index} of term {entry_term}: it may still be overwritten until one of \
+        "server {server}, leader of term {term}, commits entry {index} of term {entry_term}: it may still be overwritten until an entry of \
          term {term} is committed"
     )
 }

@@ -165,7 +165,7 @@ impl Persisted {
         if seen.saves > 0 || term == 0 {
             return None;
         }
-        violation!("server {server} crashes in term {term}, and has never saved anything")
+        violation!("server {server} crashes in term {term}, but has never saved anything")
     }
 
     /// Checks that a server starts with the state that its last incarnation saved.

@@ -30,7 +30,7 @@ impl Snapshots {
         self.newest.insert(state.who.server, before);
         if index > commit {
             return violation!(
-                "server {server} has a snapshot up to index {index}, and has committed up to {commit}"
+                "server {server} has a snapshot up to index {index}, but has committed only up to {commit}"
             );
         }
         if index < before {

@@ -57,7 +57,7 @@ impl StateMachineSafety {
         }
         let (server, other, by) = (state.server, first.term, state.peer(first.by.place));
         violation!(
-            "server {server} has committed entry {index} of term {term}, and server {by} has committed one of term {other} there"
+            "server {server} has committed entry {index} of term {term}, but server {by} has committed an entry of term {other} at that index"
         )
     }
 

@@ -204,7 +204,7 @@ fn without_evidence_the_facts_are_given_and_no_cause() {
 }
 
 #[test]
-fn the_doubled_write_is_found_among_equal_ones() {
+fn a_duplicated_write_is_found_among_writes_of_the_same_text() {
     let mut script = single();
     script.write("0", "Append", "s").write("0", "Append", "t");
     script.call("Append", "s").attempt("0", None).attempt("0", Some("Ok")).returns("");
@@ -244,7 +244,7 @@ fn a_session_table_is_looked_for_in_the_transfer() {
 }
 
 #[test]
-fn a_wrong_snapshot_is_told_from_one_that_is_not_restored() {
+fn a_wrong_snapshot_is_distinguished_from_one_that_is_not_restored() {
     for (index, saved, read, cause) in [
         (2, "firstsecond", "", "must restore its whole state"),
         (2, "first", "first", "lacks the effect of entry 2"),
@@ -258,7 +258,7 @@ fn a_wrong_snapshot_is_told_from_one_that_is_not_restored() {
 }
 
 #[test]
-fn a_success_for_a_replaced_entry_is_named() {
+fn a_success_reply_for_a_replaced_entry_is_diagnosed() {
     let mut script = single();
     let (call, command) = (script.call("Append", "second").request("0"), script.command());
     script.entry("0", &command, false);
@@ -268,7 +268,7 @@ fn a_success_for_a_replaced_entry_is_named() {
 }
 
 #[test]
-fn a_read_without_the_log_is_named() {
+fn a_read_that_bypasses_the_log_is_diagnosed() {
     let mut script = single();
     let call = script.write("0", "Append", "second").call("Get", "").request("1");
     names(
@@ -285,7 +285,7 @@ fn a_write_after_the_shard_has_left_is_named() {
 }
 
 #[test]
-fn a_shard_that_is_served_early_is_told_from_one_that_is_installed_twice() {
+fn serving_a_shard_early_is_distinguished_from_installing_it_twice() {
     names(&sharded().configure(2, 101, &[A, B]).read(B, ""), "no message had brought it");
     for (is_installed, cause) in [(false, "until it has installed"), (true, "installed only once")]
     {
@@ -299,7 +299,7 @@ fn a_shard_that_is_served_early_is_told_from_one_that_is_installed_twice() {
 }
 
 #[test]
-fn a_rejection_that_counts_as_done_is_named() {
+fn a_rejected_request_in_the_session_table_is_diagnosed() {
     let mut script = sharded();
     script
         .call("Append", "second")
@@ -344,7 +344,7 @@ fn a_shard_that_is_deleted_before_it_has_arrived_is_named() {
 }
 
 #[test]
-fn a_log_of_rejected_requests_is_named() {
+fn a_log_that_grows_by_rejected_requests_is_diagnosed() {
     let mut script = sharded();
     script.snapshot(A, 2, &state("first", true)).call("Get", "");
     for _ in 0..8 {
