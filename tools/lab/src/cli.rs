@@ -65,7 +65,7 @@ pub(super) enum Format {
     Text,
     /// One JSON object per line, for programs
     Jsonl,
-    /// Figure 2 of the paper: see [`Test::figure2`]
+    /// The rules of the paper's Figure 2 and their results: see [`Test::figure2`]
     #[value(skip)]
     Figure2,
 }

@@ -84,7 +84,7 @@ mod tests {
         }
     }
 
-    /// Failed, runs, bound.
+    /// Each row holds the number of failed runs, the number of runs, and the expected bound.
     const KNOWN: [(u64, u64, f64); 9] = [
         (1, 2, 0.974_679_434_481),
         (1, 10, 0.394_163_302_437),
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn more_runs_prove_more_and_more_failures_less() {
+    fn the_bound_falls_with_more_runs_and_rises_with_more_failures() {
         for runs in [10, 100, 5000] {
             assert!(rate_below(0, 2 * runs) < rate_below(0, runs));
             assert!(rate_below(1, runs) > rate_below(0, runs));

@@ -72,7 +72,7 @@ fn keep(
 fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     let hung = |record: &RunRecord| record.failure.as_ref().is_some_and(is_hang);
     if hung(first) || hung(second) {
-        // How far a run gets before the guard ends it depends on the machine.
+        // How far a run gets before it is stopped as hung depends on the machine.
         return (hung(first) != hung(second)).then(|| {
             "one of them was stopped for taking too long, but the other was not".to_owned()
         });

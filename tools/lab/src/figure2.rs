@@ -198,7 +198,7 @@ mod tests {
 
     /// The table shows at a glance which rules were obeyed, violated or never exercised.
     #[test]
-    fn each_sentence_has_its_state() {
+    fn the_table_shows_the_state_of_each_rule() {
         let expected = "    kept  sentence\n      12  one vote (Figure 2, RequestVote 2)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has <one>\n          \
                         make test-2B\nuntested  a snapshot (Figure 2, Leaders)\n1 of 3 sentences kept, 1 broken, 1 untested\n";
         assert_eq!(table(&rows()), expected);

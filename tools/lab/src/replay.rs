@@ -111,7 +111,7 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         format!("the trace is incomplete, because its last events could not be written: {why}")
     }));
     if let Some(difference) = difference(failure, again.as_ref()) {
-        // Whether the guard fires depends on the machine. Nothing else may differ.
+        // Whether a run is stopped as hung depends on the machine. Nothing else may differ.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
         outcome.notes.push(format!(
             "NOT DETERMINISTIC: when it was repeated with the same seed, {difference}"
@@ -128,7 +128,7 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
     outcome.trace = file.exists().then_some(file);
 }
 
-/// Returns whether the guard ended the run.
+/// Returns whether the run was stopped for taking too long.
 pub(super) fn is_hang(failure: &Failure) -> bool {
     failure.kind.is_by_the_guard()
 }
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[test]
-    fn a_repetition_must_fail_alike() {
+    fn a_repeated_run_must_fail_in_the_same_way() {
         let first = failure(FailureKind::Check, "no leader");
         assert_eq!(difference(&first, Some(&first.clone())), None);
         assert_eq!(difference(&first, None).as_deref(), Some("it passed"));
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn hangs_are_alike_wherever_the_guard_caught_them() {
+    fn two_hangs_match_even_if_stopped_at_different_times() {
         let first = failure(FailureKind::Hang, "after 2.0 s");
         assert_eq!(difference(&first, Some(&failure(FailureKind::Hang, "after 2.1 s"))), None);
     }

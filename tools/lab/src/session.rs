@@ -47,7 +47,7 @@ impl Drop for Scratch {
 pub(crate) struct Session {
     pub(crate) plan: Plan,
     pub(crate) traces: Traces,
-    /// For traces that are only compared.
+    /// The folder for traces that are only compared, and not kept.
     pub(crate) scratch: Option<Scratch>,
     pub(crate) hangs: Hangs,
 }

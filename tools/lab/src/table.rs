@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn it_lists_what_ran() {
+    fn the_table_lists_only_the_tests_that_ran() {
         let tests = [
             ("4A", "TestA"),
             ("2A", "TestA"),

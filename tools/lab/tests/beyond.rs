@@ -11,7 +11,7 @@ const EXTRA: &str = "TestNewerTermInAppendReply2A";
 /// still find the usual summary line. The test runs a part, a single test, and a part with many
 /// runs.
 #[test]
-fn a_green_part_is_followed_by_the_extra_tests() {
+fn a_part_that_passes_is_followed_by_the_extra_tests() {
     let printed = expect(0, &["test", "2A", "--seed", "1"]);
     contains(&printed, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
@@ -35,7 +35,7 @@ fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
     listed_by(&renamed, part)
 }
 
-/// The same, where `sed` with these arguments edits the suite's list of tests.
+/// Like `without`, but edits the suite's list of tests by running `sed` with these arguments.
 fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let suite = folder.path().join("raft-suite");
@@ -74,7 +74,7 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
 /// Checks that an extra test that was skipped or not run is never reported as passed. A skipped
 /// fixture is listed as an extra test, with and without a second extra test that fails.
 #[test]
-fn extra_tests_that_were_not_played_are_named() {
+fn extra_tests_that_did_not_run_are_named() {
     let extra =
         r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
     let skipped =

@@ -8,7 +8,7 @@ use trace::{TOPICS, Trace, What};
 
 /// Decodes every event of one run of each part. Together, the runs must cover all topics.
 #[test]
-fn every_event_of_a_run_of_every_part_is_known() {
+fn every_event_of_every_part_can_be_decoded() {
     let (mut parts, mut topics) = (BTreeSet::new(), BTreeSet::new());
     for case in cases().iter().filter(|case| case.kind == Kind::Official) {
         // Lab 1 and the codec have no network, and so no events.

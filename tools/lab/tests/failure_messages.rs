@@ -1,4 +1,4 @@
-//! What a failing test says: who has done what, in words that need no source to be understood.
+//! Checks that failure messages say what each server did, without the reader needing the source.
 
 use test_support::{contains, expect};
 
@@ -9,7 +9,7 @@ fn report(test: &str) -> String {
 /// Checks that reports print a server's ID reduced modulo the number of servers. The fixture
 /// selects three servers by their offset from the leader.
 #[test]
-fn servers_are_called_by_their_numbers() {
+fn reports_print_server_ids_modulo_the_group_size() {
     let report = report("TestFixtureLeader2B");
     contains(
         &report,
@@ -27,7 +27,7 @@ fn servers_are_called_by_their_numbers() {
 /// Checks that an uncommitted command is reported with the server that accepted it, its index, and
 /// the servers that delivered it. The fixture's leader cannot reach its followers.
 #[test]
-fn a_command_that_does_not_get_through_is_reported_with_its_whereabouts() {
+fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
     contains(
         &report("TestFixtureAgreement2B"),
         &[
@@ -52,7 +52,7 @@ fn a_wrong_index_is_reported_with_what_is_at_which_index() {
 /// Checks that a report begins with the problem, not with a source location in the framework. The
 /// fixture sends an append again as a new request.
 #[test]
-fn a_broken_invariant_has_no_place() {
+fn a_broken_invariant_is_reported_without_a_source_location() {
     let report = report("TestFixtureTwice3A");
     contains(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
     assert!(!report.contains("Passed"), "its last Get shows the error: {report}");

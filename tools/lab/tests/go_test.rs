@@ -24,7 +24,7 @@ fn reads(printed: &str, shown: &str) {
 /// Runs are printed in their planned order, and each package gets its own verdict. Three tests run
 /// in parallel, and the second takes longest.
 #[test]
-fn a_pass_is_the_official_output_line_for_line() {
+fn a_single_pass_prints_the_same_lines_as_go_test() {
     let shown = "\
 seed 7 (virtual clock; replay with SEED=7)
 --- PASS: TestGOB (#s)

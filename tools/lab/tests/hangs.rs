@@ -35,7 +35,7 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
 }
 
 #[test]
-fn programs_get_the_same_report() {
+fn json_output_also_reports_the_runs_left_out() {
     let text = expect(
         1,
         &[

@@ -58,7 +58,7 @@ fn expect_line(text: &str, state: &str, what: &str, fix: &str) {
 const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
 #[test]
-fn every_line_is_judged_and_has_a_fix() {
+fn every_check_prints_its_state_and_any_fix() {
     let output = Lab::new().run(&["doctor"]);
     let text = text(&output.stdout);
     contains(&text, &["rust  ", "make  ", "a test run    labgob and labrpc pass", "determinism"]);
@@ -165,7 +165,7 @@ fn program(name: &str) -> Option<PathBuf> {
 }
 
 #[test]
-fn it_takes_no_arguments() {
+fn doctor_takes_no_arguments() {
     contains(&refused(2, &["doctor", "2A"]), &["Usage: lab doctor"]);
     contains(
         &expect(0, &["doctor", "--help"]),

@@ -32,7 +32,7 @@ fn hints_come_level_by_level() {
 }
 
 #[test]
-fn a_hint_that_is_not_there_is_refused() {
+fn asking_for_a_missing_hint_is_an_error() {
     contains(&refused(4, &["hint", "TestFigure9"]), &["no official test matches", "TestFigure82C"]);
     contains(&refused(4, &["hint", "TestCarelessCode"]), &["careless_code"]);
     contains(&refused(2, &["hint", "TestGOB", "--level", "4"]), &["Usage: lab hint"]);
@@ -41,7 +41,7 @@ fn a_hint_that_is_not_there_is_refused() {
 }
 
 #[test]
-fn a_test_of_ours_prints_its_goal() {
+fn the_hint_of_an_extra_test_is_its_goal() {
     let lab = Lab::new();
     let mut command = lab.command(&["hint", "TestHealedGetStrict3A"]);
     let output =
@@ -82,7 +82,7 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
 
 /// Every extra test has a hint, which can be found by its name and by its function.
 #[test]
-fn every_test_of_ours_says_its_goal() {
+fn every_extra_test_has_a_hint() {
     let hint = |pattern: &str| {
         let mut command = Lab::new().command(&["hint", pattern]);
         // Their goals are read from the sources.

@@ -1,4 +1,4 @@
-//! `lab logs`, as its users call it.
+//! End-to-end tests of `lab logs`.
 
 use std::{
     fs,
@@ -8,7 +8,7 @@ use std::{
 
 const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestBackup2B","seed":7,"clock":"virtual"}"#;
 
-/// A file with this header and these events.
+/// Writes a trace file with these lines, and returns its path.
 fn trace(folder: &Path, name: &str, lines: &[&str]) -> String {
     let path = folder.join(name);
     fs::write(&path, lines.join("\n") + "\n").expect("a file can be written");
@@ -33,7 +33,7 @@ fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// An event of Raft on a server in a term.
+/// Returns the trace line of a Raft event on this server in this term.
 fn event(t: u64, server: u64, term: u64, topic: &str, name: &str, more: &str) -> String {
     format!(
         r#"{{"t":{t},"target":"raft","server":"{server}","term":{term},"topic":"{topic}","event":"{name}","commit":0,"log":""{more}}}"#
@@ -128,7 +128,7 @@ fn the_first_wrong_event_is_found_and_named() {
 }
 
 #[test]
-fn what_the_referee_has_seen_is_marked_where_it_happened() {
+fn a_violation_found_by_the_referee_is_marked_at_its_event() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let events = [(1000, 1), (1000, 2), (9000, 1)]
         .map(|(t, server)| event(t, server, 1, "TIMER", "election timeout", ""));
@@ -143,7 +143,7 @@ fn what_the_referee_has_seen_is_marked_where_it_happened() {
 }
 
 #[test]
-fn two_traces_part_where_they_differ() {
+fn diff_shows_where_two_traces_first_differ() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let events = [1, 2, 3].map(|t| event(t, 0, 1, "TIMER", "election timeout", ""));
     let other = event(3, 2, 1, "TIMER", "election timeout", "");
@@ -157,7 +157,7 @@ fn two_traces_part_where_they_differ() {
 }
 
 #[test]
-fn what_cannot_be_shown_is_explained() {
+fn a_request_that_cannot_be_shown_gets_an_explanation() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let good = event(1, 0, 1, "TIMER", "election timeout", "");
     let file = trace(folder.path(), "good.jsonl", &[HEADER, &good, "{broken", &good]);
@@ -208,7 +208,7 @@ fn a_failed_check_is_found_in_its_trace() {
 /// Checks that a finding is shown even if the servers' columns do not fit. A trace of Lab 4B has
 /// twelve servers, which is too many for any terminal.
 #[test]
-fn twelve_servers_are_not_too_many_for_a_finding() {
+fn a_finding_is_shown_even_if_the_columns_do_not_fit() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let run = Command::new(test_support::lab())

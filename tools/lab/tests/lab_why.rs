@@ -1,4 +1,4 @@
-//! `lab why`, as its users call it.
+//! End-to-end tests of `lab why`.
 
 use std::fs;
 
@@ -6,12 +6,12 @@ use test_support::{contains, expect, refused};
 
 const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestMine2B","seed":7,"clock":"virtual"}"#;
 
-/// A leader's first entry, and what it says when that is committed.
+/// The requests in which a leader sends its first entry and announces that it is committed.
 const FIRST: &str =
     "Term=1 PrevLogIndex=0 PrevLogTerm=0 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0";
 const AGAIN: &str = "Term=1 PrevLogIndex=1 PrevLogTerm=1 Entries[] LeaderCommit=1";
 
-/// A run of three servers, written by hand: times are milliseconds.
+/// A handwritten run of three servers. Times are in milliseconds.
 struct Run {
     lines: Vec<String>,
     calls: u64,
@@ -52,14 +52,14 @@ impl Run {
         }
     }
 
-    /// Names are not those of the reference, and no server says anything of itself.
+    /// The names differ from the reference solution's, and the servers emit no events.
     fn vote(&mut self, ms: u64, between: [u64; 2], term: u64, last: (u64, u64), reply: &str) {
         let request =
             format!("term={term} candidate=9 lastLogIndex={} lastLogTerm={}", last.0, last.1);
         self.exchange(ms, between, ["Peer.ask", &request], reply);
     }
 
-    /// An entry of that term after `prev`.
+    /// Adds a request with one entry of this term after `prev`.
     fn append(&mut self, ms: u64, between: [u64; 2], term: u64, prev: (u64, u64)) {
         let request = format!(
             "Term={term} PrevLogIndex={} PrevLogTerm={} Entries[(Term={term} Cmd=<3 bytes>)] LeaderCommit=0",
@@ -68,12 +68,12 @@ impl Run {
         self.exchange(ms, between, ["Peer.append", &request], &format!("Term={term} Success=true"));
     }
 
-    /// Why server 2 does not lead at the end.
+    /// Asks why server 2 is not the leader at the end of the run.
     fn answer(self, ms: u64) -> String {
         self.asked(ms, &[])
     }
 
-    /// What is said of server 2 at the end.
+    /// Returns the answer of `lab why` about server 2 at the end of the run.
     fn asked(mut self, ms: u64, more: &[&str]) -> String {
         self.event(ms, "TEST", "begin", r#""title":"the end""#);
         let folder = tempfile::tempdir().expect("a folder can be made");
@@ -89,7 +89,7 @@ impl Run {
 /// Checks that each server that refused its vote is listed with the evidence for its reason. One
 /// voter has an entry that server 2 lacks, and one has voted for another candidate.
 #[test]
-fn a_refusal_has_its_reason() {
+fn each_refused_vote_is_listed_with_its_reason() {
     let mut run = Run::new();
     run.vote(100, [0, 1], 1, (0, 0), "term=1 granted=true");
     run.append(110, [0, 1], 1, (0, 0));
@@ -117,7 +117,7 @@ fn a_refusal_has_its_reason() {
 
 /// Checks that the answer gives no reason that the trace does not show.
 #[test]
-fn what_nothing_shows_is_not_explained() {
+fn no_reason_is_given_without_evidence_in_the_trace() {
     let mut run = Run::new();
     run.vote(200, [2, 0], 1, (0, 0), "term=1 granted=false");
     run.exchange(210, [2, 1], ["Peer.hello", "mood=3"], "mood=4");
@@ -127,7 +127,7 @@ fn what_nothing_shows_is_not_explained() {
         "server 2 is not the leader at 0.300 s: it stood for election in term 1 at 0.200 s, and had 1 of 3 votes\n  \
          server 0 refused at 0.201 s: nothing shows why\n  \
          server 1 was not asked\n  \
-         1 request between it and others is not like those of Figure 2, and may say more\n"
+         1 request between it and others is not like those of Figure 2, so this answer may be incomplete\n"
     );
 }
 
@@ -167,7 +167,7 @@ fn an_old_election_is_left_out() {
 /// Checks that a server that has never been a candidate gets a different explanation from a server
 /// that has lost an election.
 #[test]
-fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
+fn a_server_that_never_campaigned_is_reported_as_following_or_down() {
     let follower = || {
         let mut run = Run::new();
         run.append(100, [0, 2], 1, (0, 0));
@@ -187,7 +187,7 @@ fn who_does_not_stand_is_said_to_follow_or_to_be_down() {
 /// Checks that a stale leader is reported as stale. The leader is cut off, and server 0 wins the
 /// next election.
 #[test]
-fn who_leads_is_said_to() {
+fn a_stale_leader_is_reported_as_stale() {
     let mut run = Run::new();
     run.vote(100, [2, 1], 1, (0, 0), "term=1 granted=true");
     run.append(110, [2, 1], 1, (0, 0));
@@ -206,7 +206,7 @@ fn who_leads_is_said_to() {
 /// Checks that the answer explains why an entry is not committed. The leader of three servers loses
 /// its followers one after the other.
 #[test]
-fn an_entry_lacks_a_majority_or_a_leader() {
+fn an_uncommitted_entry_is_explained_by_a_missing_majority_or_leader() {
     let why = |run: Run, index| run.asked(300, &["--not", "committed", "--index", index]);
     let leader = |followers: &[u64]| {
         let mut run = Run::new();
@@ -225,7 +225,7 @@ fn an_entry_lacks_a_majority_or_a_leader() {
          server 1 has not answered that it accepts it\n"
     );
     assert!(why(leader(&[1]), "1").ends_with(
-        "  that is a majority, and server 2 has not said since then that it is committed\n"
+        "  that is a majority, but server 2 has not said since then that it is committed\n"
     ));
     assert!(why(leader(&[1]), "2").ends_with("  server 2 has sent no entry 2\n"));
     let mut both = leader(&[1]);
@@ -238,7 +238,7 @@ fn an_entry_lacks_a_majority_or_a_leader() {
 /// Checks that refusals that delay an entry are reported for both the leader and the follower, and
 /// only while they continue. The leader backs up one entry at a time, or not at all.
 #[test]
-fn a_run_of_refusals_is_a_reason() {
+fn repeated_refusals_explain_an_uncommitted_entry() {
     let why = |run: Run| run.asked(900, &["--not", "committed", "--index", "10"]);
     let refused = |[leader, follower]: [u64; 2], indices: &[u64]| {
         let mut run = Run::new();
@@ -252,7 +252,7 @@ fn a_run_of_refusals_is_a_reason() {
         }
         run
     };
-    let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: the previous index has gone from 9 to 7, at most one entry a refusal (§5.3)\n";
+    let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: the previous index has gone from 9 to 7, at most one entry per refusal (§5.3)\n";
     contains(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
     contains(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
     contains(
@@ -268,7 +268,7 @@ fn a_run_of_refusals_is_a_reason() {
 /// Checks that a run can be selected by its test and seed instead of a trace. In this run, a leader
 /// returns with an outdated log.
 #[test]
-fn a_run_is_done_and_explained() {
+fn a_run_can_be_selected_by_test_and_seed() {
     let run = ["why", "--test", "TestBackup2B", "--seed", "1", "--server"];
     let asked = |more: &[&'static str]| [&run, more].concat();
     contains(&expect(0, &asked(&["1", "--at", "4.6"])), &["the log of server 1 ends with entry"]);
@@ -279,5 +279,5 @@ fn a_run_is_done_and_explained() {
     ] {
         contains(&refused(2, &asked(more)), &[said]);
     }
-    contains(&refused(2, &["why", "--server", "1"]), &["which run?"]);
+    contains(&refused(2, &["why", "--server", "1"]), &["no run is given"]);
 }

@@ -75,7 +75,7 @@ fn a_blocking_call_is_detected_without_proc() {
 }
 
 #[test]
-fn slow_code_is_not_endless() {
+fn slow_code_is_not_reported_as_an_endless_loop() {
     let printed = expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1"]);
     contains(
         &printed,
@@ -108,7 +108,7 @@ fn the_test_of_speed_counts_work_on_the_virtual_clock() {
 
 /// The checker may run much longer than the time after which a busy task counts as hung.
 #[test]
-fn a_history_that_is_hard_to_check_is_no_hang() {
+fn a_slow_history_check_is_not_reported_as_a_hang() {
     let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
     let sentence = "could not decide whether this history of 25 operations is linearizable: after 200001 states, the limit on";
     contains(&printed, &[sentence, "kind: fault of the test framework"]);

@@ -109,7 +109,7 @@ draw();
 
 /// Hovering, zooming, the part selector and the keyboard shortcuts work.
 #[test]
-fn the_page_answers_its_reader() {
+fn the_page_responds_to_mouse_and_keyboard() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let page = directory.path().join("read.html");
     let other_key = Operation {

@@ -63,7 +63,7 @@ fn logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
 /// A history page names its run and replay command, uses the trace's times, and links to the same
 /// time in the diagram and back.
 #[test]
-fn history_and_view_lead_to_each_other() {
+fn the_history_page_and_the_diagram_link_to_each_other() {
     let lab = Lab::new();
     let trace = failed(&lab, "TestFixtureStale3A");
     let history = trace.with_file_name("3A-TestFixtureStale3A-1-history.html");
@@ -90,7 +90,7 @@ fn history_and_view_lead_to_each_other() {
         &["data-replay=\"make test-3A TEST=3A/TestFixtureStale3A SEED=1\"", "put('k', 'newer')"],
     );
     expect(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
-    // The seconds are those of the trace.
+    // The page shows the same times as the trace.
     let called = attribute(&body, "called");
     let shown = logs(&lab, &trace, &["--list", "--topic=TEST"]);
     contains(&shown, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
@@ -98,7 +98,7 @@ fn history_and_view_lead_to_each_other() {
         &body,
         &[&format!("from {:.3} s to ", called.parse::<f64>().expect("microseconds") / 1e6)],
     );
-    // A reader who follows the link gets to a view, which exists, at this moment.
+    // The link must open an existing diagram at the same time in the run.
     let link = attribute(&body, "link");
     let (name, fragment) = link.split_at(link.find('#').expect("a moment"));
     assert_eq!(name, "3A-TestFixtureStale3A-1.html");
@@ -209,7 +209,7 @@ fn two_minutes_of_failing_elections_are_a_few_lines() {
 
 /// The pages follow the system's dark mode, but print on one white sheet.
 #[test]
-fn dark_schemes_and_paper() {
+fn pages_follow_dark_mode_but_print_on_white() {
     let lab = Lab::new();
     let trace = failed(&lab, "TestFixtureStale3A");
     let script = "

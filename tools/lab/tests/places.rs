@@ -58,7 +58,7 @@ fn a_thread_that_was_put_to_sleep_gets_advice_on_how_a_task_waits() {
 }
 
 #[test]
-fn a_test_beyond_its_time_is_found_at_its_line_and_so_are_the_servers() {
+fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
     let text = expect(1, &["test", "TestFixtureNoAnswer2A"]);
     let test = place(RAFT_FIXTURES, "async fn no_answer_2a", "answer.await");
     contains(
@@ -97,7 +97,7 @@ fn a_task_is_found_however_it_was_started() {
 }
 
 #[test]
-fn what_never_wakes_anybody_is_called_that() {
+fn a_wait_that_nothing_can_wake_is_reported_as_such() {
     contains(
         &expect(1, &["test", "TestFixtureHang"]),
         &["    the test waits for something that can never wake it\n"],
@@ -118,7 +118,7 @@ fn a_panic_in_a_given_crate_names_its_caller() {
 }
 
 #[test]
-fn a_panic_over_a_request_names_the_line_that_sent_it() {
+fn a_panic_caused_by_a_request_names_the_line_that_sent_it() {
     let text = expect(1, &["test", "TestFixtureNoService2A"]);
     let sent =
         place(NODE, "async fn send_request_vote", ".request_vote(context::current(), args).await");
@@ -129,7 +129,7 @@ fn a_panic_over_a_request_names_the_line_that_sent_it() {
 }
 
 #[test]
-fn the_whole_stack_is_there_for_who_asks() {
+fn the_full_backtrace_is_printed_on_request() {
     let lab = Lab::new();
     let run = |value: &str| {
         let mut command = lab.command(&["test", "TestFixturePanic"]);
@@ -139,7 +139,7 @@ fn the_whole_stack_is_there_for_who_asks() {
         &run("full"),
         &["stack of that panic:\n", "Network::make_end", "/library/core/src/panicking.rs:"],
     );
-    // Many have this one set all the time.
+    // Many users always have this environment variable set.
     let (usual, without) = (run("1"), run("0"));
     contains(&usual, &["    called from ", "    the whole stack: RUST_BACKTRACE=full\n"]);
     assert!(usual.lines().nth(2).is_some_and(|line| line.starts_with("--- FAIL")), "{usual}");
@@ -159,7 +159,7 @@ fn a_server_that_never_reports_anything_is_not_called_busy() {
 /// Checks that a test that needs a missing optional method is reported as skipped, not as failed or
 /// passed. The fixture needs `status()`.
 #[test]
-fn what_is_optional_and_absent_is_skipped_and_said() {
+fn a_test_that_needs_a_missing_optional_feature_is_reported_as_skipped() {
     let text = expect(0, &["test", "TestFixtureSkipped2A", "--seed", "1"]);
     contains(
         &text,
@@ -191,7 +191,7 @@ fn what_is_optional_and_absent_is_skipped_and_said() {
 /// Checks that a truncated trace is reported as incomplete. The disk has room for only the
 /// beginning of the trace.
 #[test]
-fn events_that_are_not_all_kept_are_reported() {
+fn a_truncated_trace_is_reported_as_incomplete() {
     let lab = Lab::new();
     let folder = lab.folder.path().join("lab");
     fs::create_dir(&folder).expect("it is ours");

@@ -129,7 +129,7 @@ fn a_suite_runs_one_test_in_its_own_process() {
 
 /// The mock debugger prints its arguments and runs the program.
 #[test]
-fn a_debugger_gets_the_run() {
+fn the_debugger_is_started_with_the_test_and_seed() {
     let folder = folder();
     let debugger = folder.path().join("any-gdb");
     script(
@@ -182,7 +182,7 @@ fn suites_for_a_debugger_are_listed() {
 /// In every lab, starting a running server means a crash and a restart. Two instances with one name
 /// would break invariants or overwrite each other's storage.
 #[test]
-fn a_server_that_is_alive_can_be_started_in_every_lab() {
+fn starting_a_running_server_restarts_it_in_every_lab() {
     for part in ["3A", "4A", "4B"] {
         test_support::expect(
             0,

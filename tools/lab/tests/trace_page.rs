@@ -168,7 +168,7 @@ fn a_huge_trace_draws_only_what_fits() {
 
 /// The page of a failed test opens at the failure, lists damaged lines, and escapes markup.
 #[test]
-fn a_failure_is_where_the_page_opens() {
+fn the_page_opens_at_the_failure() {
     let hostile = serde_json::Value::from(HOSTILE);
     let folder = folder(&format!(
         "{HEADER}\n\

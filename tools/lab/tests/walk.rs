@@ -132,7 +132,7 @@ fn a_panic_in_a_given_crate() {
 }
 
 #[test]
-fn a_wait_for_what_never_comes() {
+fn a_wait_that_never_ends() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureHang",
@@ -180,7 +180,7 @@ fn a_history_that_is_not_linearizable() {
 }
 
 #[test]
-fn beyond_two_minutes() {
+fn a_test_that_exceeds_two_minutes() {
     walk(&Fault {
         part: "3A",
         test: "TestFixtureNoMajority3A",

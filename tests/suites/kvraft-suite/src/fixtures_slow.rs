@@ -1,4 +1,4 @@
-//! Fixtures: work that takes too long. Each is run by its exact name only, by the tests of `lab`.
+//! Fixtures whose work takes too long. The tests of `lab` select them by their exact names.
 
 use std::time::Duration;
 
@@ -11,9 +11,9 @@ use simulator::{Case, Sim, cases};
 
 use super::generic::speed_with;
 
-/// Processor time for each operation: more than three servers with a processor each could spend.
+/// The CPU time per operation. It is too much even if each of three servers has its own CPU.
 const WORK: Duration = Duration::from_millis(110);
-/// Some megabytes, and half a second.
+/// The checker's limit on states. Reaching it takes a few megabytes and half a second.
 const STATES: u64 = 200_000;
 
 pub(super) const CASES: &[Case] = cases! {
@@ -21,7 +21,7 @@ pub(super) const CASES: &[Case] = cases! {
     "3A" Fixture "TestFixtureHardHistory3A" hard_history_3a "Test: a history that is hard to check (3A)";
 };
 
-/// The official test of speed with much work for each operation.
+/// Runs the official speed test, but spends a lot of CPU time on each operation.
 async fn slow_operations_3a(sim: Sim) {
     let clock = sim.clone();
     let work = move || {
@@ -33,7 +33,7 @@ async fn slow_operations_3a(sim: Sim) {
     speed_with(sim, None, work).await;
 }
 
-/// Members added at the same time, and a read of something else that none of their orders explains.
+/// Records concurrent additions of members, and a read that no order of the additions explains.
 async fn hard_history_3a(sim: Sim) {
     let log = Log::default().with_model(SetModel);
     let calls: Vec<u64> = (0..24).map(|_| log.stamp()).collect();
@@ -42,7 +42,7 @@ async fn hard_history_3a(sim: Sim) {
     }
     let call = log.stamp();
     log.write_down(24, call, SetInput::Read, Some(vec![-1; 24]));
-    // The number of states decides, however busy the machine is.
+    // Limit the check by the number of states, so that the machine's load does not matter.
     let budget = Budget { states: STATES, wall: Duration::MAX, ..Budget::default() };
     log.must_be_linearizable_within(&sim, "a fixture", &budget);
 }

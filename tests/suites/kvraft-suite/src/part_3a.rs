@@ -85,7 +85,7 @@ async fn one_partition_3a(sim: Sim) {
     cfg.partition(&majority, &minority);
     let mut inside = cfg.make_client(&majority);
     let alone = format!(
-        "its clerk reaches servers {minority:?} only, and they reach no others: two of five commit nothing"
+        "its clerk reaches only servers {minority:?}, which are cut off, and two of five commit nothing"
     );
     let (mut putter, mut getter) = (cfg.make_client(&minority), cfg.make_client(&minority));
     inside.put("1", "14").await;

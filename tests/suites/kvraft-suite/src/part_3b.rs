@@ -36,7 +36,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("a", "A").await;
     clerk.check("a", "A").await;
-    // A bunch of puts into the majority partition.
+    // Send many puts to the majority partition.
     cfg.partition(&[0, 1], &[2]);
     let mut majority = cfg.make_client(&[0, 1]);
     for i in 0..50 {
@@ -46,7 +46,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
     majority.put("b", "B").await;
     // The majority must have discarded most of its log, even though one server does not answer.
     cfg.check_sizes();
-    // Now a group that needs the lagging server, so that it has to catch up.
+    // Form a majority that includes the lagging server, so that it has to catch up.
     cfg.partition(&[0, 2], &[1]);
     let mut lagging = cfg.make_client(&[0, 2]);
     lagging.put("c", "C").await;
@@ -54,7 +54,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
     for (key, value) in [("a", "A"), ("b", "B"), ("1", "1"), ("49", "49")] {
         lagging.check(key, value).await;
     }
-    // Now everybody.
+    // Reconnect all servers.
     cfg.partition(&[0, 1, 2], &[]);
     clerk.put("e", "E").await;
     for (key, value) in [("c", "C"), ("e", "E"), ("1", "1")] {

@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Official "TestBasic" basic "Test: Basic leave/join";
 };
 
-/// How many clerks work at once, and how many groups they leave behind.
+/// The number of concurrent clerks, which is also the number of groups that remain afterwards.
 const CLERKS: u64 = 10;
 
 /// Goal: configurations change correctly when one group joins or leaves at a time.

@@ -50,7 +50,7 @@ pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
         ""
     };
     sim.check(one.num == other.num, format!("Num wrong{}{older}", seen()));
-    let all = "\n  all servers must divide alike: by the log alone, and by no order of a hash map";
+    let all = "\n  all servers must assign shards in the same way: the result may depend only on the log, not on the order of a hash map";
     sim.check(one.shards == other.shards, format!("Shards wrong{}{all}", seen()));
     sim.check(
         one.groups.len() == other.groups.len(),

@@ -138,11 +138,14 @@ impl Config {
         {
             let mut clerk = self.make_client(&self.all());
             let made = clerk.newest().await.num;
-            self.sim()
-                .check(made == newest, format!("{newest} changes were asked for, {made} made"));
+            self.sim().check(
+                made == newest,
+                format!("{newest} changes were asked for, but {made} were made"),
+            );
             for num in 0..=newest {
                 let found = clerk.query(num).await.num;
-                self.sim().check(found == num, format!("configuration {num} says it is {found}"));
+                self.sim()
+                    .check(found == num, format!("configuration {num} has the number {found}"));
             }
         }
     }

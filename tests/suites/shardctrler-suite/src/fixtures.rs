@@ -1,4 +1,4 @@
-//! A fixture: run by its exact name only, by the tests of `lab`.
+//! A fixture for the tests of `lab`. It runs only when it is selected by its exact name.
 
 use simulator::{Case, Sim, cases};
 

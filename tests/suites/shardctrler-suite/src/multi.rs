@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = cases! {
     "4A" Official "TestMulti" multi "Test: Multi-group join/leave";
 };
 
-/// How many clerks work at once, and how many groups they leave behind.
+/// The number of concurrent clerks, which is also the number of groups that remain afterwards.
 const CLERKS: u64 = 10;
 
 /// Goal: configurations change correctly when several groups join or leave at once.

@@ -9,7 +9,7 @@ use super::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" Extra slow "TestPlay4A" play_4a "Test: servers to play with (4A)";
+    "4A" Extra slow "TestPlay4A" play_4a "Test: an interactive cluster for lab play (4A)";
 };
 
 /// Goal: no schedule breaks an invariant.
@@ -26,7 +26,7 @@ async fn play_4a(sim: Sim) {
                 clients::client_submits(&name, &call);
                 let Some(made) = ask(&mut client, &call).await else {
                     sim.fail(format!(
-                        "a client calls `join 1`, `leave 1`, `move 3 1` or `query`, and not `{call}`"
+                        "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, but it is `{call}`"
                     ));
                 };
                 clients::client_is_answered(&name, &call, &made.shards);

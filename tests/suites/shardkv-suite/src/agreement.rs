@@ -36,24 +36,24 @@ fn parts(line: &str) -> Option<(&str, &str, &str)> {
 mod tests {
     use super::*;
 
-    fn together_of(lines: &[&str]) -> Vec<String> {
+    fn merge_lines(lines: &[&str]) -> Vec<String> {
         merge_status_lines(lines.iter().map(|&line| line.to_owned()).collect())
     }
 
     #[test]
-    fn servers_that_agree_have_one_line() {
+    fn servers_that_agree_are_merged_into_one_line() {
         let agreed =
             ["server 0: follower  term 2, committed 9", "server 1: leader    term 2, committed 9"];
-        assert_eq!(together_of(&agreed), ["all 2 servers, server 1 leads: term 2, committed 9"]);
+        assert_eq!(merge_lines(&agreed), ["all 2 servers, server 1 leads: term 2, committed 9"]);
     }
 
     #[test]
     fn a_server_that_differs_is_shown() {
         let behind =
             ["server 0: follower  term 2, committed 8", "server 1: leader    term 2, committed 9"];
-        assert_eq!(together_of(&behind), behind);
+        assert_eq!(merge_lines(&behind), behind);
         let dead = ["server 0: dead", "server 1: dead"];
-        assert_eq!(together_of(&dead), ["all 2 servers: dead"]);
-        assert_eq!(together_of(&behind[..1]), behind[..1]);
+        assert_eq!(merge_lines(&dead), ["all 2 servers: dead"]);
+        assert_eq!(merge_lines(&behind[..1]), behind[..1]);
     }
 }

@@ -9,9 +9,9 @@ use tokio::time::timeout;
 use super::{config::Config, script::Script};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" World "TestWorldHandOver4B" transfer_4b "Test: a bounded scenario, where a shard moves (4B)";
-    "4B" World "TestWorldReturn4B" return_4b "Test: a bounded scenario, where a shard comes back (4B)";
-    "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a bounded scenario, where a shard passes through (4B)";
+    "4B" World "TestWorldHandOver4B" transfer_4b "Test: a short run for lab explore, in which a shard moves (4B)";
+    "4B" World "TestWorldReturn4B" return_4b "Test: a short run for lab explore, in which a shard comes back (4B)";
+    "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a short run for lab explore, in which a shard passes through (4B)";
 };
 
 /// Shorter than the interval at which a group polls for the next configuration, which is 100 ms in
@@ -34,7 +34,7 @@ async fn transfer_4b(sim: Sim) {
     script.next(&cfg, "1111111111");
     with_timeout(&sim, client.append("0", "b")).await;
     with_timeout(&sim, client.append("0", "c")).await;
-    must_be_whole(&sim, &cfg).await;
+    check_no_write_is_lost(&sim, &cfg).await;
 }
 
 /// Goal: successive transfers of the same shard are kept apart, even across snapshots.
@@ -51,7 +51,7 @@ async fn return_4b(sim: Sim) {
     with_timeout(&sim, client.append("0", "b")).await;
     script.next(&cfg, "1111111111");
     with_timeout(&sim, client.append("0", "c")).await;
-    must_be_whole(&sim, &cfg).await;
+    check_no_write_is_lost(&sim, &cfg).await;
 }
 
 /// Goal: every group processes configurations one at a time.
@@ -70,11 +70,11 @@ async fn pass_through_4b(sim: Sim) {
     script.next(&cfg, "2222222222");
     with_timeout(&sim, client.append("0", "b")).await;
     script.next(&cfg, "1111111111");
-    must_be_whole(&sim, &cfg).await;
+    check_no_write_is_lost(&sim, &cfg).await;
 }
 
 /// Ends the faults, and checks that everything that clients wrote is still there.
-async fn must_be_whole(sim: &Sim, cfg: &Config) {
+async fn check_no_write_is_lost(sim: &Sim, cfg: &Config) {
     let late = sim.allow_faults(AllowedFaults::None);
     repair(cfg);
     tokio::time::sleep(late).await;

@@ -133,7 +133,7 @@ async fn challenge_2_partial(sim: Sim) {
     put_all(&mut ck, "100").await;
     let owned = owned(&cfg.newest().await, 102);
     cfg.shutdown_group(0);
-    // 101 can get the shards of 102, but not those of 100.
+    // Group 101 can get the shards of group 102, but not those of group 100, which is down.
     cfg.leave(&[0, 2]).await;
     sleep(SECOND).await;
     use_owned(&mut ck, owned, &vec!["100".to_owned(); 10], "-2").await;

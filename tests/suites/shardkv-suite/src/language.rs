@@ -21,7 +21,7 @@ pub(super) fn query_service(
     Service::new(SERVICE, move |_context, request: Request<Command>| {
         let Command::Query { num } = request.command else {
             panic!(
-                "a list of configurations takes no {:?}: write it into the script",
+                "a scripted controller does not accept {:?}: write the change into the script",
                 request.command
             );
         };

@@ -6,7 +6,7 @@ use labrpc::{Network, Service};
 use shardctrler::{Config as Configuration, ConfigNum, ShardCtrlerServer};
 use simulator::Sim;
 
-const UNKNOWN: &str = "this answers in the place of the reference's controller, and here is another one; without SHARDCTRLER=… it runs";
+const UNKNOWN: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller; leave out SHARDCTRLER=… to run it";
 
 pub(super) fn query_service(
     sim: &Sim,

@@ -78,7 +78,9 @@ fn parse(cfg: &Config, num: usize, text: &str) -> Result<Configuration, String> 
     let names: Vec<String> = all.iter().map(usize::to_string).collect();
     let names = names.join(", ");
     let wrong = || {
-        format!("`{text}` is no configuration: {N_SHARDS} characters, each {names} or . for nobody")
+        format!(
+            "`{text}` is not a configuration: it needs {N_SHARDS} characters, each {names} or . for an unassigned shard"
+        )
     };
     let groups: Vec<&Group> = all.iter().map(|&group| cfg.group(group)).collect();
     let gid = |character: char| match character {

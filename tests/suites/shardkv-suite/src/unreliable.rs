@@ -37,7 +37,7 @@ async fn unreliable_1(sim: Sim) {
     cfg.end();
 }
 
-/// The changes of tests 9 and 10.
+/// Makes the configuration changes of `TestUnreliable2` and `TestUnreliable3`.
 async fn changes(cfg: &Config) {
     sleep(ms(150)).await;
     cfg.join(&[1]).await;

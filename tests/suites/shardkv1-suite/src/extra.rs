@@ -18,7 +18,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Extra slow "TestLateControllerRequests5C" late_controller_requests_5c "Test (5C): requests of old changes arrive late";
     "shardkv1" Extra slow "TestFrozenShard5A" frozen_shard_5a "Test (5A): clerks wait while their shard moves";
     "shardkv1" Extra slow "TestClerksAndControllers5C" clerks_and_controllers_5c "Test (5C): clerks on all shards, competing controllers";
-    "shardkv1" Extra slow "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose number is taken";
+    "shardkv1" Extra slow "TestOutdatedProposal5C" outdated_proposal_5c "Test (5C): a proposal whose configuration number is already used";
 };
 
 /// A request that a controller has sent.
@@ -111,7 +111,9 @@ async fn late_controller_requests_5c(sim: Sim) {
         }
         tokio::time::sleep(2 * SECOND).await;
 
-        sim.scene("all earlier requests of the controller arrive again");
+        sim.scene(
+            "the test delivers a second copy of every request that the controller has sent so far",
+        );
         let requests = sent.lock().clone();
         send_again(&harness, requests).await;
         // This client may still have the previous configuration, and then asks the old group first.

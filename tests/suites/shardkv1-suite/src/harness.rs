@@ -175,7 +175,7 @@ impl Harness {
         })
     }
 
-    /// Starts clients that race to write random ones of the first `keys` keys.
+    /// Starts clients that race to write keys chosen at random from the first `keys` keys.
     pub(crate) fn race_puts(
         &self,
         clients: usize,
@@ -257,7 +257,7 @@ impl Data {
         self.check_where(|_| true).await;
     }
 
-    /// Checks the keys that `is_chosen` accepts, and returns their number.
+    /// Checks the keys that `is_chosen` accepts, and returns how many there were.
     pub(crate) async fn check_where(&mut self, is_chosen: impl Fn(&str) -> bool) -> usize {
         let mut count = 0;
         for (key, value) in &self.entries {

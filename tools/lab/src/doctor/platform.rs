@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_innermost_mount_decides() {
+    fn the_innermost_mount_decides_whether_a_folder_is_shared() {
         let mounts = "/dev/sdc / ext4 rw 0 0\nC: /mnt/my\\040c 9p rw 0 0\ntmpfs /mnt/my\\040c/ram tmpfs rw 0 0\n";
         let is_shared = |root: &str| shared_folder(Path::new(root), mounts).is_some();
         assert_eq!(

@@ -155,7 +155,7 @@ pub(super) fn show(args: &cli::Hint) -> io::Result<u8> {
 }
 
 /// Returns the goal of one of our own tests, if there is a single pattern and it names such a test.
-fn goal(patterns: &[String]) -> Option<ours::Goal> {
+fn goal(patterns: &[String]) -> Option<ours::ExtraTestHint> {
     let [pattern] = patterns else { return None };
     ours::find(&workspace::find()?, pattern)
 }
@@ -201,7 +201,7 @@ mod tests {
     const CHARS_MAX: usize = 420;
 
     #[test]
-    fn every_level_says_something_and_not_too_much() {
+    fn every_hint_level_is_prose_of_limited_length() {
         for hint in HINTS.iter() {
             for paragraph in &hint.levels {
                 let chars = paragraph.chars().count();

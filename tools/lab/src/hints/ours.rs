@@ -13,7 +13,7 @@ use runner::workspace;
 
 /// The hint for one of our own tests.
 #[derive(Debug, PartialEq)]
-pub(super) struct Goal {
+pub(super) struct ExtraTestHint {
     part: String,
     name: String,
     function: String,
@@ -22,10 +22,10 @@ pub(super) struct Goal {
     description: String,
 }
 
-impl Goal {
+impl ExtraTestHint {
     /// Formats the hint for `lab hint`.
     pub(super) fn text(&self) -> String {
-        let Goal { part, name, function, file, description } = self;
+        let ExtraTestHint { part, name, function, file, description } = self;
         let description =
             super::text::wrapped(&description.replace(" Error: ", " One error that it detects: "));
         format!(
@@ -37,7 +37,7 @@ impl Goal {
 
 /// Returns the goal of the test with this name or function, or `None` if the workspace at `root`
 /// has no such test of our own.
-pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
+pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
     let asked = pattern.rsplit(['/', ':']).next()?;
     let name = escape(asked);
     let case = format!(
@@ -65,7 +65,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<Goal> {
             let description = documentation(&fs::read_to_string(file).ok()?, &function)?;
             Some((file.strip_prefix(root).unwrap_or(file).to_owned(), description))
         })?;
-        Some(Goal { part: found[1].to_owned(), name, function, file, description })
+        Some(ExtraTestHint { part: found[1].to_owned(), name, function, file, description })
     })
 }
 

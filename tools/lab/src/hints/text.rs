@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_words_and_short_ones_fit() {
+    fn wrapped_lines_are_indented_and_fit_the_width() {
         let text = wrapped(&"word ".repeat(60));
         assert!(
             text.lines().all(|line| line.starts_with(INDENT) && line.len() <= WIDTH_MAX),

@@ -41,8 +41,8 @@ impl fmt::Display for TooNarrow {
         write!(
             f,
             "{width} characters are too few for {servers} servers: {needed} are needed. Choose \
-             servers by --server, say --width {needed} and let the pager scroll (`less -S`), or \
-             say --list"
+             servers with --server, pass --width {needed} and let the pager scroll (`less -S`), or \
+             pass --list"
         )
     }
 }

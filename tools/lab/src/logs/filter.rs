@@ -94,7 +94,8 @@ impl Filter {
             && self.time(event)
     }
 
-    /// Messages are nine lines in ten, so they are shown only on request.
+    /// Applies the topic filter. Messages make up 90 % of a trace, so they are shown only on
+    /// request.
     fn topic(&self, event: &Event) -> bool {
         if self.topics.is_empty() {
             self.messages || !event.is_of_message()

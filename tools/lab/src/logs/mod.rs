@@ -22,7 +22,7 @@ use trace::{
 
 use super::cli;
 
-/// Lines shown before and after the one in question.
+/// The number of lines shown before and after the first bad event.
 const BEFORE: usize = 20;
 const AFTER: usize = 5;
 

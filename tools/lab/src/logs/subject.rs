@@ -111,7 +111,7 @@ fn unknown(trace: &Trace, subject: &Subject) -> String {
             )
         }
         Subject::Shard(shard) => format!(
-            "this trace says nothing of a shard {shard}: only traces of Lab 4B have shards, and they are numbered from 0 to 9"
+            "this trace has no events about shard {shard}: only traces of Lab 4B have shards, and they are numbered from 0 to 9"
         ),
     }
 }

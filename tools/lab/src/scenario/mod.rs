@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn topics_are_those_of_a_trace() {
+    fn every_question_uses_valid_trace_topics() {
         for topic in QUESTIONS.iter().flat_map(|question| question.topics.split(',')) {
             assert!(trace::TOPICS.contains(&topic), "{topic}");
         }

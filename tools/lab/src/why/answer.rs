@@ -1,4 +1,4 @@
-//! Words the answer in a few lines, with the reason first.
+//! Explains in a few lines why a server is not the leader, with the main reason first.
 
 use std::time::Duration;
 
@@ -23,7 +23,7 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
     join_lines(replay, lines)
 }
 
-/// Lists the servers that did not vote for it, if it is a candidate or recently was one.
+/// Lists the servers that did not vote for this server, if it is a candidate or recently was one.
 fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
     const RECENT_MICROS: u64 = 1_000_000;
     let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
@@ -44,7 +44,8 @@ fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<Str
     }
 }
 
-/// Describes the votes that it has refused since its election timer should last have been reset.
+/// Describes the votes that the server has refused since its election timer should last have been
+/// reset.
 fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let (Standing::Follows { last: since, .. }
     | Standing::Voted { at: since, .. }
@@ -82,10 +83,10 @@ fn unreadable_requests_warning(requests: usize) -> Option<String> {
         1 => "request between it and others is",
         _ => "requests between it and others are",
     };
-    Some(format!("  {requests} {are} not like those of Figure 2, and may say more"))
+    Some(format!("  {requests} {are} not like those of Figure 2, so this answer may be incomplete"))
 }
 
-/// Describes what the server is doing instead.
+/// Describes what the server is doing instead of leading.
 pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
     let not_stood =
         if replay.election.is_some() { "it has not stood for election since" } else { NEVER };
@@ -157,7 +158,7 @@ fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
     Some(match outcome {
         Some(Outcome::Counted) => return None,
         Some(Outcome::Granted(at)) => {
-            format!("voted for it at {}, and the answer has not arrived", seconds(*at))
+            format!("voted for it at {}, but the answer has not arrived", seconds(*at))
         }
         Some(Outcome::Refused(at, Some((rule, why)))) => {
             format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())

@@ -47,7 +47,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     )];
     lines.extend(cut_off(replay));
     lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
-    // As long as the leader has not committed it, any follower may be the reason.
+    // As long as the leader has not committed the entry, any follower may be the reason.
     let suspects =
         (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
     lines.extend(suspects.filter_map(|other| refusals(replay, other)));
@@ -90,7 +90,7 @@ fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
         Some(old) if old < term => lines.push(format!(
             "  it is of term {old}: the leader of term {term} commits it with an entry of its own term (Leaders, last sentence; §5.4.2)"
         )),
-        _ => lines.push(format!("  that is a majority, and server {name} has not said since then that it is committed")),
+        _ => lines.push(format!("  that is a majority, but server {name} has not said since then that it is committed")),
     }
     lines
 }

@@ -31,7 +31,11 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
             Ok(file) => file,
             Err(code) => return Ok(code),
         },
-        _ => return Ok(logs::usage("which run? --test NAME with --seed N, or a trace")),
+        _ => {
+            return Ok(logs::usage(
+                "no run is given: pass --test NAME with --seed N, or a trace file",
+            ));
+        }
     };
     let Some(trace) = logs::read(&file) else { return Ok(exit::USAGE) };
     let end = trace.events.last().map_or(0, trace::Event::micros);

@@ -64,7 +64,7 @@ impl Refusals {
                 "stays {from}: the leader does not go back, or has not heard the answers (§5.3)"
             ),
             back if back > 1 && back < count => {
-                format!("has gone from {from} to {to}, at most one entry a refusal (§5.3)")
+                format!("has gone from {from} to {to}, at most one entry per refusal (§5.3)")
             }
             _ => format!("has gone from {from} to {to}"),
         };

@@ -10,7 +10,7 @@ use trace::{Event, Name, Trace, What};
 
 use super::refusals::Refusals;
 
-/// The state of a group at that time, and of the server in question.
+/// The state of a group, and of the server in question, at the time that the user asks about.
 pub(super) struct Replay {
     pub(super) referee: Referee,
     /// The servers of its group.

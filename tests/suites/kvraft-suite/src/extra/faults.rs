@@ -11,9 +11,9 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Extra "TestHealedGetStrict3A" healed_get_3a "Test: a Get in a minority completes after heal (3A)";
-    "3A" Extra "TestStaleLeaderStrict3A" stale_leader_3a "Test: a leader cut off serves nothing stale (3A)";
-    "3A" Extra "TestSilentLeaderStrict3A" silent_leader_3a "Test: a clerk leaves a leader that cannot answer (3A)";
+    "3A" Extra "TestHealedGetStrict3A" healed_get_3a "Test: a Get in a minority completes once the partition heals (3A)";
+    "3A" Extra "TestStaleLeaderStrict3A" stale_leader_3a "Test: a disconnected leader returns no stale value (3A)";
+    "3A" Extra "TestSilentLeaderStrict3A" silent_leader_3a "Test: a clerk gives up on a leader that cannot answer (3A)";
     "3B" Extra "TestLaggingServerStrict3B" lagging_server_3b "Test: a lagging server gets a snapshot (3B)";
     "3B" Extra "TestCrashAfterSnapshotStrict3B" crash_after_snapshot_3b "Test: all servers crash just after a snapshot (3B)";
 };
@@ -40,7 +40,10 @@ async fn healed_get_3a(sim: Sim) {
     let value = tokio::time::timeout(HEALED_WITHIN, &mut get).await;
     sim.check(value.is_ok(), "Get did not complete");
     let value = value.map(|value| value.expect("the clerk ends well"));
-    sim.check(value.as_deref() == Ok("14"), format!("Get after heal: {value:?}"));
+    sim.check(
+        value.as_deref() == Ok("14"),
+        format!("after the partition healed, Get returned {value:?} instead of 14"),
+    );
     cfg.finish();
 }
 
@@ -56,7 +59,7 @@ async fn silent_leader_3a(sim: Sim) {
         cut_off_leader(&cfg, &mut clerk).await;
         let served = tokio::time::timeout(HEALED_WITHIN, clerk.put("k", &round.to_string())).await;
         let message = format!(
-            "round {round}: a Put is not done within {HEALED_WITHIN:?}, although three servers of five can do it"
+            "round {round}: a Put is not done within {HEALED_WITHIN:?}, although three of the five servers are connected to each other"
         );
         sim.check(served.is_ok(), message);
         cfg.connect_all();
@@ -114,7 +117,7 @@ async fn lagging_server_3b(sim: Sim) {
     let trimmed = cfg.raft_status(0).first_index.min(cfg.raft_status(1).first_index);
     sim.check(
         trimmed > behind + 1,
-        format!("logs begin at {trimmed}, and server 2 ends at {behind}"),
+        format!("the logs were not trimmed past the lagging server: one still begins at index {trimmed}, and the log of server 2 ends at {behind}"),
     );
     cfg.partition(&[0, 2], &[1]);
     let mut lagging = cfg.make_client(&[0, 2]);
@@ -125,7 +128,7 @@ async fn lagging_server_3b(sim: Sim) {
     let first = cfg.raft_status(2).first_index;
     sim.check(
         first > behind + 1,
-        format!("server 2 has come from {behind} without a snapshot: log from {first}"),
+        format!("server 2 caught up from index {behind} without a snapshot: its log begins at index {first}"),
     );
     cfg.check_sizes();
     cfg.finish();

@@ -9,8 +9,8 @@ use tokio::time::{Instant, sleep};
 use crate::{client::element, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: requests arrive after their answers (3A)";
-    "3B" Extra "TestLateAfterSnapshotStrict3B" late_after_snapshot_3b "Test: a late request meets an installed snapshot (3B)";
+    "3A" Extra "TestLateRequestsStrict3A" late_requests_3a "Test: copies of a request arrive after it was answered (3A)";
+    "3B" Extra "TestLateAfterSnapshotStrict3B" late_after_snapshot_3b "Test: a late request reaches a server that has installed a snapshot (3B)";
 };
 
 /// How often a test polls for a condition.
@@ -140,5 +140,5 @@ async fn make_leader(cfg: &Config, wanted: usize) {
         cfg.partition(&others, &[leader]);
         cfg.make_client(&others).put("probe", "not the last").await;
     }
-    cfg.sim().skip(format!("server {wanted} has not won an election for {LEADS_WITHIN:?}"))
+    cfg.sim().skip(format!("the test needs server {wanted} as the leader, but it has not won an election for {LEADS_WITHIN:?}"))
 }

@@ -10,15 +10,16 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Goal: a handler gets its result however soon the command is applied.
-/// Method: its thread is paused after each call into Raft in turn, until the command has been
+/// Method: the handler is paused after each call into Raft in turn, until the command has been
 /// applied.
-/// Error: it registers as a waiter only after Start() has returned, in a separate critical section.
+/// Error: the handler registers to wait for the result only after Start() has returned, in a
+/// separate critical section.
 async fn preempted_handler_3a(sim: Sim) {
     let cfg = Config::make_for_one(&sim, 3, false, None).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "first").await;
     let Some(leader) = cfg.leader() else {
-        sim.skip("the leader has stepped down without a fault")
+        sim.skip("the test needs a leader to preempt, but the leader stepped down although nothing had failed")
     };
     let server = cfg.server(leader);
     let raft = Server::raft(&server).clone();

@@ -15,8 +15,8 @@ use crate::{client::element, config::Config};
 pub(super) const CASES: &[Case] = cases! {
     // Part, kind, name, function, title.
     "3A" Extra "TestSingleCrashesStrict3A" single_crashes_3a "Test: one server crashes at a time (3A)";
-    "3A" Extra "TestRoughStrict3A" random_faults_3a "Test: late and doubled requests, crashes between saves (3A)";
-    "3B" Extra "TestRoughStrict3B" random_faults_3b "Test: the same with snapshots (3B)";
+    "3A" Extra "TestRoughStrict3A" random_faults_3a "Test: late and duplicated requests, crashes between saves (3A)";
+    "3B" Extra "TestRoughStrict3B" random_faults_3b "Test: late and duplicated requests, crashes between saves, snapshots (3B)";
 };
 
 /// Goal: no operation is lost or repeated when single servers crash, including the leader. The
@@ -132,8 +132,11 @@ async fn client(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
 async fn crashes(cfg: &Config, rounds: usize) {
     for round in 0..rounds {
         sleep(Duration::from_millis(300 + cfg.random_fault(400))).await;
-        let victim =
-            if round % 2 == 0 { cfg.leader().unwrap_or(0) } else { one_below(cfg, cfg.servers()) };
+        let victim = if round % 2 == 0 {
+            cfg.leader().unwrap_or(0)
+        } else {
+            random_index(cfg, cfg.servers())
+        };
         cfg.shutdown_server(victim);
         sleep(Duration::from_millis(cfg.random_fault(400))).await;
         cfg.start_server(victim);
@@ -144,8 +147,8 @@ async fn crashes(cfg: &Config, rounds: usize) {
 async fn one_of(cfg: &Config, faults: &[Fault]) {
     let start = Instant::now();
     while start.elapsed() < FAULT_DURATION {
-        let victim = one_below(cfg, cfg.servers());
-        match faults[one_below(cfg, faults.len())] {
+        let victim = random_index(cfg, cfg.servers());
+        match faults[random_index(cfg, faults.len())] {
             Fault::Crash => cfg.shutdown_server(victim),
             Fault::CrashBetweenSaves => cfg.crash_after_saves(victim, 1 + cfg.random_fault(2)),
             Fault::CutOff => {
@@ -163,7 +166,7 @@ async fn one_of(cfg: &Config, faults: &[Fault]) {
     repair(cfg);
 }
 
-fn one_below(cfg: &Config, count: usize) -> usize {
+fn random_index(cfg: &Config, count: usize) -> usize {
     cfg.random_fault(count as u64 - 1) as usize
 }
 

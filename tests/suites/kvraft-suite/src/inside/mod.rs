@@ -32,9 +32,9 @@ use self::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "3A" Extra "TestAnotherAtIndexStrict3A" another_at_index_3a "Test: no answer for another's command at the same index (3A)";
-    "3A" Extra "TestDeposedLeaderStrict3A" deposed_leader_3a "Test: a deposed leader answers its waiters (3A)";
-    "3A" Extra "TestInheritedEntryStrict3A" inherited_entry_3a "Test: a new leader commits what it has inherited (3A)";
+    "3A" Extra "TestAnotherAtIndexStrict3A" another_at_index_3a "Test: a handler detects a different command at its index (3A)";
+    "3A" Extra "TestDeposedLeaderStrict3A" deposed_leader_3a "Test: a deposed leader answers its waiting handlers (3A)";
+    "3A" Extra "TestInheritedEntryStrict3A" inherited_entry_3a "Test: a new leader commits entries of earlier terms (3A)";
     "3B" Extra slow "TestManySessionsStrict3B" many_sessions_3b "Test: ten thousand clients come and go (3B)";
     "3A" Scenario "ScenarioDuplicateInFlight" duplicate_in_flight "Scenario: a duplicate arrives while the original is under way";
     "3B" Scenario "ScenarioForgetRequests" forget_requests "Scenario: when a server may forget a request";
@@ -43,5 +43,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// Replaces each of these tests when the feature is off.
 #[cfg(not(feature = "inside"))]
 async fn skipped(sim: simulator::Sim) {
-    sim.skip("only the reference's service can be tested so; whether yours does this is not known");
+    sim.skip(
+        "this test needs the internals of the reference solution, so it cannot check your service",
+    );
 }

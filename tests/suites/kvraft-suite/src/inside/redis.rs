@@ -23,7 +23,7 @@ use crate::{Config, element};
 
 pub(crate) const CASES: &[Case] = cases! {
     "3A" Extra "TestRedisClients3A" redis_3a "Test: Redis clients, servers crash and are cut off (3A)";
-    "3B" Extra "TestRedisClients3B" redis_3b "Test: the same with snapshots (3B)";
+    "3B" Extra "TestRedisClients3B" redis_3b "Test: Redis clients, servers crash and are cut off, snapshots (3B)";
 };
 
 const CLIENTS: usize = 5;
@@ -87,7 +87,10 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
         client.await.expect("the client ends well");
     }
     let answered = doors.answered.load(Ordering::Relaxed);
-    sim.check(answered > 100, format!("clients got {answered} answers only"));
+    sim.check(
+        answered > 100,
+        format!("the clients got only {answered} answers, but more than 100 are expected"),
+    );
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.finish();
 }

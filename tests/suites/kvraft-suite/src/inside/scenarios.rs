@@ -40,7 +40,9 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
     let mut client = Identity::new();
     both_on_one_leader(&cfg, client.request(append("x"))).await;
     clerk.check("k", "x").await;
-    sim.scene("the value is \"x\": two entries, carried out once");
+    sim.scene(
+        "the value is \"x\": the log has two entries for the request, but it was executed once",
+    );
 
     let (old, majority) = cut_off_leader(&cfg, &mut clerk).await;
     let request = client.request(append("y"));
@@ -52,13 +54,13 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
     sim.check(answer.as_deref() == Some(""), format!("the duplicate was answered {answer:?}"));
     sim.check(!original.is_finished(), format!("server {old}, cut off, has answered the original"));
     sim.scene(format!(
-        "the duplicate comes to server {leader}: carried out, though the original is still under way"
+        "server {leader} receives the duplicate and executes it, although the original is still waiting"
     ));
     cfg.connect_all();
     must_be_refused(&sim, original, "the original").await;
     clerk.check("k", "y").await;
     sim.scene(
-        "whole again: the original is never carried out, and its caller learns it. The value is \"y\", once",
+        "the partition heals: the original is never executed, and its caller gets an error. The value is \"y\", so the append happened once",
     );
     cfg.finish();
 }
@@ -77,14 +79,14 @@ async fn both_on_one_leader(cfg: &Config, request: Request<Command>) {
     let carried_out = || Ok(Some(String::new()));
     sim.check(
         answers == Ok((carried_out(), carried_out())),
-        format!("original and duplicate: {answers:?}"),
+        format!("the original and the duplicate should both succeed, but got {answers:?}"),
     );
     sim.check(
         after == before + 2,
-        format!("the log went from {before} to {after}, and should have two more"),
+        format!("the last log index went from {before} to {after}, but the log should have grown by two entries"),
     );
     sim.scene(format!(
-        "original and duplicate at once on server {leader}: indices {} and {after}; both are answered alike",
+        "server {leader} receives the original and the duplicate at once, and logs them at indices {} and {after}; both get the same reply",
         before + 1
     ));
 }
@@ -109,17 +111,17 @@ pub(super) async fn forget_requests(sim: Sim) {
     late_copies(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
     sim.scene(
-        "late copies of both: the first is known as old, the second gets its answer again; \"ab\" stays",
+        "late copies of both calls arrive: the first is refused as old, and the second gets its answer again; the value stays \"ab\"",
     );
 
     until_snapshot(&cfg, &mut clerk).await;
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
-    sim.scene("the log is trimmed behind a snapshot, and all servers crash and return");
+    sim.scene("a snapshot replaces the start of the log, and all servers crash and restart");
     late_copies(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
-    sim.scene("late copies again: the session table has come back with the snapshot, \"ab\" stays");
+    sim.scene("the late copies arrive again: the session table was restored from the snapshot, so the value stays \"ab\"");
 
     let forgetful = without_sessions(&cfg, first);
     sim.check(
@@ -127,7 +129,7 @@ pub(super) async fn forget_requests(sim: Sim) {
         format!("a machine without a session table should have made \"aba\", not {forgetful:?}"),
     );
     sim.scene(format!(
-        "the same data without that table: the late copy counts as new and makes {forgetful:?}"
+        "with the same data but no session table, the late copy counts as new and changes the value to {forgetful:?}"
     ));
     cfg.finish();
 }

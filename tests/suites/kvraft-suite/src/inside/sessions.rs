@@ -10,7 +10,7 @@ use crate::config::Config;
 pub(super) async fn many_sessions_3b(sim: Sim) {
     const CLIENTS: usize = 10_000;
     const BATCH: usize = 500;
-    /// Client id, serial number and an empty answer.
+    /// The maximum size of one record, which holds a client ID, a serial number and an empty reply.
     const SESSION_BYTES_MAX: usize = 16;
     let cfg = Config::make(&sim, 3, false, Some(100_000)).begun();
     for _ in 0..CLIENTS / BATCH {
@@ -36,7 +36,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
     let (size, most) = (cfg.snapshot_size(), CLIENTS * SESSION_BYTES_MAX);
     sim.check(
         size > 0 && size <= most,
-        format!("a snapshot of {size} bytes; at most {most} are needed"),
+        format!("a snapshot has {size} bytes, but at most {most} are needed"),
     );
     cfg.finish();
 }

@@ -135,7 +135,7 @@ pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &
         }
         Err(_) => sim.fail(format!(
             "{when}: a handler that waits for a command at a leader that was cut off is not answered within {HEALED_WITHIN:?}\n\
-             the leadership is lost, and the command may never be committed: it must be answered that this is no leader (`NotLeader`)"
+             the leadership is lost, and the command may never be committed: the handler must reply `NotLeader`"
         )),
     }
 }

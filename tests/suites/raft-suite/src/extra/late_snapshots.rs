@@ -10,9 +10,9 @@ use crate::{
 
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestLateSnapshot2D" late_snapshot_2d "Test (2D): a snapshot that arrives late";
-    "2D" Extra "TestLateSnapshotReply2D" late_snapshot_reply_2d "Test (2D): an answer to an earlier snapshot";
-    "2D" Extra "TestEntriesBehindSnapshot2D" entries_behind_snapshot_2d "Test (2D): a snapshot in the middle of a log";
-    "2D" Extra "TestEntriesBelowSnapshot2D" entries_below_snapshot_2d "Test (2D): entries that begin below a snapshot";
+    "2D" Extra "TestLateSnapshotReply2D" late_snapshot_reply_2d "Test (2D): a late reply to an earlier snapshot";
+    "2D" Extra "TestEntriesBehindSnapshot2D" entries_behind_snapshot_2d "Test (2D): entries after a received snapshot are kept";
+    "2D" Extra "TestEntriesBelowSnapshot2D" entries_below_snapshot_2d "Test (2D): AppendEntries overlaps the follower's snapshot";
 };
 
 const NEVER: u64 = 1 << 40;
@@ -75,8 +75,7 @@ async fn late_snapshot_scene(
     let stored = cfg.stored_snapshot(follower).len();
     net.deliver_kept_all_the_same(&end, 1);
     cfg.sleep_ms(20).await;
-    let message =
-        format!("the snapshot in the storage of server {follower} is an older one than before");
+    let message = format!("server {follower} replaced its stored snapshot with an older one");
     cfg.sim().check(cfg.stored_snapshot(follower).len() >= stored, message);
     cfg.disconnect(leader);
     if variant == 2 {
@@ -91,7 +90,7 @@ async fn late_snapshot_scene(
     cfg.sleep_ms(20).await;
     let after = cfg.alive(follower).get_state();
     let message = format!(
-        "server {follower} (term, leads) was {before:?} and is {after:?}, after a snapshot of an older leader has arrived"
+        "a snapshot from an earlier leader changed (term, is_leader) of server {follower} from {before:?} to {after:?}"
     );
     cfg.sim().check(!before.1 || before == after, message);
     Some(())
@@ -166,7 +165,7 @@ async fn entries_behind_snapshot_2d(sim: Sim) {
     let mut played = 0;
     for _ in 0..8 {
         cfg.one(cfg.big(), 5, true).await;
-        // No round may begin with a commit that is still to be announced.
+        // Wait until the leader has announced its last commit to all followers.
         cfg.sleep_ms(150).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
         played += usize::from(entries_behind_scene(&cfg, leader).await.is_some());

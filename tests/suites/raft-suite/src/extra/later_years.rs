@@ -30,7 +30,7 @@ pub(crate) async fn follower_failure_2b(sim: Sim) {
     sim.check(
         accepted,
         format!(
-            "leader rejected Start()\nserver {leader} was the leader, but is not in term {term}"
+            "leader rejected Start()\nserver {leader} was the leader, but reports that it is not the leader of its current term {term}"
         ),
     );
     sim.check(index == 4, format!("expected index 4, got {index}"));

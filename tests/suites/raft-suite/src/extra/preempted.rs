@@ -19,9 +19,10 @@ const UNLOCKS_MAX: usize = 8;
 const ALL: [usize; 3] = [0, 1, 2];
 
 /// Goal: Start() checks the role, chooses the index and appends in one atomic step.
-/// Method: its thread is paused after each unlock in turn, once while another command is started
+/// Method: the caller is paused after each unlock in turn, once while another command is started
 /// and once while the server is deposed.
-/// Error: it checks the role or reads the index in one critical section, and appends in the next.
+/// Error: Start() checks the role or reads the index in one critical section, and appends in the
+/// next.
 async fn preempted_start_2b(sim: Sim) {
     let cfg = Config::make(&sim, 3, true, false).begun().quick();
     for nth in 1..=UNLOCKS_MAX {
@@ -54,7 +55,7 @@ async fn start_during_start(
             && found != command
         {
             cfg.sim().fail(format!(
-                "Start() on server {leader} returned index {index} for {command}, and {found} was committed there\n\
+                "Start() on server {leader} returned index {index} for {command}, but {found} was committed there\n\
                  its thread was preempted after an unlock, and another Start() came in between: choose the index and append under one lock"
             ));
         }
@@ -83,7 +84,7 @@ async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usi
 }
 
 /// Goal: GetState() reads the term and the role at the same moment.
-/// Method: its thread is paused after each unlock in turn, once while the server is elected and
+/// Method: the caller is paused after each unlock in turn, once while the server is elected and
 /// once while it is deposed.
 /// Error: it reads them in two critical sections, and so claims to lead a term that another server
 /// led.
@@ -98,16 +99,21 @@ async fn preempted_get_state_2b(sim: Sim) {
         if elected.meanwhile.is_none() {
             break;
         }
-        does_not_claim(&cfg, server, elected.output, before);
+        check_no_false_leadership_claim(&cfg, server, elected.output, before);
         let deposed = preemption.run(nth, get_state(&cfg, server), depose(&cfg, server)).await;
         if let Some(after) = deposed.meanwhile {
-            does_not_claim(&cfg, server, deposed.output, after);
+            check_no_false_leadership_claim(&cfg, server, deposed.output, after);
         }
     }
     cfg.end("");
 }
 
-fn does_not_claim(cfg: &Config, server: usize, state: (Term, bool), (leader, term): (usize, Term)) {
+fn check_no_false_leadership_claim(
+    cfg: &Config,
+    server: usize,
+    state: (Term, bool),
+    (leader, term): (usize, Term),
+) {
     let message = format!(
         "GetState() on server {server} says that it leads term {term}, whose leader is server {leader}\n\
          its thread was preempted after an unlock, and an election came in between: read term and role under one lock"

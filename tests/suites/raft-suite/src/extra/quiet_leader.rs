@@ -5,7 +5,7 @@ use simulator::{Case, Sim, cases};
 use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" Extra "TestQuietLeader2A" quiet_leader_2a "Test (2A): a leader stays while all is well";
+    "2A" Extra "TestQuietLeader2A" quiet_leader_2a "Test (2A): the leader keeps its role while nothing fails";
 };
 
 /// Goal: a leader keeps its role as long as nothing fails. The official test only warns about this.
@@ -27,7 +27,7 @@ async fn quiet_leader_2a(sim: Sim) {
         for i in 0..servers {
             let (now, leads) = cfg.alive(i).get_state();
             let message = format!(
-                "server {leader} led term {term}, nothing has failed, and {tenth}00 ms later server {i} is in term {now}, leader: {leads}"
+                "server {leader} led term {term} and nothing has failed, but {tenth}00 ms later server {i} is in term {now} (is_leader = {leads})"
             );
             sim.check((now, leads) == (term, i == leader), message);
         }

@@ -18,11 +18,11 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2B" Extra "TestRoughNetwork2B" faulty_network_2b "Test (2B): late and doubled messages";
+    "2B" Extra "TestRoughNetwork2B" faulty_network_2b "Test (2B): late and duplicated messages";
     "2C" Extra "TestRoughCrashes2C" faulty_crashes_2c "Test (2C): crashes between two saves";
-    "2C" Extra "TestRoughFigure82C" faulty_figure8_2c "Test (2C): leaders crash with new entries";
+    "2C" Extra "TestRoughFigure82C" faulty_figure8_2c "Test (2C): leaders crash soon after accepting a command";
     "2D" Extra "TestRoughSnapshots2D" faulty_snapshots_2d "Test (2D): snapshots under random faults";
-    "2D" Extra "TestRoughFigure82D" faulty_figure8_2d "Test (2D): leaders crash, and logs are all in snapshots";
+    "2D" Extra "TestRoughFigure82D" faulty_figure8_2d "Test (2D): leaders crash while snapshots cover entire logs";
     "2D" Extra "TestRoughLag2D" faulty_lag_2d "Test (2D): followers that lag behind snapshots";
 };
 
@@ -237,7 +237,7 @@ pub(crate) fn all_agree(cfg: &Config, last: u64) {
         let (count, value) = cfg.n_committed(index);
         let found = value.as_ref().map(Value::to_string);
         let message = format!(
-            "{count} of {servers} servers have delivered index {index} ({found:?}), and all have gone on"
+            "{count} of {servers} servers have delivered index {index} ({found:?}), but all of them have delivered a later index"
         );
         cfg.sim().check(count == servers, message);
     }

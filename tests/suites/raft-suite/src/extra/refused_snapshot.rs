@@ -6,7 +6,7 @@ use simulator::{Case, Sim, cases};
 use crate::{applier::Pace, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): a refused snapshot, heard of in a later term";
+    "2D" Extra "TestRefusedSnapshot2D" refused_snapshot_2d "Test (2D): the refusal of a snapshot arrives in a later term";
 };
 
 /// Goal: a reply to a request of an earlier term is ignored (§5.1). InstallSnapshot has no
@@ -77,8 +77,9 @@ async fn refused_snapshot_scene(
     cfg.net().release(&end);
     cfg.sleep_ms(20).await;
     cfg.restart(follower);
-    let everything =
-        format!("server {follower}, back after it has refused a snapshot, delivers entry {last}");
+    let everything = format!(
+        "server {follower}, which refused a snapshot and then restarted, delivers entry {last}"
+    );
     cfg.eventually(&everything, || (cfg.n_committed(last).0 == 3).then_some(())).await;
     Some(())
 }

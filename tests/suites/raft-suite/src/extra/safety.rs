@@ -15,7 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestVoteSurvivesCrash2C" vote_survives_crash_2c "Test (2C): a vote survives a crash";
     "2C" Extra "TestLateVotes2C" late_votes_2c "Test (2C): votes that arrive in a later term";
     "2C" Extra "TestLateAcks2C" late_acks_2c "Test (2C): acknowledgements that arrive in a later term";
-    "2C" Extra "TestFigure8Scripted2C" figure8_directed_2c "Test (2C): Figure 8, scene by scene";
+    "2C" Extra "TestFigure8Scripted2C" figure8_directed_2c "Test (2C): Figure 8, step by step";
     "2C" Extra "TestLateRequests2C" late_requests_2c "Test (2C): requests that arrive late";
 };
 
@@ -122,7 +122,7 @@ async fn late_votes_round(cfg: &Config) {
         for (i, &cut_term) in cut_in.iter().enumerate() {
             let (term, is_leader) = cfg.alive(i).get_state();
             let message = format!(
-                "server {i}, cut off from all others in term {cut_term}, leads term {term}"
+                "server {i} leads term {term}, although it has been cut off from all others since term {cut_term}"
             );
             cfg.sim().check(!is_leader || term == cut_term || i == leader, message);
         }
@@ -162,11 +162,11 @@ async fn late_acks_round(cfg: &Config) {
     }
     cfg.sleep_ms(500).await;
     cfg.net().long_reordering(false);
-    // The others go on without them.
+    // The other three servers commit a command without these two.
     [first, second].into_iter().for_each(|i| cfg.disconnect(i));
     [third, fourth, fifth].into_iter().for_each(|i| cfg.connect(i));
     cfg.one(cfg.big(), 3, true).await;
-    // Their entry replaces those twenty.
+    // The majority's new entry replaces the first leader's twenty entries.
     [first, second].into_iter().for_each(|i| cfg.connect(i));
     cfg.one(cfg.big(), 5, true).await;
     let (current, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
@@ -183,7 +183,7 @@ async fn late_acks_round(cfg: &Config) {
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
         let (count, _) = cfg.n_committed(index);
         let wrong = format!(
-            "index {index} is committed, and two servers of five have it: has a reply of an earlier term been counted, or is match_index left from that term?"
+            "index {index} is committed, but only two servers of five have it: has a reply of an earlier term been counted, or is match_index left from that term?"
         );
         cfg.sim().check(count == 0, wrong);
     }
@@ -233,14 +233,14 @@ async fn figure8_scenes(cfg: &Config) {
     let (count, _) = cfg.n_committed(index);
     if count > 0 && cfg.shared.cluster.has_entries_without_commands() {
         cfg.sim()
-            .skip("leaders append entries of their own, which commit the old entry that this test is about");
+            .skip("your leaders append no-op entries, so the test cannot keep an entry of an older term uncommitted");
     }
     let message = format!(
         "index {index} of an older term was committed, although no command was submitted in the leader's term\n\
          either the leader committed it by counting replicas (§5.4.2), or it appended an entry of its own, which this lab does not allow"
     );
     cfg.sim().check(count == 0, message);
-    // (d) This is why: S5 can still be elected, and then overwrites the entry.
+    // (d) Committing would have been unsafe, because S5 can still win and overwrite the entry.
     let without = [s1, s2];
     let others: Vec<usize> = (0..5).filter(|i| !without.contains(i)).collect();
     only(&others);

@@ -27,7 +27,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
     let mut played = 0;
     for _ in 0..3 {
         let behind = follower(&cfg).await.1;
-        let (leader, term) = leave_behind(&cfg, behind).await;
+        let (leader, term) = make_server_miss_elections(&cfg, behind).await;
         let end = cfg.end_of(leader, behind);
         cfg.net().keep_requests(&end, 1);
         cfg.link(leader, behind, true);
@@ -36,7 +36,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
                 &cfg,
                 behind,
                 term,
-                &format!("a request of leader {leader} that did not fit its log"),
+                &format!("a request from leader {leader} that did not match its log"),
             )
             .await;
             played += 1;
@@ -61,7 +61,7 @@ async fn reply_saves_term_2c(sim: Sim) {
         let end = cfg.end_of(old, behind);
         cfg.net().keep_requests(&end, 0);
         let is_kept = cfg.comes_about(|| cfg.net().kept(&end) > 0).await;
-        let (leader, term) = leave_behind(&cfg, behind).await;
+        let (leader, term) = make_server_miss_elections(&cfg, behind).await;
         cfg.link(behind, leader, true);
         if is_kept && cfg.campaigns_beyond(behind, term - 1).await {
             cfg.net().deliver_kept_all_the_same(&end, 1);
@@ -90,7 +90,7 @@ async fn follower(cfg: &Config) -> (usize, usize) {
 
 /// Crashes `behind`, lets the others commit a command and hold three elections, and restarts it
 /// disconnected. Returns the others' leader and its term.
-async fn leave_behind(cfg: &Config, behind: usize) -> (usize, Term) {
+async fn make_server_miss_elections(cfg: &Config, behind: usize) -> (usize, Term) {
     let others = [1, 2].map(|k| (behind + k) % 3);
     cfg.crash(behind);
     cfg.one(cfg.big(), 2, true).await;
@@ -111,8 +111,8 @@ async fn check_term_survives_crash(cfg: &Config, server: usize, term: Term, sour
     cfg.start_server(server);
     let (found, _) = cfg.alive(server).get_state();
     let message = format!(
-        "server {server} is in term {found} after a crash, and had learned of term {term} from {source}: \
-         current_term is saved before any answer (Figure 2, State)"
+        "server {server} is in term {found} after a crash, but it had learned of term {term} from {source}: \
+         current_term must be saved before any reply (Figure 2, State)"
     );
     cfg.sim().check(found >= term, message);
 }

@@ -13,7 +13,7 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): the only word of a newer term is a reply";
+    "2A" Extra "TestNewerTermInAppendReply2A" newer_term_in_append_reply_2a "Test (2A): a leader learns of a newer term only from a reply";
     "2B" Extra "TestOldAcks2B" old_acks_2b "Test (2B): acknowledgements of an earlier term";
     "2B" Extra "TestLatePrefix2B" late_prefix_2b "Test (2B): an early request arrives after a later one";
     "2C" Extra "TestNewerTermInVoteReply2C" newer_term_in_vote_reply_2c "Test (2C): a candidate learns of a much newer term";
@@ -38,7 +38,7 @@ async fn newer_term_in_append_reply_2a(sim: Sim) {
         let start = Instant::now();
         while let (now, true) = cfg.alive(old).get_state() {
             let message = format!(
-                "server {old}, elected in term {old_term}, was answered in term {term}, and still says that it leads, in term {now}"
+                "server {old}, elected in term {old_term}, received replies with term {term}, but still says that it leads term {now}"
             );
             sim.check(start.elapsed() < ELECTION_TIMEOUT, message);
             cfg.sleep_ms(1).await;
@@ -74,8 +74,9 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         let start = Instant::now();
         while term() > saved && term() < newer {
             let known = term();
-            let message =
-                format!("server {behind} is in term {known}, answered by servers of term {newer}");
+            let message = format!(
+                "server {behind} is still in term {known}, although servers in term {newer} have answered it"
+            );
             sim.check(start.elapsed() < ELECTION_TIMEOUT, message);
             cfg.sleep_ms(1).await;
         }
@@ -126,7 +127,7 @@ async fn old_acks_2b(sim: Sim) {
         cfg.one(cfg.big(), 3, true).await;
         cfg.connect(first);
         cfg.one(cfg.big(), 4, true).await;
-        if let Some(follower) = leads_again(&cfg, first, others).await {
+        if let Some(follower) = depose_others_until_elected(&cfg, first, others).await {
             others.iter().filter(|&&i| i != follower).for_each(|&i| cfg.disconnect(i));
             let started = cfg.start_on(first, cfg.big());
             cfg.net().release(&end);
@@ -138,7 +139,7 @@ async fn old_acks_2b(sim: Sim) {
                     "match_index is left from an earlier term"
                 };
                 let message = format!(
-                    "server {first} has committed index {index}, and two servers of five have it: {why}"
+                    "server {first} has committed index {index}, but only two servers of five have it: {why}"
                 );
                 sim.check(cfg.n_committed(index).0 == 0, message);
                 played += 1;
@@ -154,7 +155,11 @@ async fn old_acks_2b(sim: Sim) {
 
 /// Cuts off whichever of the `others` is the leader, up to six times, until `wanted` is elected.
 /// Returns a server that is then connected to `wanted`.
-async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<usize> {
+async fn depose_others_until_elected(
+    cfg: &Config,
+    wanted: usize,
+    others: [usize; 3],
+) -> Option<usize> {
     let mut connected = [&others[..], &[wanted]].concat();
     for _ in 0..6 {
         let (leader, _) = cfg.require_leader(&connected).await;
@@ -169,7 +174,7 @@ async fn leads_again(cfg: &Config, wanted: usize, others: [usize; 3]) -> Option<
 }
 
 /// Goal: a request that arrives after a later one removes no entries (Figure 2, AppendEntries 3).
-/// Method: the test runs like `TestLatePrefix2C`, which needs no persistence.
+/// Method: the test takes the same steps as `TestLatePrefix2C`, because they need no persistence.
 /// Error: the follower truncates its log after the last entry of a request.
 async fn late_prefix_2b(sim: Sim) {
     late_prefix_2c(sim).await;
@@ -198,7 +203,7 @@ async fn late_prefix_2c(sim: Sim) {
             let found = cfg.n_committed(index);
             let there = cfg.logs().whereabouts(index);
             let message = format!(
-                "leader {leader} had committed {value} as entry {index}, and it must stay; {there}"
+                "leader {leader} had committed {value} as entry {index}, but not all servers have delivered it there; {there}"
             );
             sim.check(found == (servers, Some(value)), message);
         }

@@ -13,7 +13,7 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestEmptyLogs2D" empty_logs_2d "Test (2D): elections with empty logs";
     "2D" Extra "TestOneBehind2D" one_behind_2d "Test (2D): a follower that lacks the last entry of a snapshot";
-    "2D" Extra "TestConflictDropped2D" conflict_dropped_2d "Test (2D): a snapshot in the place of entries that never were";
+    "2D" Extra "TestConflictDropped2D" conflict_dropped_2d "Test (2D): a snapshot replaces conflicting, uncommitted entries";
     "2D" Extra "TestSnapshotInIsolation2D" snapshot_in_isolation_2d "Test (2D): a snapshot taken in a later term";
     "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
 };
@@ -50,7 +50,7 @@ async fn empty_logs_2d(sim: Sim) {
         cfg.connect(old);
         let (elected, term) = cfg.require_leader(&[one, old]).await;
         let message = format!(
-            "server {elected} leads term {term}, and lacks what is committed behind index {before}"
+            "server {elected} leads term {term}, but lacks the entries that were committed after index {before}"
         );
         sim.check(elected == one, message);
         cfg.one(cfg.big(), 2, true).await;
@@ -104,7 +104,7 @@ async fn conflict_dropped_2d(sim: Sim) {
     cfg.crash(leader);
     if !is_elected_by(&cfg, (leader + 1) % 3, (leader + 2) % 3).await {
         sim.skip(
-            "a server that has just been started gives no vote, so the scene cannot be played",
+            "your servers do not vote right after a restart, so the test cannot set up its election",
         );
     }
     cfg.heal();
@@ -127,7 +127,7 @@ async fn conflict_dropped_2d(sim: Sim) {
         let third = if leader == others[0] { others[1] } else { others[0] };
         (0..3).filter(|&i| i != old && i != third).for_each(|i| cfg.crash(i));
         let message = format!(
-            "server {old} is not elected within {ELECTED_WITHIN:?}, though server {third} holds nothing that it does not hold"
+            "server {old} is not elected within {ELECTED_WITHIN:?}, although its log is as up-to-date as that of the voter, server {third}"
         );
         sim.check(is_elected_by(&cfg, old, third).await, message);
         cfg.heal();

@@ -14,7 +14,7 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2D" Extra "TestOnlySnapshotsArrive2D" only_snapshots_arrive_2d "Test (2D): a follower that hears of nothing but snapshots";
+    "2D" Extra "TestOnlySnapshotsArrive2D" only_snapshots_arrive_2d "Test (2D): a follower that receives only snapshots";
     "2D" Extra "TestSnapshotCalls2D" snapshot_calls_2d "Test (2D): calls of snapshot() out of order";
     "2D" Extra "TestSnapshotWhileBusy2D" snapshot_while_busy_2d "Test (2D): a snapshot for a service that is busy";
     "2D" Extra "TestLostSnapshot2D" lost_snapshot_2d "Test (2D): a snapshot that is lost";
@@ -75,7 +75,7 @@ async fn only_snapshots_arrive_2d(sim: Sim) {
         let end = cfg.end_of(leader, behind);
         cfg.net().keep_requests_below(&end, MIDDLE);
         cfg.link(leader, behind, true);
-        heard += hears_of_snapshots(&cfg, leader, behind, term).await;
+        heard += check_snapshots_act_as_heartbeats(&cfg, leader, behind, term).await;
         cfg.net().keep_no_requests(&end);
         cfg.connect(behind);
     }
@@ -89,7 +89,12 @@ async fn only_snapshots_arrive_2d(sim: Sim) {
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
 /// Returns how many requests `behind` has received.
-async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Term) -> usize {
+async fn check_snapshots_act_as_heartbeats(
+    cfg: &Config,
+    leader: usize,
+    behind: usize,
+    term: Term,
+) -> usize {
     let (start, mut heard_at, mut heard) = (Instant::now(), None::<Instant>, 0);
     while start.elapsed() < Duration::from_millis(1500) {
         if start.elapsed().as_millis().is_multiple_of(10) {
@@ -111,7 +116,7 @@ async fn hears_of_snapshots(cfg: &Config, leader: usize, behind: usize, term: Te
         };
         let ago = at.elapsed().as_millis();
         let message = format!(
-            "server {behind} is in term {known}, {ago} ms after it was sent a snapshot by the leader of term {term}"
+            "server {behind} is in term {known}, {ago} ms after it was sent a snapshot by the leader of term {term}; it should be in the leader's term"
         );
         // Allow a few milliseconds for handling the request.
         cfg.sim().check(known == term || (known < term && ago < 5), message);
@@ -136,15 +141,17 @@ async fn snapshot_calls_2d(sim: Sim) {
             let content = |index| cfg.snapshot_of(i, index);
             let raft = cfg.alive(i);
             raft.snapshot(last - 3, content(last - 3));
-            for (index, what) in [(last - 6, "an older one"), (last - 3, "the same again")] {
+            for (index, what) in
+                [(last - 6, "an older snapshot"), (last - 3, "the same snapshot again")]
+            {
                 raft.snapshot(index, content(index));
                 is_stored(&cfg, i, &content(last - 3), what).await;
             }
             raft.snapshot(last + 50, Bytes::from_static(b"of the future"));
-            is_stored(&cfg, i, &content(last - 3), "one beyond what was applied").await;
+            is_stored(&cfg, i, &content(last - 3), "an index that has not been applied").await;
             cfg.crash(i);
             raft.snapshot(last - 1, content(last - 1));
-            is_stored(&cfg, i, &content(last - 3), "one for a killed server").await;
+            is_stored(&cfg, i, &content(last - 3), "a snapshot for a killed server").await;
             cfg.restart(i);
         }
         let next = cfg.one(cfg.big(), 3, true).await;
@@ -165,7 +172,7 @@ async fn is_stored(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
     let stored = cfg.stored_snapshot(i);
     let (bytes, wanted) = (stored.len(), expected.len());
     let message = format!(
-        "snapshot(): after {after}, server {i} has stored {bytes} bytes instead of those {wanted} of the last valid call"
+        "after snapshot() was called with {after}, server {i} has stored {bytes} bytes instead of the {wanted} bytes of the last valid call"
     );
     cfg.sim().check(stored == *expected, message);
 }

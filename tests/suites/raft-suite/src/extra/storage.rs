@@ -6,10 +6,10 @@ use tokio::time::Instant;
 use crate::config::{Config, ELECTION_TIMEOUT};
 
 pub(super) const CASES: &[Case] = cases! {
-    "2C" Extra "TestCommittedSurvives2C" committed_survives_2c "Test (2C): everybody crashes at the first commit";
+    "2C" Extra "TestCommittedSurvives2C" committed_survives_2c "Test (2C): all servers crash as soon as an entry is committed";
     "2C" Extra "TestReplacedEntrySaved2C" replaced_entry_saved_2c "Test (2C): an entry that has replaced another one survives a crash";
-    "2C" Extra "TestVoteInKnownTerm2C" vote_in_known_term_2c "Test (2C): a vote in a term that is no news survives a crash";
-    "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two groups that know nothing of each other";
+    "2C" Extra "TestVoteInKnownTerm2C" vote_in_known_term_2c "Test (2C): a vote in an already saved term survives a crash";
+    "2C" Extra "TestTwoGroups2C" two_groups_2c "Test (2C): two independent groups in one process";
 };
 
 /// Goal: a committed entry is in the storage of a majority (§5.1, §5.4).
@@ -24,13 +24,13 @@ async fn committed_survives_2c(sim: Sim) {
         let value = cfg.big();
         let Some((index, _, true)) = cfg.start_on(leader, value.clone()) else { continue };
         let delivered = || (cfg.n_committed(index).0 > 0).then_some(());
-        cfg.eventually("somebody has delivered the command", delivered).await;
+        cfg.eventually("some server has delivered the command", delivered).await;
         (0..servers).for_each(|i| cfg.crash(i));
         (0..servers).for_each(|i| cfg.restart(i));
         cfg.one(cfg.big(), servers, true).await;
         let found = cfg.n_committed(index);
         let message = format!(
-            "{value} was delivered at index {index} before all crashed; servers with what: {found:?}"
+            "{value} was delivered at index {index} before all servers crashed, but (number of servers, command) at that index is now {found:?}"
         );
         sim.check(found == (servers, Some(value)), message);
     }

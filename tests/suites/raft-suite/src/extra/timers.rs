@@ -11,11 +11,11 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "2A" Extra "TestDeposedHeartbeats2A" deposed_heartbeats_2a "Test (2A): heartbeats of a leader that was";
-    "2A" Extra "TestVoterHearsLeader2A" voter_hears_leader_2a "Test (2A): a server that has voted for itself hears of the leader";
-    "2A" Extra "TestVotePutsElectionOff2A" vote_puts_election_off_2a "Test (2A): a voter waits for its candidate";
-    "2B" Extra "TestRefusedEntries2B" refused_entries_2b "Test (2B): entries that do not fit come from a leader all the same";
-    "2B" Extra "TestCatchesUpAlone2B" catches_up_alone_2b "Test (2B): a follower catches up, and nobody starts anything";
+    "2A" Extra "TestDeposedHeartbeats2A" deposed_heartbeats_2a "Test (2A): heartbeats from a deposed leader";
+    "2A" Extra "TestVoterHearsLeader2A" voter_hears_leader_2a "Test (2A): a candidate accepts the leader of its term";
+    "2A" Extra "TestVotePutsElectionOff2A" vote_puts_election_off_2a "Test (2A): granting a vote resets the election timer";
+    "2B" Extra "TestRefusedEntries2B" refused_entries_2b "Test (2B): a refused AppendEntries still resets the election timer";
+    "2B" Extra "TestCatchesUpAlone2B" catches_up_alone_2b "Test (2B): a follower catches up without any new command";
     "2B" Extra "TestBusyLeader2B" busy_leader_2b "Test (2B): a busy leader, and a follower whose answers are late";
 };
 
@@ -41,14 +41,14 @@ async fn deposed_heartbeats_2a(sim: Sim) {
         let (leader, term) = cfg.require_leader(&others).await;
         let left = others[0] + others[1] - leader;
         let end = cfg.end_of(old, left);
-        // Wait until enough heartbeats are held.
+        // Let the network collect the old leader's heartbeats, to deliver them one by one below.
         cfg.sleep_ms(2000).await;
         if cfg.alive(left).get_state() == (term, false) {
             played += 1;
             cfg.net().deliver_kept_all_the_same(cfg.end_of(old, leader), 1);
             cfg.sleep_ms(20).await;
             let message = format!(
-                "server {leader} no longer leads term {term}: it has heard of a leader of an earlier one"
+                "server {leader} no longer leads term {term}: it stepped down after a heartbeat from the leader of an earlier term"
             );
             sim.check(cfg.alive(leader).get_state() != (term, false), message);
             cfg.crash(leader);
@@ -58,7 +58,7 @@ async fn deposed_heartbeats_2a(sim: Sim) {
             let (start, asked) = (Instant::now(), cfg.rpc_count(old));
             while cfg.alive(left).get_state().0 == term && cfg.rpc_count(old) == asked {
                 let message = format!(
-                    "server {left} has not campaigned for two seconds, in which it has heard of a leader of an earlier term only"
+                    "server {left} has not campaigned for two seconds, although its only heartbeats came from the leader of an earlier term"
                 );
                 sim.check(start.elapsed() < Duration::from_secs(2), message);
                 cfg.net().deliver_kept_all_the_same(&end, 1);
@@ -95,15 +95,15 @@ async fn voter_hears_leader_2a(sim: Sim) {
         }
         cfg.disconnect(old);
         let others = [2, 3, 4].map(|k| (old + k) % 5);
-        if let Some(leader) = elected_meanwhile(&cfg, &others, alone, term + 1).await {
+        if let Some(leader) = wait_for_leader_of_term(&cfg, &others, alone, term + 1).await {
             played += 1;
             cfg.connect(alone);
             for _ in 0..300 {
                 cfg.sleep_ms(10).await;
                 let (now, leads) = cfg.alive(leader).get_state();
                 let message = format!(
-                    "server {leader} led term {}, and is in term {now}, leader: {leads}, though all that has happened is that server {alone} \
-                     came back, which had voted for itself in that term",
+                    "server {leader} led term {}, but is now in term {now} (is_leader = {leads}); the only change is that server {alone} \
+                     reconnected, after voting for itself in the leader's term",
                     term + 1
                 );
                 sim.check((now, leads) == (term + 1, true), message);
@@ -155,7 +155,7 @@ async fn vote_puts_election_off_2a(sim: Sim) {
             sim.check(
                 now == asked,
                 format!(
-                    "server {voter} campaigns in term {now}, {ago} ms after server {candidate} has asked for its vote in term {term}"
+                    "server {voter} campaigns in term {now}, only {ago} ms after server {candidate} has asked for its vote in term {term}"
                 ),
             );
         }
@@ -170,7 +170,7 @@ async fn vote_puts_election_off_2a(sim: Sim) {
 
 /// Waits until `servers` elect a leader, and returns it if it leads `term`. Meanwhile `waiting` is
 /// restarted repeatedly, so that it stays in its term.
-async fn elected_meanwhile(
+async fn wait_for_leader_of_term(
     cfg: &Config,
     servers: &[usize],
     waiting: usize,
@@ -219,7 +219,7 @@ async fn refused_entries_2b(sim: Sim) {
                 let state = cfg.alive(leader).get_state();
                 leads = state.1;
                 let message = format!(
-                    "server {leader} led term {term}, and is in term {}: server {behind} has campaigned, though it was sent entries all the time",
+                    "server {leader} led term {term}, but is now in term {}: server {behind} has campaigned, though it was sent entries all the time",
                     state.0
                 );
                 sim.check(state.0 == term, message);
@@ -276,7 +276,7 @@ async fn busy_leader_2b(sim: Sim) {
             cfg.sleep_ms(20).await;
             let (now, leads) = cfg.alive(leader).get_state();
             let message = format!(
-                "server {leader} led term {term}, and is in term {now}, leader: {leads}: server {late}, whose answers are late, has not heard of it"
+                "server {leader} led term {term}, but is now in term {now} (is_leader = {leads}): server {late}, whose replies are delayed, did not get regular heartbeats"
             );
             sim.check((now, leads) == (term, true), message);
         }

@@ -13,7 +13,7 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" Extra "TestMinimalTransfersStrict4A" minimal_transfers_4a "Test: minimal transfers, of the groups that have shards (4A)";
+    "4A" Extra "TestMinimalTransfersStrict4A" minimal_transfers_4a "Test: minimal transfers, checked on the groups that own shards (4A)";
     "4A" Extra "TestMinimalMovementStrict4A" minimal_movement_4a "Test: minimal movement as groups come and go (4A)";
     "4A" Extra "TestFewestMovesStrict4A" fewest_moves_4a "Test: random changes move as few shards as possible (4A)";
     "4A" Extra "TestLastGroupLeavesStrict4A" last_group_leaves_4a "Test: no shard stays with a group that is gone (4A)";
@@ -54,7 +54,8 @@ fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, wha
 
 /// Goal: a join moves shards only to the new group, and a leave moves only the shards of the group
 /// that left.
-/// Method: the test follows one that the course added in 2024.
+/// Method: a third group joins, and then the first leaves, as in a test that the course added in
+/// 2024.
 async fn minimal_movement_4a(sim: Sim) {
     const MOVED_MAX: usize = N_SHARDS / 3 + 1;
     let cfg = Config::make(&sim, 3, false).begun();
@@ -99,7 +100,8 @@ fn check_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConfig, most: usi
 
 /// Goal: after any Moves, every Join and Leave balances the shards and moves exactly as many as
 /// necessary.
-/// Method: a hundred random changes among twenty groups are compared with an oracle.
+/// Method: the test makes a hundred random changes among twenty groups, and compares the number of
+/// moved shards with the minimum.
 async fn fewest_moves_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
@@ -112,7 +114,7 @@ async fn fewest_moves_4a(sim: Sim) {
             sim.check(
                 moved.len() <= 1,
                 format!(
-                    "one Move may move one shard, and moved {moved:?}\n  from {before:?}\n  to   {after:?}"
+                    "a Move may move only one shard, but it moved {moved:?}\n  from {before:?}\n  to   {after:?}"
                 ),
             );
         } else {
@@ -167,7 +169,7 @@ async fn last_group_leaves_4a(sim: Sim) {
         check(&sim, &[], &empty);
         sim.check(
             empty.shards == [NO_GROUP; N_SHARDS],
-            format!("shards of no group: {:?}", empty.shards),
+            format!("all groups have left, but shards are still assigned: {:?}", empty.shards),
         );
         let alone = ck.join(numbered(3, &["a"])).await;
         check(&sim, &[3], &alone);

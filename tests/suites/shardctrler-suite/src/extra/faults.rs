@@ -18,7 +18,7 @@ use crate::{checks::check, client::numbered, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestUnreliableStrict4A" unreliable_4a "Test: unreliable net, every change is made once (4A)";
-    "4A" Extra "TestStaleLeaderStrict4A" stale_leader_4a "Test: a leader cut off returns no old configuration (4A)";
+    "4A" Extra "TestStaleLeaderStrict4A" stale_leader_4a "Test: a disconnected leader returns no stale configuration (4A)";
     "4A" Extra "TestLeaderCrashStrict4A" leader_crash_4a "Test: leaders crash during concurrent joins (4A)";
 };
 
@@ -88,7 +88,7 @@ async fn stale_leader_4a(sim: Sim) {
         let wanted = changed.num;
         sim.check(
             config.num == wanted,
-            format!("round {round}: Query gave {} after {wanted}", config.num),
+            format!("round {round}: Query returned configuration {} after configuration {wanted} was created", config.num),
         );
     }
     cfg.same_history(10).await;

@@ -45,7 +45,7 @@ use self::{skipped as lagging_server_4a, skipped as refusals_4a};
 /// Replaces each of these tests when the feature `inside` is off.
 #[cfg(not(feature = "inside"))]
 async fn skipped(sim: Sim) {
-    sim.skip("the course does not ask for this, and here is another solution than the reference");
+    sim.skip("this test checks behaviour that the course does not require, so it runs only against the reference solution");
 }
 
 /// Checks that `after` divides the shards evenly among its groups, and that no even division could

@@ -14,15 +14,16 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Goal: a handler gets its result however soon the command is applied.
-/// Method: its thread is paused after each call into Raft in turn, until the command has been
+/// Method: the handler is paused after each call into Raft in turn, until the command has been
 /// applied.
-/// Error: it registers as a waiter only after Start() has returned, in a separate critical section.
+/// Error: the handler registers to wait for the result only after Start() has returned, in a
+/// separate critical section.
 async fn preempted_handler_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.join(numbered(1, &["a"])).await;
     let Some(leader) = cfg.leader() else {
-        sim.skip("the leader has stepped down without a fault")
+        sim.skip("the test needs a leader to preempt, but the leader stepped down although nothing had failed")
     };
     let server = cfg.cluster().replica(leader).expect("a leader is alive");
     let raft = Server::raft(&server).clone();

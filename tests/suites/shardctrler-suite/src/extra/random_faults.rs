@@ -13,7 +13,7 @@ use crate::{checks::check, config::Config};
 use super::faults::{CLERKS, changes};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and doubled requests, every change is made once (4A)";
+    "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and duplicated requests, every change is made once (4A)";
 };
 
 const NETWORK: Faults =

@@ -12,7 +12,7 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4A" Extra "TestNumbersStrict4A" numbers_4a "Test: each change makes one configuration, and all can be asked for (4A)";
+    "4A" Extra "TestNumbersStrict4A" numbers_4a "Test: each change creates one configuration, and each can be queried (4A)";
     "4A" Extra "TestReusedGidStrict4A" reused_gid_4a "Test: a gid is used again (4A)";
 };
 
@@ -31,7 +31,10 @@ async fn numbers_4a(sim: Sim) {
     }
     all.push(ck.move_shard(0, 1).await);
     let before = ck.newest().await;
-    sim.check(before.shards[..4] == [1; 4], format!("four Moves to group 1 made {before:?}"));
+    sim.check(
+        before.shards[..4] == [1; 4],
+        format!("shards 0 to 3 were moved to group 1, but the configuration is {before:?}"),
+    );
     all.push(ck.join(group(3, &["d"])).await);
     check_division(&sim, &before, &ck.newest().await);
     all.push(ck.leave(&[1]).await);
@@ -64,7 +67,7 @@ async fn reused_gid_4a(sim: Sim) {
         check_servers(&sim, &config, 7, servers);
         sim.check(
             config.shards == [7; shardctrler::N_SHARDS],
-            format!("every shard should be group 7's, the only one there was: {config:?}"),
+            format!("every shard should belong to group 7, which was the only group: {config:?}"),
         );
     }
     cfg.same_history(ck.newest().await.num).await;

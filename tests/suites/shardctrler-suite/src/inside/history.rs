@@ -17,14 +17,16 @@ impl Config {
         let histories = self.caught_up(newest).await;
         for (server, history) in histories.iter().enumerate() {
             let made = history.len() - 1;
-            let seen = format!("{newest} changes were asked for, {made} made");
+            let seen = format!("{newest} changes were asked for, but {made} were made");
             self.sim().check(made as u64 == newest, seen);
             for (num, (one, other)) in (0..).zip(histories[0].iter().zip(history)) {
-                self.sim()
-                    .check(one.num == num, format!("configuration {num} says it is {}", one.num));
+                self.sim().check(
+                    one.num == num,
+                    format!("configuration {num} has the number {}", one.num),
+                );
                 if one != other {
                     self.sim().fail(format!(
-                        "two servers have different configurations {num}: living server 0, and number {server}\n  {one:?}\n  {other:?}"
+                        "two servers have different configurations {num}: numbers 0 and {server} among the running servers\n  {one:?}\n  {other:?}"
                     ));
                 }
             }
@@ -42,7 +44,7 @@ impl Config {
             }
             let in_time = self.sim().now() - since < CAUGHT_UP_WITHIN;
             let message = format!(
-                "not every living server has configuration {newest} within {CAUGHT_UP_WITHIN:?}: they have come to {newest_of:?}"
+                "not every living server has configuration {newest} within {CAUGHT_UP_WITHIN:?}: their newest configurations are {newest_of:?}"
             );
             self.sim().check(in_time, message);
             tokio::time::sleep(Duration::from_millis(10)).await;

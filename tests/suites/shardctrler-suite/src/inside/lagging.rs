@@ -40,13 +40,13 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
         }
         newest = majority.move_shard(i % N_SHARDS, gid).await;
     }
-    sim.check(is_cut(), format!("{MOVES_MAX} Moves, and the log is as long as ever"));
+    sim.check(is_cut(), format!("the log has not been trimmed after {MOVES_MAX} Moves"));
     cfg.connect_all();
     cfg.same_history(newest.num).await;
     let first = cfg.raft_status(2).first_index;
     sim.check(
         first > behind + 1,
-        format!("server 2 has come from {behind} without a snapshot: log from {first}"),
+        format!("server 2 caught up from index {behind} without a snapshot: its log begins at index {first}"),
     );
     // Crash all servers at once, so that each has only its saved state.
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));

@@ -17,7 +17,7 @@ use crate::{client::Values, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestLatencyStrict4B" latency "Test: operations on unaffected shards during a change";
-    "4B" Extra "TestIdleStorageStrict4B" idle_storage "Test: storage after shards have moved to and fro";
+    "4B" Extra "TestIdleStorageStrict4B" idle_storage "Test: storage after shards have moved back and forth";
     "4B" Extra "TestWaitingClientsStrict4B" waiting_clients "Test: log size while clients wait for a shard";
 };
 
@@ -49,7 +49,10 @@ async fn latency(sim: Sim) {
         .filter(stays)
         .map(|key| tokio::spawn(time_operations(cfg.clone(), key, longest.clone(), stop.clone())))
         .collect();
-    sim.check(clients.len() == 5, format!("{} of ten keys stay", clients.len()));
+    sim.check(
+        clients.len() == 5,
+        format!("{} of ten keys stay with their group, but the test expects five", clients.len()),
+    );
     sleep(Duration::from_secs(2)).await;
     let in_quiet = std::mem::take(&mut *longest.lock().unwrap_or_else(PoisonError::into_inner));
     for _ in 0..3 {
@@ -67,7 +70,7 @@ async fn latency(sim: Sim) {
     // In real time this would measure how busy the machine is.
     sim.check(
         longest <= most || sim.clock() == Clock::Real,
-        format!("an operation on an unaffected shard took {longest:?}; allowed are {most:?}"),
+        format!("an operation on an unaffected shard took {longest:?}, but the limit is {most:?}"),
     );
     cfg.end();
 }
@@ -121,7 +124,7 @@ async fn idle_storage(sim: Sim) {
         sleep(Duration::from_millis(100)).await;
     }
     let total = cfg.storage_size();
-    sim.check(total <= most, format!("{total} bytes are stored; {most} are allowed"));
+    sim.check(total <= most, format!("{total} bytes are stored, but at most {most} are allowed"));
     values.verify(&mut ck).await;
     cfg.end();
 }

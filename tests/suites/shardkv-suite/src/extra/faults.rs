@@ -21,10 +21,10 @@ use crate::{
 pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestPartitionsStrict4B" partitions "Test: partitions inside groups, and from the controller";
     "4B" Extra "TestControllerCrashesStrict4B" controller_crashes "Test: the controller's leader crashes";
-    "4B" Extra "TestDeadTakerStrict4B" dead_destination "Test: a dead group holds up its own shards only";
-    "4B" Extra "TestSilentGroupStrict4B" silent_group "Test: a clerk leaves a group that is gone";
+    "4B" Extra "TestDeadTakerStrict4B" dead_destination "Test: a crashed group blocks only its own shards";
+    "4B" Extra "TestSilentGroupStrict4B" silent_group "Test: a clerk gives up on a group that has shut down";
     "4B" Extra "TestCrashedHandOverStrict4B" crashed_transfer "Test: groups crash at any step of a shard transfer";
-    "4B" Extra "TestIdleRestartStrict4B" idle_restart "Test: restarted groups finish without clients";
+    "4B" Extra "TestIdleRestartStrict4B" idle_restart "Test: restarted groups finish shard transfers without client requests";
     "4B" Extra slow "TestEverythingStrict4B" everything "Test: crashes, partitions and changes, linearizable";
 };
 
@@ -36,7 +36,7 @@ const EVERY: Appending = Appending { length: 5, pause: Some(ms(5)), made_by_main
 
 /// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
 /// its peers and from the controller.
-/// Method: that server is often the leader, and clients can still reach it.
+/// Method: the server that is cut off is often the leader, and clients can still reach it.
 async fn partitions(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begun();
     let mut ck = cfg.make_client();
@@ -264,7 +264,7 @@ impl Config {
         }
     }
 
-    /// A Join of an absent group, a Leave of a present one (unless it is the last), or a Move.
+    /// Joins an absent group, removes a present group (unless it is the last), or moves a shard.
     pub(super) async fn change_at_random(&self) {
         let group = self.random_fault(2) as usize;
         let newest = self.controller_clerk(CONTROLLER).query(NEWEST).await;

@@ -41,7 +41,7 @@ async fn large_shard(sim: Sim) {
         let found = ck.get(key).await;
         sim.check(
             found == *value,
-            format!("{key} has changed, and has {} of {VALUE_BYTES} bytes", found.len()),
+            format!("the value of {key} has changed: {VALUE_BYTES} bytes were written, and {} bytes were read", found.len()),
         );
     }
     cfg.net().reliable(true);

@@ -11,9 +11,9 @@ use crate::{
 };
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestToAndFroStrict4B" to_and_fro "Test: late and doubled messages while shards go to and fro, linearizable";
+    "4B" Extra "TestToAndFroStrict4B" to_and_fro "Test: late and duplicated messages while shards move back and forth, linearizable";
     "4B" Extra "TestRoughElectionsStrict4B" elections "Test: leaders change in the middle of shard transfers, linearizable";
-    "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a leader cut off serves nothing stale (4B)";
+    "4B" Extra "TestStaleLeaderStrict4B" stale_leader "Test: a disconnected leader returns no stale value (4B)";
     "4B" Extra "TestLateTransferStrict4B" late_transfer "Test: requests of an earlier shard transfer arrive late";
 };
 
@@ -148,7 +148,7 @@ async fn run(sim: Sim, mix: FaultMix) {
 const CONFIGURATIONS: [&str; 6] =
     ["1111100000", "0000011111", "1100110011", "0011001100", "2200110022", "0011220011"];
 
-/// The leader of a group is cut off, or crashes, for a while.
+/// Disconnects or crashes the leader of a random group for a while.
 async fn inject_fault(cfg: &Config) {
     let group = cfg.random_fault(2) as usize;
     let any = cfg.random_fault(SERVERS as u64 - 1) as usize;

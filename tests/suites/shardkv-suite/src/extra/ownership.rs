@@ -18,10 +18,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRejectionStrict4B" rejection "Test: a group rejects keys that are not its own";
     "4B" Extra "TestMoveStrict4B" moves "Test: single shards are moved";
     "4B" Extra "TestNobodyStrict4B" nobody "Test: all groups leave, and the data stays";
-    "4B" Extra "TestRejoinStrict4B" rejoin "Test: groups join twice, and join again";
-    "4B" Extra "TestBothWaysStrict4B" both_ways "Test: two groups exchange shards, one of them behind";
+    "4B" Extra "TestRejoinStrict4B" rejoin "Test: a group joins twice, and groups rejoin after leaving";
+    "4B" Extra "TestBothWaysStrict4B" both_ways "Test: two groups exchange shards while one of them lags";
     "4B" Extra "TestSwapStrict4B" swap "Test: two groups swap all shards in one configuration";
-    "4B" Extra "TestPassThroughStrict4B" pass_through "Test: a shard is given away before it has arrived";
+    "4B" Extra "TestPassThroughStrict4B" pass_through "Test: a shard is reassigned before it has arrived";
 };
 
 /// How long a few shard transfers may take when all servers are running. This allows for one poll
@@ -47,7 +47,7 @@ async fn rejection(sim: Sim) {
     let completed = gets_until_quiet(&cfg, &values, "misled").await;
     sim.check(
         completed <= 5,
-        format!("at most 5 Gets can complete with one group known; {completed} have"),
+        format!("at most 5 Gets can complete when the clients know only one group, but {completed} completed"),
     );
     values.verify(&mut ck).await;
     misled.cleanup();
@@ -74,7 +74,7 @@ async fn moves(sim: Sim) {
         let serving = cfg.serving(shard);
         sim.check(
             serving == [wanted],
-            format!("shard {shard} was moved to {wanted}, and is served by {serving:?}"),
+            format!("shard {shard} was moved to group {wanted}, but is served by {serving:?}"),
         );
     }
     values.verify(&mut ck).await;
@@ -96,7 +96,7 @@ async fn nobody(sim: Sim) {
     // The group learns of the change within one poll, and must then stop serving.
     cfg.settle(&[0], SETTLED_WITHIN).await;
     let served = timeout(Duration::from_secs(2), ck.get("0")).await;
-    sim.check(served.is_err(), "a shard of no group is served");
+    sim.check(served.is_err(), "a Get was answered although its shard is unassigned");
 
     cfg.join(&[0]).await;
     // The client may have been abandoned in the middle of a Get, so continue with a new one.
@@ -126,8 +126,14 @@ async fn rejoin(sim: Sim) {
     let gone = Clerk::leave(&mut clerk, &[cfg.group(2).gid]).await;
     // Controllers other than the reference may create a configuration for these requests.
     if cfg!(feature = "inside") {
-        sim.check(again.is_err(), format!("a second Join: {again:?}"));
-        sim.check(gone.is_err(), format!("a Leave of an absent group: {gone:?}"));
+        sim.check(
+            again.is_err(),
+            format!("a second Join of the same group should be refused, but returned {again:?}"),
+        );
+        sim.check(
+            gone.is_err(),
+            format!("a Leave of an absent group should be refused, but returned {gone:?}"),
+        );
         let after = cfg.newest().await;
         sim.check(before == after, format!("a refused change has changed {before:?} to {after:?}"));
     }
@@ -161,7 +167,7 @@ async fn both_ways(sim: Sim) {
         }
         sleep(Duration::from_secs(2)).await;
         if cfg.awaits_shards(ahead) == Some(false) {
-            sim.skip("the group that is ahead waits for no shard of the other, so nothing would be tested");
+            sim.skip("the test needs one group to wait for shards from a lagging group, but it is not waiting for any");
         }
         (0..3).for_each(|i| cfg.group(behind).reach_controller(i, true));
         cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
@@ -191,7 +197,8 @@ async fn swap(sim: Sim) {
 }
 
 /// Goal: a shard may be reassigned before it has arrived, and then passes through.
-/// Method: its source group is down while the shard is moved several more times, and then restarts.
+/// Method: the shard's first owner is down while the shard is moved several more times, and then
+/// restarts.
 async fn pass_through(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;

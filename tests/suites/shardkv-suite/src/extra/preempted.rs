@@ -10,9 +10,10 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Goal: a handler gets its result however soon the command is applied.
-/// Method: its thread is paused after each call into Raft in turn, until the command has been
+/// Method: the handler is paused after each call into Raft in turn, until the command has been
 /// applied.
-/// Error: it registers as a waiter only after Start() has returned, in a separate critical section.
+/// Error: the handler registers to wait for the result only after Start() has returned, in a
+/// separate critical section.
 async fn preempted_handler_4b(sim: Sim) {
     let cfg = Config::with_groups(&sim, 1, false, None).begun();
     cfg.join(&[0]).await;
@@ -20,7 +21,7 @@ async fn preempted_handler_4b(sim: Sim) {
     client.put("k", "first").await;
     let group = &cfg.group(0).cluster;
     let Some(leader) = group.leader() else {
-        sim.skip("the leader has stepped down without a fault")
+        sim.skip("the test needs a leader to preempt, but the leader stepped down although nothing had failed")
     };
     let server = group.replica(leader).expect("a leader is alive");
     let raft = Server::raft(&server).clone();

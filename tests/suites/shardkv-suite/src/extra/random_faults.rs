@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use crate::{config::Config, group::SERVERS, random_ops::RandomOps};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and doubled messages, crashes between saves";
+    "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and duplicated messages, crashes between saves";
 };
 
 const NETWORK: Faults =

@@ -9,10 +9,10 @@ use tokio::time::sleep;
 use crate::{appenders::Appending, client::Values, config::Config, script::Script};
 
 pub(super) const CASES: &[Case] = cases! {
-    "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: join and leave by script";
-    "4B" Extra "TestTwoDirectionsScripted4B" two_directions "Test: shards move both ways at once by script";
-    "4B" Extra "TestRotationScripted4B" rotation "Test: shards pass through by script";
-    "4B" Extra "TestNobodyScripted4B" nobody "Test: shards of nobody by script";
+    "4B" Extra "TestJoinLeaveScripted4B" join_leave "Test: groups join and leave, with a scripted controller";
+    "4B" Extra "TestTwoDirectionsScripted4B" two_directions "Test: shards move both ways at once, with a scripted controller";
+    "4B" Extra "TestRotationScripted4B" rotation "Test: shards are reassigned before they arrive, with a scripted controller";
+    "4B" Extra "TestNobodyScripted4B" nobody "Test: unassigned shards, with a scripted controller";
     "4B" Extra "TestYourOwnScripted4B" your_own "Test: the script in SHARD_SCRIPT";
 };
 
@@ -43,7 +43,7 @@ async fn join_leave(sim: Sim) {
 }
 
 /// Goal: two groups that send shards to each other at the same time do not deadlock.
-/// Method: they exchange shards six times on an unreliable network, while clients append.
+/// Method: the groups exchange shards six times on an unreliable network, while clients append.
 async fn two_directions(sim: Sim) {
     let steps =
         ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
@@ -78,12 +78,15 @@ async fn nobody(sim: Sim) {
         sleep(Duration::from_secs(1)).await;
         let asked = tokio::spawn(async move { stale.get("0").await });
         sleep(Duration::from_secs(1)).await;
-        sim.check(!asked.is_finished(), "a Get of a shard that is nobody's was answered");
+        sim.check(!asked.is_finished(), "a Get was answered although its shard is unassigned");
         in_force(&cfg, &script, next).await;
         let value = asked.await.expect("the clerk ends well");
         sim.check(
             value == values.0[0],
-            format!("a Get that waited: {value:?} instead of {:?}", values.0[0]),
+            format!(
+                "a Get that waited for its shard returned {value:?} instead of {:?}",
+                values.0[0]
+            ),
         );
         values.verify(&mut client).await;
     }
