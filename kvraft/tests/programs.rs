@@ -60,7 +60,11 @@ fn invalid_arguments_are_explained() {
         2,
         "--insecure",
     );
-    assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"], 2, "no blanks");
+    assert_refused(
+        &["--id", "0", "--peers", "127.0.0.1:0", "--cluster", "my lab"],
+        2,
+        "without spaces",
+    );
     assert_refused(&["--id", "0", "--peers", "127.0.0.1:0", "--tls", "nowhere"], 2, "ca.pem");
     assert_refused(&["--config", "nowhere.toml"], 2, "nowhere.toml");
     fs::write(&file, "id = ").expect("the file can be written");

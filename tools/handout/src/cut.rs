@@ -17,7 +17,7 @@ use crate::{
 };
 
 /// The maximum line width of the code that replaces a body.
-const WIDTH_MAX: usize = 110;
+const WIDTH_MAX: usize = 100;
 
 /// A function that the student must write.
 #[derive(Clone, Debug, PartialEq, Eq)]

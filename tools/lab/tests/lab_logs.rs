@@ -100,7 +100,10 @@ fn the_first_wrong_event_is_found_and_named() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let cases = [
         (vec![vote(5, 1, 0, (4, 2), (9, 1)), vote(6, 2, 0, (4, 1), (2, 2))], "§5.4.1"),
-        (vec![vote(5, 1, 0, (0, 0), (0, 0)), vote(6, 1, 2, (0, 0), (0, 0))], "has voted for 0"),
+        (
+            vec![vote(5, 1, 0, (0, 0), (0, 0)), vote(6, 1, 2, (0, 0), (0, 0))],
+            "has already voted for 0",
+        ),
         (
             vec![
                 event(5, 0, 3, "LEADER", "elected", r#","last_log_index":0"#),

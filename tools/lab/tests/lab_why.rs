@@ -125,7 +125,7 @@ fn no_reason_is_given_without_evidence_in_the_trace() {
     assert_eq!(
         run.answer(300),
         "server 2 is not the leader at 0.300 s: it stood for election in term 1 at 0.200 s, and had 1 of 3 votes\n  \
-         server 0 refused at 0.201 s: nothing shows why\n  \
+         server 0 refused at 0.201 s: the messages do not show why\n  \
          server 1 was not asked\n  \
          1 request between it and others is not like those of Figure 2, so this answer may be incomplete\n"
     );

@@ -116,7 +116,7 @@ fn a_suite_runs_one_test_in_its_own_process() {
         &["failed (seed 7, ", "fixtures.rs:", "one is not two", "server 0: a fixture"],
     );
     for (code, arguments, words) in [
-        (2, &["debug", "TestGOB", "x"][..], "`x` is no seed"),
+        (2, &["debug", "TestGOB", "x"][..], "`x` is not a seed"),
         (4, &["debug", "TestGOBB"][..], "no test here is called `TestGOBB`"),
         (2, &[][..], "for a debugger: debug TEST [SEED]"),
         (2, &["__run"][..], "started by `lab test`"),

@@ -28,6 +28,7 @@ mod workspace;
 
 use std::{
     env,
+    panic::{self, AssertUnwindSafe},
     time::{Duration, Instant},
 };
 
@@ -43,33 +44,44 @@ use workspace::Workspace;
 fn handouts_build_and_their_unwritten_parts_fail() {
     let workspace = Workspace::new();
     let mut tested = Vec::new();
+    // Continue after a failure, so that one slow run shows every handout that is broken.
+    let mut failed = Vec::new();
     for (name, scope) in all().into_iter().filter(|(name, _)| is_wanted(name)) {
-        let start = Stopwatch::start();
-        let handout = Handout::new(&workspace.reference, &scope).expect("a handout");
-        workspace.write(handout.files(), &scope);
-        let third_party = workspace.compile(&scope);
-        let built = start.elapsed();
-        let failed_run = results::check(&workspace, &scope, &mut tested);
-        let tested = start.elapsed();
-        commands::check(&workspace, &scope, &failed_run);
-        println!(
-            "{name}: built after {built} ({third_party} third-party crates), \
-             tested after {tested}, commands checked after {}",
-            start.elapsed()
-        );
-        if name == "blank-2" {
-            play::check(&workspace);
-            println!("{name}: make play-2A checked after {}", start.elapsed());
-        }
-        if name == "blank-4B" {
-            planted_bugs::check(&workspace);
-            println!("{name}: three bugs traced to their causes after {}", start.elapsed());
+        let check = AssertUnwindSafe(|| check_handout(&workspace, &name, &scope, &mut tested));
+        if panic::catch_unwind(check).is_err() {
+            failed.push(name);
         }
     }
     if is_wanted("released") {
         let start = Stopwatch::start();
         released::check(&workspace);
         println!("released: solutions of earlier releases built after {}", start.elapsed());
+    }
+    assert!(failed.is_empty(), "these handouts failed: {}", failed.join(" "));
+}
+
+/// Writes, builds and checks one handout. `tested` lists the labs whose tests have passed already.
+fn check_handout(workspace: &Workspace, name: &str, scope: &Scope, tested: &mut Vec<&'static str>) {
+    let start = Stopwatch::start();
+    let handout = Handout::new(&workspace.reference, scope).expect("a handout");
+    workspace.write(handout.files(), scope);
+    let third_party = workspace.compile(scope);
+    let built = start.elapsed();
+    let failed_run = results::check(workspace, scope, tested);
+    let tested = start.elapsed();
+    commands::check(workspace, scope, &failed_run);
+    println!(
+        "{name}: built after {built} ({third_party} third-party crates), \
+         tested after {tested}, commands checked after {}",
+        start.elapsed()
+    );
+    if name == "blank-2" {
+        play::check(workspace);
+        println!("{name}: make play-2A checked after {}", start.elapsed());
+    }
+    if name == "blank-4B" {
+        planted_bugs::check(workspace);
+        println!("{name}: three bugs traced to their causes after {}", start.elapsed());
     }
 }
 

@@ -77,6 +77,7 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
                 "--test=programs",
                 "--test=some_seconds",
                 "--bin=ctrlerd",
+                "--no-fail-fast",
                 "--",
             ])
             .args(request.get("TEST"));
