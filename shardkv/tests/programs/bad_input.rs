@@ -55,7 +55,7 @@ fn kvctl_explains_why_a_server_does_not_answer() {
     ask(&plain.redis(0), &[], "it speaks Redis's protocol");
     ask(&plain.addresses(), &["--tls", &ours], "it has no certificate");
     ask(&secure.addresses(), &[], "it speaks TLS");
-    ask(&secure.addresses(), &["--tls", &theirs], "not trusted");
+    ask(&secure.addresses(), &["--tls", &theirs], "does not trust");
     let apart = plain.addresses().replace(',', " , ");
     assert_eq!(kvctl_output(&["put", "k", "v", "--servers", &apart]), "");
     assert_eq!(kvctl_output(&["get", "k", "--servers", &apart]), "v");

@@ -126,7 +126,8 @@ fn data_of_a_newer_version_is_refused() {
     let output = output.expect("the program starts");
     let message = String::from_utf8_lossy(&output.stderr);
     assert!(
-        message.contains("log-00000007: a newer version") && output.status.code() == Some(1),
+        message.contains("log-00000007: it was written by a newer version")
+            && output.status.code() == Some(1),
         "{message}"
     );
     assert!(fs::read(&log).is_ok_and(|found| found == bytes));

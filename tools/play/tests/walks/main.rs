@@ -246,7 +246,7 @@ fn an_arrival_is_dragged_and_branches_are_compared() {
     // Zoom in until an arrow is long enough to be dragged.
     (0..12).for_each(|_| stage.visit.press("+"));
     drag_arrival(&mut stage, Visit::drag);
-    stage.visit.click("#tries li:first-child button[title^=From]");
+    stage.visit.click("#tries li:first-child button[aria-label^=Compare]");
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
     assert!(
         stage.holds("view.parted === stage.now"),
