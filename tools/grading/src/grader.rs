@@ -188,11 +188,11 @@ impl Grader {
         let planned = sheet.borrow().planned(index);
         let slot = self.take_slot();
         let mut needs_shared_memory = false;
-        for index in 0..planned.seeds.len() {
+        for seed_index in 0..planned.seeds.len() {
             if self.has_used(self.total_limit) {
                 break;
             }
-            let run = self.run_all_modes(&planned, index, needs_shared_memory, slot).await;
+            let run = self.run_all_modes(&planned, seed_index, needs_shared_memory, slot).await;
             needs_shared_memory |= run.isolated && run.failure.is_some();
             if sheet.borrow_mut().add(index, run) {
                 break;

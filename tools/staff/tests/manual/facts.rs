@@ -19,7 +19,7 @@ const RUNS: [&str; 4] = [
 ];
 
 /// Fields that the page explains once for many events.
-const COMMON_FIELDS: [&str; 11] = [
+const COMMON_FIELDS: [&str; 13] = [
     "t",
     "topic",
     "event",
@@ -31,6 +31,8 @@ const COMMON_FIELDS: [&str; 11] = [
     "voted_for",
     "commit",
     "log",
+    "stream",
+    "data",
 ];
 
 /// The page about the trace format has a row for every event that real runs record, with all of its
