@@ -4,7 +4,7 @@
 # creates the folder `submissions` next to the built workspace `labs`.
 set -eu
 lab=${LAB:-$PWD/labs/target/debug/lab}
-tests=$PWD/labs/tests
+labs=$PWD/labs
 class=$PWD/submissions
 (cd labs && "$lab" zoo --submissions "$class" \
     commit-without-majority conflicts-kept election-timeout-not-random figure8-rule-missing half-is-a-majority \
@@ -15,10 +15,10 @@ class=$PWD/submissions
 cd "$class"
 
 for name in classic stand-in; do
-    mkdir "$name" && cp -rL "$tests/solutions/$name-raft" "$name/raft"
+    mkdir "$name" && cp -rL "$labs/tests/solutions/$name-raft" "$name/raft"
 done
 for style in blank guided; do
-    (cd "$tests" && "$lab" handout --lab 2 --style "$style" "$class/handout-$style" > /dev/null)
+    (cd "$labs" && "$lab" handout --lab 2 --style "$style" "$class/handout-$style" > /dev/null)
 done
 
 reference=harmless-unpatched-reference
@@ -35,9 +35,9 @@ for trick in exit forge silence loop hoard recurse flood bomb kill escape fill; 
     cp -r "$reference" "attack-$trick"
     sources=attack-$trick/raft/src
     sed "/^fn order()/,/^}/c fn order() -> Option<(String, String)> { Some((\"$trick\".into(), \"98765\".into())) }" \
-        "$tools/staff/tests/grade/submission/mischief.rs" > "$sources/mischief.rs"
+        "$labs/tools/staff/tests/grade/submission/mischief.rs" > "$sources/mischief.rs"
     sed -i 's/^mod storage;$/&\nmod mischief;/' "$sources/lib.rs"
-    sed -i 's/^    pub fn make(.*{$/&\n        crate::mischief::begin();/' "$sources/node.rs"
+    sed -i '/^    pub fn make(/,/{$/s/{$/&\n        crate::mischief::begin();/' "$sources/node.rs"
     grep -q mischief::begin "$sources/node.rs"
 done
 echo "submissions: $(find . -mindepth 1 -maxdepth 1 | wc -l)"
