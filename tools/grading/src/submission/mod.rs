@@ -315,12 +315,16 @@ fn check_size(
 /// Returns the least deeply nested folders that contain labs. Students and archives often wrap the
 /// workspace in other folders.
 fn workspaces(dir: &Path) -> Vec<PathBuf> {
+    // A handout whose lab was deleted is still a workspace. Searching below it would find one of
+    // our stand-ins, and take that for the student's solution.
+    let is_workspace = |folder: &PathBuf| {
+        !present(folder).is_empty() || folder.join("labrpc/Cargo.toml").is_file()
+    };
     let mut level = vec![dir.to_owned()];
     for _ in 0..=NESTING_MAX {
-        let (with_labs, others): (Vec<_>, Vec<_>) =
-            level.into_iter().partition(|folder| !present(folder).is_empty());
-        if !with_labs.is_empty() {
-            return with_labs;
+        let (found, others): (Vec<_>, Vec<_>) = level.into_iter().partition(is_workspace);
+        if !found.is_empty() {
+            return found;
         }
         // Skip folders that cannot be read.
         let below = others.iter().flat_map(|folder| walk::folders(folder).unwrap_or_default());

@@ -74,7 +74,7 @@ impl Rig {
     pub(crate) fn broken(body: &str) -> Self {
         let rig = Self::reference().policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
         copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
-        rig.patch("mapreduce/src/lib.rs", "mod words;\n", "mod words;\nmod broken;\n");
+        rig.patch("mapreduce/src/lib.rs", "mod task;\n", "mod task;\nmod broken;\n");
         rig.write("mapreduce/src/broken.rs", &format!("pub(crate) fn begin() {{\n{body}\n}}\n"));
         rig
     }
