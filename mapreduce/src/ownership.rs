@@ -141,8 +141,8 @@ pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
         let from_next: PathBuf = Path::new("..").join(file).components().collect();
         ensure!(
             is_safe,
-            "{} is a file of an earlier job, which this one would replace; run this one in another directory: \
-             `mkdir next; cd next`, where that input is {}",
+            "the input {} is a file of an earlier job, and the new job would replace it; \
+             run `mkdir next; cd next` first, and give the input as {}",
             shown(file),
             shown(&from_next)
         );

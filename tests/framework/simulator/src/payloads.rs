@@ -50,7 +50,7 @@ pub enum Payload<'a> {
         /// The receiver.
         to: &'a str,
     },
-    /// The whole value of the client's call or return that was recorded last.
+    /// The value of the latest client event, which that event may show only in shortened form.
     Value {
         /// The call's key.
         key: &'a str,

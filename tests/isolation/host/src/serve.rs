@@ -191,8 +191,8 @@ async fn serve(server: Server) -> ! {
     }
 }
 
-/// Handles one event from the test process. Returns `Some` if it was a call of the lab's interface,
-/// which must return before any task runs.
+/// Handles one event from the test process. The result is `Some` if the event was a call of the
+/// lab's interface, because the test must get that call's answer before any task runs.
 fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
     match event {
         Event::Request { id, service, request } => {
@@ -249,8 +249,8 @@ fn to_message(status: raft::Status) -> Status {
     }
 }
 
-/// Removes the messages that the service in the test process has received from the apply channel,
-/// unless the channel's contents have changed since they were reported.
+/// Drops the messages that the test process has taken from the apply channel. Does nothing if the
+/// channel has changed since this process last reported its contents.
 fn taken(turn: u64) {
     let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(applied) = watched.as_ref().and_then(|watched| watched.applied.as_ref())

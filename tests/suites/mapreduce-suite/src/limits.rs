@@ -115,7 +115,7 @@ async fn names_of_bytes(sim: Sim) {
     rig.remove_outputs();
     check_refused(&rig, missing, &["cannot read ../b\\xFF.txt"]).await;
     let unknown = rig.start("mrworker", &[name(b"wc", 0xFF)]);
-    check_refused(&rig, unknown, &["no application is called", "no UTF-8"]).await;
+    check_refused(&rig, unknown, &["no application is called", "not valid UTF-8"]).await;
     rig.check_clean();
     rig.passed();
 }

@@ -111,7 +111,7 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
     assert!(text(&output).contains("neither a folder nor a zip"), "{}", text(&output));
-    // A file where the reports should go.
+    // Put a file at the path of the report folder, so that the folder cannot be created.
     let rig = Rig::empty();
     std::fs::write(rig.out(), "").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");

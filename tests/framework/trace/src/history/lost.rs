@@ -496,6 +496,9 @@ impl<'e> LostWrite<'e> {
             return None;
         }
         let (num, configuration, _) = configuration(entry)?;
+        if evidence.shards.may_have_regained(gid_of(entry.server)?, shard, num, entry.at) {
+            return None;
+        }
         findings.add(
             configuration.at,
             evidence.describe_entry(configuration, &format!("configuration {num}")),
@@ -608,6 +611,9 @@ impl<'e> LostWrite<'e> {
         let read = evidence.entries_of(self.read).last().map_or(at, |entry| entry.at);
         let (num, logged, _) =
             self.configuration(reader, |entry| entry.at < read).filter(|found| !found.2)?;
+        if evidence.shards.may_have_regained(gid_of(reader)?, shard, num, at) {
+            return None;
+        }
         findings.add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
         Some(format!(
             "{group} answered a Get after it had committed configuration {num}, in which it does not own shard \

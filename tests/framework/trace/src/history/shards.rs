@@ -87,6 +87,16 @@ impl<'a> Shards<'a> {
         self.heard.contains_key(&(gid, num))
     }
 
+    /// Returns whether, before `at`, the group received a configuration after `num` that gives it
+    /// the shard. If so, configuration `num` does not prove that the group lacked the shard.
+    pub(super) fn may_have_regained(&self, gid: u64, shard: u64, num: u64, at: Moment) -> bool {
+        self.heard.range((gid, num + 1)..=(gid, u64::MAX)).any(
+            |(&(_, later), &(micros, event, _))| {
+                Moment { event, micros } < at && self.owner(later, shard) == gid
+            },
+        )
+    }
+
     /// Returns the number of the configuration since which the shard has had its present owner.
     pub(super) fn owned_since(&self, shard: u64) -> u64 {
         let owner = self.owner(u64::MAX, shard);
@@ -176,8 +186,9 @@ impl<'a> Shards<'a> {
         0..self.configurations.values().next().map_or(0, |config| config.owners.len() as u64)
     }
 
-    /// Returns a configuration that moves a shard to or from the group and that the group never
-    /// received, together with a later one that it did receive, and when.
+    /// Looks for a configuration that the group skipped although it changes the group's shards.
+    /// Returns its number, the number of a later one that the group received, and the time of that
+    /// receipt.
     pub(super) fn skipped(&self, gid: u64) -> Option<(u64, u64, Moment)> {
         let owns = |num: u64, shard: u64| self.owner(num, shard) == gid;
         let changes = |num: &u64| {

@@ -136,7 +136,7 @@ async fn check_unreliable(sim: &Sim) {
     check_rate(sim, "requests kept", arrived, SAMPLES, 0.9);
     check_rate(sim, "replies kept", answered, arrived, 0.9);
     check_rate(sim, "round trips kept", answered, SAMPLES, 0.81);
-    // Nothing else takes time: a lost reply is reported at once too.
+    // Replies are not delayed here, and the caller learns of a lost reply at once.
     check_range(sim, "reply delay", samples.iter().filter_map(Sample::reply_ms), 0..=0);
 }
 
