@@ -49,6 +49,12 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
                 if parts[0] == "2C" && restarts_by_chance(run) && run["status"] == "passed" => {}
             Style::Guided => assert_fails_in_todo(workspace, lab, run),
             Style::Blank if run["status"] == "passed" => {}
+            // The blank crates that are new in Spring 2026 leave their methods as `todo!`.
+            Style::Blank
+                if !lab.original().has_guided_style() && run["failure"]["kind"] == "panic" =>
+            {
+                assert_fails_in_todo(workspace, lab, run);
+            }
             Style::Blank => assert_fails_in_check(run),
         }
     }
@@ -83,9 +89,13 @@ fn restarts_by_chance(run: &Value) -> bool {
 fn assert_fails_in_todo(workspace: &Workspace, lab: Lab, run: &Value) {
     let failure = &run["failure"];
     let message = failure["message"].as_str().unwrap_or_default();
-    let own = lab.parts().iter().map(|part| format!("not yet implemented: Lab {part}: "));
-    let is_todo =
-        failure["kind"] == "panic" && own.into_iter().any(|words| message.starts_with(&words));
+    // A guided handout's message also names the part to which the function belongs.
+    let names_part = |rest: &str| {
+        !lab.has_guided_style()
+            || lab.parts().iter().any(|part| rest.starts_with(&format!(": Lab {part}: ")))
+    };
+    let is_todo = failure["kind"] == "panic"
+        && message.strip_prefix("not yet implemented").is_some_and(names_part);
     assert!(is_todo, "{run:#}");
     let file = failure["file"].as_str().unwrap_or_default();
     let text = fs::read_to_string(workspace.folder.join(file)).unwrap_or_default();
