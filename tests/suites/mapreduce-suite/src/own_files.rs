@@ -90,7 +90,7 @@ async fn chained_jobs(sim: Sim) {
             let arguments: Vec<&str> = app.into_iter().chain([input]).collect();
             let mut job = rig.start(program, &words(&arguments));
             let status = job.exit_within(REFUSAL_TIME_MAX).await;
-            let is_explained = job.output().contains("run this one in another directory");
+            let is_explained = job.output().contains("run `mkdir next; cd next` first");
             rig.check(
                 status.is_some_and(|status| status.code() == Some(1)) && is_explained,
                 &job.output(),
