@@ -163,7 +163,8 @@ fn appending_before_the_first_record_panics() {
     persister.save(Change { keep: 1..3, append: vec!["three".into()], ..Change::default() });
 }
 
-/// Records after a gap would be read back with the wrong numbers.
+/// Saving panics if it would leave a gap in the log, because later records would be read back with
+/// the wrong indexes.
 #[test]
 #[should_panic(expected = "missing in storage")]
 fn a_gap_after_the_last_record_panics() {

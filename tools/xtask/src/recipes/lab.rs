@@ -75,7 +75,8 @@ fn test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<
     Ok(command)
 }
 
-/// Fails if the request replaces a crate whose internals the reference solution of `part` uses.
+/// Rejects a replacement such as `KVRAFT=folder` if the reference solution of `part` depends on the
+/// internals of the crate that would be replaced.
 fn check_replacements(request: &Request, part: &str) -> Result {
     let is_replaced = |lab: &Lab| request.get(&lab.solution.to_uppercase()).is_some();
     for lab in labs_of(part).filter(|lab| !is_replaced(lab)) {

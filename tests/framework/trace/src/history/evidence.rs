@@ -102,7 +102,7 @@ impl<'a> Evidence<'a> {
 
     /// Returns the log entries that hold this call, in the order in which they were sent.
     pub(super) fn entries_of(&self, call: &Call<'_>) -> Vec<&Entry<'a>> {
-        // The calls of other state machines have no key by which to recognize them.
+        // Entries are matched by the call's key, so a call without a key matches none.
         if call.key.is_empty() {
             return Vec::new();
         }
