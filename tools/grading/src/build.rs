@@ -29,10 +29,12 @@ use super::{
 /// The maximum number of lines of compiler output shown to the student.
 const LINES_MAX: usize = 200;
 const LINE_BYTES_MAX: usize = 1000;
-/// Limits for each build process. The largest lab crate needs half a gigabyte of memory and writes
-/// files of a few megabytes.
+/// The memory limit of each build process. The largest lab crate needs half a gigabyte of memory,
+/// and its build writes files of a few megabytes.
 const MEMORY_MB: u64 = 3072;
+/// The size limit of each file that a build writes.
 const FILE_MB: u64 = 512;
+/// The maximum number of processes in a build.
 const PROCESSES: u64 = 4096;
 /// Messages from the system, Cargo or the compiler that show that the machine lacks something.
 const NEEDS: [(&str, Need); 4] = [
@@ -64,11 +66,11 @@ pub(super) enum BuildError {
     /// The build exceeded its time limit, for whatever reason.
     TimedOut(Duration),
     /// The machine lacks something that every build needs, which is not the submission's fault.
-    /// Contains the message that shows it.
+    /// Contains the missing resource and the line of the build's output that reports it.
     Lacking(Need, String),
 }
 
-/// What a build needs of the machine.
+/// A resource that the machine must provide for a build.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Need {
     Room,
@@ -106,7 +108,8 @@ impl Need {
 /// Runs Cargo in a scratch workspace.
 pub(super) struct Builder<'a> {
     pub(super) scratch: &'a Scratch,
-    /// The scratch workspace to build. The tests' workspace contains none of the submission's code.
+    /// The scratch workspace to build: either the one with the submission, or the one in which the
+    /// tests are built without the submission's code.
     pub(super) workspace: &'a Path,
     pub(super) capabilities: &'a Capabilities,
     /// The folder for the compiler's temporary files.
@@ -118,7 +121,8 @@ pub(super) struct Builder<'a> {
 }
 
 impl Builder<'_> {
-    /// Builds these programs and copies them to `programs`, out of reach of the next build.
+    /// Builds the programs in `wanted` and copies them to the folder `programs`, where the next
+    /// build cannot overwrite them.
     pub(super) async fn build(
         &self,
         wanted: &[&str],
@@ -159,6 +163,7 @@ impl Builder<'_> {
         })
     }
 
+    /// Returns whether this builds the tests without the submission's code.
     fn is_judge(&self) -> bool {
         self.workspace == self.scratch.judge
     }
@@ -183,7 +188,8 @@ impl Builder<'_> {
             variable("TMPDIR", &self.folder),
             variable("CARGO_HOME", &cargo_home),
             variable("CARGO_TARGET_DIR", self.target()),
-            // Both workspaces share intermediate artifacts, because most of them are the same.
+            // The submission's workspace and the tests' workspace share intermediate artifacts,
+            // because most of them are the same.
             variable("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
         let mut sandbox = self.sandbox(&toolchain);
@@ -192,7 +198,8 @@ impl Builder<'_> {
     }
 
     fn sandbox(&self, toolchain: &Path) -> Sandbox {
-        // Allow only these parts of Cargo's home, because it also holds tokens.
+        // Allow only these parts of Cargo's home folder, because it also holds registry
+        // credentials.
         let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
         Sandbox::new(self.capabilities, &self.folder)
             .starting_in(self.workspace)
@@ -204,7 +211,8 @@ impl Builder<'_> {
             .limited(self.limits())
     }
 
-    /// Returns a note for staff if the build has to do without Landlock although the runs have it.
+    /// Returns a note for staff if the Landlock sandbox works for the test runs, but must be turned
+    /// off for the build.
     pub(super) fn isolation_gap(&self) -> io::Result<Option<String>> {
         let is_dropped = self.sandbox(&self.toolchain()?).drop_broken_landlock()?;
         Ok(is_dropped.then(|| {
@@ -246,8 +254,9 @@ impl Builder<'_> {
         }
     }
 
-    /// Asks a compiler for its folder. The version that the workspace pins comes first. If rustup
-    /// cannot provide it, the toolchain in `RUSTUP_TOOLCHAIN` is used.
+    /// Runs `rustc --print sysroot` to find the toolchain's folder. The toolchain that the
+    /// workspace pins is tried first. If rustup cannot provide it, the one in `RUSTUP_TOOLCHAIN` is
+    /// used.
     fn sysroot(&self, rustc: &Path) -> io::Result<Output> {
         let command = || {
             let mut command = std::process::Command::new(rustc);
@@ -259,6 +268,7 @@ impl Builder<'_> {
     }
 }
 
+/// Returns the path of the toolchain's own `cargo`, or plain `cargo` if the toolchain has none.
 fn cargo_of(toolchain: &Path) -> PathBuf {
     let own = toolchain.join("bin/cargo");
     if own.exists() { own } else { "cargo".into() }
@@ -288,6 +298,7 @@ async fn messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
     Ok(messages)
 }
 
+/// Reads all of Cargo's standard error as text.
 async fn text(stderr: Option<ChildStderr>) -> io::Result<String> {
     let mut bytes = Vec::new();
     if let Some(mut stderr) = stderr {
@@ -317,7 +328,8 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
         );
     }
     let errors = errors(messages.iter());
-    // If the compiler found an error in the code, it could read that code.
+    // Blame the machine for a denied file access only if the compiler reported no error in the
+    // code. Such an error proves that the compiler could read the code.
     let denial = own.lines().find(|line| DENIALS.iter().any(|words| line.contains(words)));
     if let Some(line) =
         denial.filter(|_| errors == self::errors(messages.iter().filter(about_nothing)))
@@ -364,8 +376,9 @@ fn shortened(text: &str) -> String {
 /// Copies the executables and lets everyone execute them, because a run may have its own UID.
 fn copy(executables: &[PathBuf], programs: &Path) -> io::Result<()> {
     for executable in executables {
-        let name =
-            executable.file_name().ok_or_else(|| io::Error::other("a program without a name"))?;
+        let name = executable.file_name().ok_or_else(|| {
+            io::Error::other("Cargo reported an executable whose path has no file name")
+        })?;
         let program = programs.join(name);
         fs::copy(executable, &program)?;
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755))?;
@@ -378,7 +391,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_errors_are_kept_and_not_too_many() {
+    fn warnings_are_dropped_and_long_errors_are_truncated() {
         let message = |level: &str| serde_json::json!({ "message": { "level": level, "rendered": format!("{level}!\n") } });
         assert_eq!(
             errors([message("warning"), message("error"), message("note")].iter()),
@@ -391,8 +404,8 @@ mod tests {
         assert!(long.ends_with("… 801 more lines\n"), "{long}");
     }
 
-    /// A full disk is not the submission's fault, but a submission cannot fake one in its own
-    /// error.
+    /// A full disk is not the submission's fault. However, a submission cannot fake a full disk by
+    /// putting the system's message into its own compile error.
     #[test]
     fn machine_problems_are_not_compile_errors() {
         let error = |text: &str, spans: Value| serde_json::json!({ "message": { "level": "error", "rendered": text, "spans": spans } });
@@ -417,7 +430,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_that_is_reached_is_explained() {
+    fn a_resource_limit_that_kills_the_compiler_is_explained() {
         let output = "error: could not compile `raft`\nCaused by: `rustc` (signal: 25, SIGXFSZ: file size limit exceeded)";
         let BuildError::Broken(text) = build_error(&[], output) else {
             panic!("it is the code's fault")

@@ -29,20 +29,25 @@ use super::{
     text::{Keep, shorten},
 };
 
-/// The shrinking program, which is expected next to this executable.
+/// The name of the program that shrinks a failed run to fewer faults. It is expected next to this
+/// executable.
 const SHRINKER: &str = "lab-search";
-/// The time limit per test. Half of all causes are found in little more than a second.
+/// The time limit for shrinking one test's failure. Half of all failures are shrunk in little more
+/// than a second.
 const SECONDS: u64 = 10;
-/// The time limit for all tests of a submission together.
+/// The time limit for shrinking all failures of a submission together.
 const SECONDS_MAX: u64 = 30;
 const LINE_BYTES_MAX: usize = 1 << 10;
 const LINES_MAX: usize = 50;
+/// The size limit of the shrinking program's output.
 const BYTES_MAX: u64 = 1 << 20;
-/// The size limit of the shrunk run's trace. Few traces reach a hundredth of it.
+/// The size limit of the shrunk run's trace. Most traces are smaller than a hundredth of this
+/// limit.
 const TRACE_BYTES_MAX: u64 = 16 << 20;
 
 impl Grader {
-    /// Adds the smallest cause to every test that has lost points, as time permits.
+    /// Shrinks the failure of every test that has lost points, as time permits, and records the
+    /// remaining faults and events as the test's smallest cause.
     pub(super) async fn add_causes(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
         let program = self.programs().join(SHRINKER);
         let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKER));
@@ -61,7 +66,8 @@ impl Grader {
         timeout_at(until, causes).await.ok();
     }
 
-    /// Returns the cause as lines of text and as an HTML page.
+    /// Finds the cause of a test's failure with this seed. Returns it as lines of text, and as an
+    /// HTML diagram if one can be drawn.
     async fn cause(
         &self,
         program: &Path,
@@ -121,8 +127,9 @@ impl Grader {
     }
 }
 
-/// Renders the smallest cause as `lab view` does. Symbolic links are not followed, because the code
-/// under test can write to this folder.
+/// Renders the trace of the shrunk run as `lab view` does, or returns `None` if there is no usable
+/// trace. Symbolic links are not followed, because the code under test can write to the folder
+/// `own`.
 fn diagram(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
     let name = trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK);
     let file = Path::new("lab").join(name);
@@ -173,8 +180,9 @@ async fn shrink(
     Ok(serde_json::from_slice(&output)?)
 }
 
-/// Returns the faults and the summary of events. Returns nothing if they only repeat the failure,
-/// or if time ran out before the cause was small.
+/// Extracts the faults and the summary of events from the shrinking program's output. Returns no
+/// lines if there is only one, which would just repeat the failure, or if there are more than
+/// `LINES_MAX`, because time ran out before the run was small.
 fn lines(output: &Value) -> Vec<String> {
     let found = &output["found"];
     let lines_of =
@@ -194,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn any_output_gives_a_short_cause() {
+    fn malformed_or_oversized_shrinker_output_is_dropped_or_truncated() {
         let output = serde_json::json!({ "found": { "decisions": ["a: lost"], "story": ["0.1 s  S0 crashes", 7, "x".repeat(1 << 20)] } });
         let kept = lines(&output);
         assert_eq!(kept[..2], ["a: lost", "0.1 s  S0 crashes"]);
@@ -205,7 +213,7 @@ mod tests {
         for length in [1, LINES_MAX + 1] {
             let output =
                 serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
-            assert_eq!(lines(&output), [""; 0], "{length} lines are of no use");
+            assert_eq!(lines(&output), [""; 0], "a cause of {length} lines must be dropped");
         }
     }
 }

@@ -33,7 +33,7 @@ Exit codes:
   1  they differ, or a submission is in only one of the folders
   2  usage error: a folder contains no grades";
 
-/// `lab grade-compare`.
+/// The options of `lab grade-compare`.
 #[derive(Args)]
 pub struct Options {
     /// The output folder of the earlier grading
@@ -44,6 +44,7 @@ pub struct Options {
     new: PathBuf,
 }
 
+/// Grades by the name of their submission.
 type Grades = BTreeMap<String, Grade>;
 
 /// Prints what differs, and returns the exit code.
@@ -161,6 +162,7 @@ mod tests {
         result::Build,
     };
 
+    /// Writes the reports of the example grade, modified by `change`, into a temporary folder.
     fn graded(change: impl FnOnce(&mut Grade)) -> tempfile::TempDir {
         let folder = tempfile::tempdir().expect("a folder");
         let mut grade = mixed();
@@ -169,6 +171,8 @@ mod tests {
         folder
     }
 
+    /// Compares two report folders. Returns the printed text and the number of submissions that
+    /// differ.
     fn compared(old: &tempfile::TempDir, new: &tempfile::TempDir) -> (String, usize) {
         differences(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
     }

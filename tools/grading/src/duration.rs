@@ -31,6 +31,7 @@ struct Timing {
     other_seconds: f64,
 }
 
+/// Returns the names of the labs, sorted and separated by commas.
 fn names(labs: &[Lab]) -> String {
     labs.iter().sorted().map(|lab| lab.name()).join(", ")
 }
@@ -42,7 +43,7 @@ pub(super) fn record(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade)
     let other_seconds = (grade.wall_seconds * jobs as f64 - run_seconds).max(0.0);
     let taken =
         Timing { labs: names(labs), run_seconds, runs: grade.runs().count(), other_seconds };
-    let line = serde_json::to_string(&taken).expect("it has text keys only") + "\n";
+    let line = serde_json::to_string(&taken).expect("all JSON keys are strings") + "\n";
     let place = workspace.join(FILE);
     let folder = place.parent().map_or(Ok(()), fs::create_dir_all);
     let file = folder.and_then(|()| OpenOptions::new().append(true).create(true).open(&place));
@@ -141,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn more_runs_and_fewer_processors_take_longer() {
+    fn the_estimate_grows_with_more_runs_and_fewer_cores() {
         let taken =
             Timing { labs: "2".to_owned(), run_seconds: 10.0, runs: 100, other_seconds: 30.0 };
         let row = |runs, cores| row("2", &[&taken], runs, cores);

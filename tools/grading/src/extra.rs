@@ -41,7 +41,7 @@ impl Grader {
     }
 }
 
-/// The quick extra tests of each part whose tests have all passed.
+/// Returns the quick extra tests of each part whose graded tests have all passed.
 fn planned(sheet: &ScoreSheet) -> Vec<Planned> {
     let tests = &sheet.grade.tests;
     let is_whole = |name| {

@@ -33,6 +33,8 @@ pub(crate) fn rewrite(file: &Path, bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
+/// Writes `bytes` to a new temporary file with the permissions `mode`, in the same folder as
+/// `next_to`.
 fn temporary(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
     let (folder, mode) = (next_to.parent().unwrap_or(Path::new(".")), Permissions::from_mode(mode));
     let temporary =
@@ -52,7 +54,8 @@ pub(crate) fn read_report<T: DeserializeOwned>(file: &Path, hint: &str) -> Resul
         .map_err(|error| anyhow!("{} is not a valid report of lab grade: {error}", file.display()))
 }
 
-/// Writes `fingerprint.json`, for tools that look for copies: SHA-256 by path.
+/// Writes `fingerprint.json`, which maps the path of each file to its SHA-256 hash. It is meant for
+/// tools that look for copied work.
 pub(crate) fn write_fingerprints(files: &Files, out: &Path) -> io::Result<()> {
     let hashes: BTreeMap<String, String> =
         files.iter().map(|(path, bytes)| (path.display().to_string(), hash(bytes))).collect();

@@ -27,8 +27,8 @@ const STATEFUL_PATHS: [&str; 11] = [
     "set_logger",
 ];
 
-/// Returns the file, line and word of the first place that could keep global state. Only files that
-/// differ from ours are searched.
+/// Returns the file, line and keyword or name of the first piece of code that could keep global
+/// state, or `None` if there is none. Only files that differ from those in `pristine` are searched.
 pub(super) fn find(files: &Files, pristine: &Files) -> Option<String> {
     files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(
         |(path, bytes)| {
@@ -57,6 +57,8 @@ mod tests {
     use super::*;
     use handout::{self, Lab};
 
+    /// Searches a `raft/src/lib.rs` with this text for global state, and returns the first place
+    /// found.
     fn found(text: &str) -> Option<String> {
         find(&[("raft/src/lib.rs".into(), text.into())].into(), &Files::new())
     }
@@ -96,8 +98,9 @@ mod tests {
         assert_eq!(found("no Rust }"), None);
     }
 
-    /// Students whose code resembles the reference, or who start from a handout with its types,
-    /// must not wait longer for grading than others.
+    /// The reference Raft is not reported as having global state. Otherwise students whose code
+    /// resembles it, or who start from a handout with its types, would get the slower isolated runs
+    /// and wait longer for grading than others.
     #[test]
     fn the_reference_of_lab_2_has_no_global_state() {
         let root = handout::find().expect("the tests run in the workspace");

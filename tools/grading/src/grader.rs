@@ -40,17 +40,18 @@ const VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"]
 /// once per run.
 const THREADS: &str = "its servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
-/// Stands in for "no deadline".
+/// A duration of one year, which is used when there is no deadline.
 const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
 
-/// How long a search may take to finish after its time limit.
+/// The extra time that a search of schedules gets after its time limit, to finish its current
+/// schedule.
 const SEARCH_ENDS_WITHIN: Duration = Duration::from_secs(30);
 
 /// Builds one submission and runs its tests.
 pub(super) struct Grader {
     pub(super) capabilities: Capabilities,
     pub(super) cache: PathBuf,
-    /// The workspace with the submission in its place.
+    /// The files to build: our workspace, with the student's files in place of our solution.
     pub(super) files: Files,
     /// Present if some runs give each of the submission's servers its own process.
     pub(super) isolation: Option<Isolation>,
@@ -59,21 +60,24 @@ pub(super) struct Grader {
     pub(super) jobs: usize,
     pub(super) build_limit: Duration,
     pub(super) total_limit: Duration,
-    /// If true, no outside timeout will kill the grader, so a submission's time limit is measured
-    /// in CPU time and does not depend on the machine's load.
+    /// If true, no outside timeout will kill the grader. The submission's time limit is then
+    /// measured in CPU time, so that it does not depend on the machine's load.
     pub(super) has_no_deadline: bool,
     /// Whether this grading took a typical time: something was built, but it was not the machine's
     /// first build.
     pub(super) is_typical: Cell<bool>,
-    /// The submission's servers start threads, so they cannot have processes of their own.
+    /// Whether the submission's servers have been found to start threads. If so, they cannot be
+    /// isolated, because an isolated server's process is limited to one thread.
     has_threads: Cell<bool>,
-    /// When the submission's time started, and the CPU time used up to then.
+    /// The instant from which the submission's time limit is counted, and the CPU time that child
+    /// processes had used by then.
     started_at: Cell<(Instant, Duration)>,
     /// Holds all temporary files, and is deleted when this value is dropped.
     pub(super) folder: TempDir,
-    /// The free slot numbers. Each concurrent run takes one.
+    /// The slot numbers that are not in use. Each concurrent run takes one, and the number selects
+    /// the run's UID.
     slots: RefCell<Vec<usize>>,
-    /// A UID for each slot.
+    /// The reserved UIDs, one for each concurrent run.
     users: Users,
 }
 
@@ -183,7 +187,7 @@ impl Grader {
         self.folder.path().join("tests")
     }
 
-    /// Runs a test with one seed after another until its points are settled.
+    /// Runs a test with one seed after another, until further runs cannot change its points.
     async fn test(&self, index: usize, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
         let planned = sheet.borrow().planned(index);
         let slot = self.take_slot();
@@ -202,10 +206,12 @@ impl Grader {
         sheet.borrow_mut().write()
     }
 
+    /// Takes a slot number that no concurrent run is using. It selects the run's UID.
     pub(super) fn take_slot(&self) -> usize {
         self.slots.borrow_mut().pop().unwrap_or(0)
     }
 
+    /// Makes a number from `take_slot` available to other runs again.
     pub(super) fn release_slot(&self, slot: usize) {
         self.slots.borrow_mut().push(slot);
     }
@@ -254,7 +260,8 @@ impl Grader {
         run
     }
 
-    /// Returns true unless staff have required isolation for all runs.
+    /// Returns whether a submission that starts threads may fall back to runs without isolation. It
+    /// may, unless staff have required isolation for all runs.
     fn may_have_threads(&self) -> bool {
         self.isolation.as_ref().is_some_and(|isolation| !isolation.isolates_always())
     }
@@ -277,6 +284,8 @@ impl Grader {
         run
     }
 
+    /// Performs one run in a new temporary folder. `faults` is the maximum number of faults per
+    /// schedule, and applies only if the test is a search of schedules.
     async fn run_with(
         &self,
         faults: usize,
@@ -298,8 +307,9 @@ impl Grader {
                 if let Some(failure) = &mut ended.record.failure {
                     failure.message = failure.message.replace(&prefix, "");
                 }
-                // This can fail if the run created folders that only it could empty. They are
-                // removed with the grader's other files, or when the machine is discarded.
+                // Deleting the run's folder can fail if the run created subfolders that only it
+                // could empty. They are removed with the grader's other files, or when the machine
+                // is discarded.
                 own.close().ok();
                 run_grade(ended.record, seed.hidden, &printed)
             }
@@ -406,7 +416,8 @@ fn corpus() -> Option<PathBuf> {
     PathBuf::from(chosen).canonicalize().ok()
 }
 
-/// Describes why a run could not start. This is not held against the submission.
+/// Returns the kind of failure and the message for a run that could not start. Such a failure does
+/// not count against the submission.
 fn fault(error: &io::Error) -> (FailureKind, String) {
     match lack_of(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be prepared; {lack}")),

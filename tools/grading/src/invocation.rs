@@ -43,7 +43,8 @@ use crate::{
 /// lost its terminal.
 const PARENT_GONE: u8 = 129;
 
-/// Options that have been checked, with all that grading needs.
+/// The validated options of `lab grade`, with the policy, the submission and the folders that they
+/// refer to.
 pub(super) struct Invocation<'a> {
     options: &'a Options,
     policy: Policy,
@@ -66,6 +67,7 @@ struct Upload {
 }
 
 impl Upload {
+    /// Opens the submission at the path `given`, and unpacks it if it is an archive.
     fn open(given: &Path) -> Result<Self> {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
@@ -153,7 +155,8 @@ impl<'a> Invocation<'a> {
         };
         let grade = &mut sheet.grade;
         grade.notes.append(&mut submission.notes);
-        // Check this before any refusal, because files that seem missing may only be unreadable.
+        // Check for unreadable files before refusing the submission, because files that seem
+        // missing may only be unreadable.
         if let Some(unreadable) = submission.unreadable.first() {
             let (file, folder) = (unreadable.display(), self.upload.dir.display());
             let why =
@@ -165,8 +168,8 @@ impl<'a> Invocation<'a> {
             return sheet.finish().and_then(|()| self.close(&sheet.grade));
         }
         grade.own_lines = own_lines::of(&submission.files, &pristine);
-        // Skip the check for copying if staff grade this workspace itself, or a student runs it at
-        // home.
+        // Skip the check for copied work if staff grade this workspace itself, or if a student runs
+        // `lab hand-in`.
         if options.submission.is_some() && options.workspace.is_none() {
             let copied =
                 |lab: &Lab| own_lines::copied(&submission.files, *lab, &pristine, workspace);
@@ -196,6 +199,7 @@ impl<'a> Invocation<'a> {
         self.close(&grade)
     }
 
+    /// Creates the score sheet, with the policy's tests for these labs, none of which has run yet.
     fn sheet(&self, labs: &[Lab], pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
         let version = Version {
@@ -213,6 +217,8 @@ impl<'a> Invocation<'a> {
         ScoreSheet::new(self.upload.name.clone(), version, &self.policy, tests, &self.out)
     }
 
+    /// Creates the grader for the submitted files `theirs`. Adds a note to `grade` if they may keep
+    /// global state.
     fn grader(
         &self,
         labs: Vec<Lab>,
@@ -244,7 +250,7 @@ impl<'a> Invocation<'a> {
         Ok(grader)
     }
 
-    /// Prints the last lines, and returns the exit code.
+    /// Prints the points and any problems with the grading, and returns the exit code.
     fn close(&self, grade: &Grade) -> io::Result<u8> {
         if !self.options.by_student {
             grade
@@ -277,7 +283,8 @@ impl<'a> Invocation<'a> {
     }
 }
 
-/// Grades until done or until a signal arrives, and returns the signal's exit code in that case.
+/// Grades the submission, and returns `None` when that is done. Returns an exit code instead if a
+/// signal interrupts grading, or if `tied` is set and standard input is closed.
 fn until_signal(
     grader: &Grader,
     sheet: &RefCell<ScoreSheet>,

@@ -18,15 +18,18 @@ use super::{
 };
 use handout::{Lab, white_box};
 
-/// The folder of the crates that replace the labs.
+/// The folder of the crates that replace the lab solutions when the tests are built without the
+/// submission.
 const STAND_INS: &str = "tests/isolation/stand-ins";
 /// The environment variable that tells a run where the programs with the code under test are.
 pub(super) const HOSTS: &str = "LAB_HOSTS";
-/// Cargo names artifacts after a crate's version and its path in the workspace. Both would be the
-/// same as in the submission's build, so the version is changed.
+/// The version line in the workspace's manifest, and its replacement for the build of the tests.
+/// Cargo names artifacts after a crate's version and its path in the workspace, so without this
+/// change they would have the same names as those of the submission's build.
 const VERSION: (&str, &str) = ("\nversion = \"0.1.0\"", "\nversion = \"0.1.0+judge\"");
 
-/// What is needed for runs in which a submission's servers have processes of their own.
+/// The files and settings for isolated runs, in which each of a submission's servers has its own
+/// process.
 pub(super) struct Isolation {
     /// The workspace in which the tests are built.
     pub(super) files: Files,
@@ -54,12 +57,13 @@ impl Isolation {
         self.setting == Isolate::Always
     }
 
-    /// Returns the ways in which the run with the seed at index `index` must pass.
+    /// Returns the modes in which the test must pass with the seed at index `index`.
     ///
-    /// Once a run has shown that the submission `needs_shared_memory`, all later runs are isolated.
-    /// Otherwise a rule that tolerates some failures would tolerate the only run that shows this. A
-    /// submission that could keep state across crashes is also isolated, but only while `has_time`
-    /// holds, because isolated runs take four times as long and must leave time for the rest.
+    /// `needs_shared_memory` is true once an isolated run has failed, and all later runs are then
+    /// isolated. Otherwise that failure would be the only one, and a rule such as `4 of 5` would
+    /// tolerate it. A submission that could keep state across crashes is also isolated, but only
+    /// while `has_time` is true, because isolated runs take four times as long and must leave time
+    /// for the remaining tests.
     pub(super) fn modes(
         &self,
         case: &TestCase,
@@ -68,15 +72,15 @@ impl Isolation {
         has_time: bool,
     ) -> &'static [RunMode] {
         match self.setting {
-            // A bounded scenario consists of about a thousand runs, and starting the processes
-            // would take longer than one of them.
+            // A bounded scenario (a search of all schedules with a few faults) consists of about a
+            // thousand runs, and starting the server processes would take longer than each run.
             _ if case.kind == Kind::World => &[RunMode::Shared],
             _ if is_my_test(case.name) || !Lab::of_part(case.part).is_some_and(isolates) => {
                 &[RunMode::Shared]
             }
             Isolate::Always => &[RunMode::Isolated],
-            // Run without isolation first, because such a failure is reported in more detail and is
-            // faster for the student to replay.
+            // Run without isolation first, because a failure in that mode is reported in more
+            // detail and is faster for the student to replay.
             Isolate::First if index == 0 => &[RunMode::Shared, RunMode::Isolated],
             Isolate::First if needs_shared_memory || self.has_global_state && has_time => {
                 &[RunMode::Isolated]
@@ -102,12 +106,14 @@ pub(super) fn tests(labs: &[Lab]) -> Vec<&'static str> {
     labs.iter().copied().filter(|lab| isolates(*lab)).map(Lab::suite).collect()
 }
 
+/// Returns the workspace in which the tests are built without the submission. The crates in
+/// `STAND_INS` replace the solutions of the labs that can be isolated.
 fn files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
     let mut files = pristine.clone();
     for lab in Lab::ALL.into_iter().filter(|lab| isolates(*lab)) {
         let mut there = Files::new();
         let stand_in = Path::new(STAND_INS).join(lab.folder());
-        // A handout has stand-ins only for its own labs.
+        // A handout contains the replacement crates only for its own labs.
         if !workspace.join(&stand_in).is_dir() {
             continue;
         }

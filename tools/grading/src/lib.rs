@@ -116,7 +116,7 @@ pub fn grade(options: &Options) -> io::Result<u8> {
 /// The files that `lab grade` builds for a submission, and its notes about the submission.
 #[derive(Debug)]
 pub struct Prepared {
-    /// The workspace with the submission in its place.
+    /// The files to build: our workspace, with the student's files in place of our solution.
     pub files: Files,
     /// The notes that the report would contain.
     pub notes: Vec<String>,

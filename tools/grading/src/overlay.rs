@@ -64,8 +64,8 @@ pub(super) fn overlay(
     }
     let visible = with_earlier_labs(labs);
     hide_other_crates(&mut files, &visible, pristine)?;
-    // The staff's own tests share a crate with examples for all labs, and that crate must compile
-    // without the hidden labs.
+    // The staff's own tests share a crate with example tests for all labs. Remove the examples that
+    // need the labs whose sources were just emptied, so that the crate compiles.
     let is_present = |other| visible.iter().any(|&lab| Scope::blank(lab).contains(other));
     remove_examples(&mut files, is_present, |lab| with_own_design.contains(&lab));
     Ok(files)
@@ -158,6 +158,7 @@ mod tests {
     use super::*;
     use crate::scratch::pristine;
 
+    /// Returns the root folder of this workspace, and its original files.
     fn workspace() -> (PathBuf, Files) {
         let root = handout::find().expect("the tests run in the workspace");
         let files = pristine(&root).expect("the workspace is readable");
@@ -204,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn the_applications_of_lab_1_are_always_ours() {
+    fn submitted_applications_of_lab_1_are_replaced_by_the_provided_ones() {
         let workspace = workspace();
         let built = overlay_of_handout(&workspace, Scope::blank(Lab::MAPREDUCE));
         let ours = &workspace.1[Path::new("mapreduce/src/given/apps/timing.rs")];

@@ -15,9 +15,10 @@ use super::{
     submission::Files,
 };
 
-/// Shorter lines, such as `}` and `return;`, occur in every solution and are ignored.
+/// The minimum length of a line that is compared, not counting whitespace. Shorter lines, such as
+/// `}` and `return;`, occur in every solution.
 const LINE_LENGTH_MIN: usize = 20;
-/// Fewer shared lines than this are no evidence of copying.
+/// The minimum number of shared lines that counts as evidence of copying.
 pub(super) const LINES_MIN: usize = 20;
 /// The percentage of a student's own lines that must be shared to count as copying.
 pub(super) const COPIED_PERCENT: usize = 50;
@@ -51,7 +52,8 @@ pub(super) fn copied(
     let mut own: HashSet<u64> = lines(files, lab.folder()).collect();
     let looks_copied =
         |common: usize, own: usize| common >= LINES_MIN && common * 100 >= own * COPIED_PERCENT;
-    // Filter first, because generating handouts is slow.
+    // Drop the solutions that share too few lines before subtracting the handout's lines, because
+    // generating handouts is slow.
     solutions.retain(|(_, solution)| looks_copied(own.intersection(solution).count(), own.len()));
     if solutions.is_empty() {
         return None;
@@ -86,7 +88,8 @@ fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
     texts.flat_map(|text| text.lines().filter_map(number).collect::<Vec<_>>())
 }
 
-/// Hashes a line to 48 bits, so that the hash is exact in JSON, whose numbers have 53 bits.
+/// Hashes a line without its comment and whitespace, or returns `None` if it is too short to
+/// compare. The hash has 48 bits, so that it is exact in JSON, whose numbers have 53 bits.
 fn number(line: &str) -> Option<u64> {
     let code: String = line.split("//").next()?.split_whitespace().collect();
     let is_distinctive = code.chars().count() >= LINE_LENGTH_MIN;

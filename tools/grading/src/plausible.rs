@@ -6,7 +6,8 @@
 
 use super::result::TestGrade;
 
-/// These tests must send ten commands of 5,000 random letters to each of two followers.
+/// The tests whose bytes are checked, and the minimum number of bytes. These tests must send ten
+/// commands of 5,000 random letters to each of two followers.
 const BYTES: ([&str; 2], u64) = (["TestRPCBytes2B", "TestRPCBytes3B"], 2 * 10 * 5_000);
 /// The parts in which each clerk operation needs at least one request.
 const SERVICES: [&str; 3] = ["3A", "3B", "kvraft1"];
@@ -16,6 +17,8 @@ pub(super) fn implausible_results(tests: &[TestGrade]) -> Vec<String> {
     tests.iter().filter_map(implausible_result).collect()
 }
 
+/// Returns a sentence for staff if a run of this test passed with fewer bytes or requests than an
+/// honest solution must send.
 fn implausible_result(test: &TestGrade) -> Option<String> {
     let passed = test.runs.iter().filter(|run| run.failure.is_none());
     passed.flat_map(|run| &run.sections).find_map(|section| {
@@ -42,7 +45,7 @@ mod tests {
     use crate::report::tests::mixed;
 
     #[test]
-    fn a_pass_without_messages_is_noted() {
+    fn a_test_that_passes_with_too_little_traffic_is_reported() {
         let noted = |part: &str, name: &str, rpcs, bytes, operations| {
             let mut test = mixed().tests.swap_remove(0);
             (test.part, test.name) = (part.to_owned(), name.to_owned());

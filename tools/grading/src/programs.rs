@@ -21,7 +21,8 @@ use super::{
 const LONG_BUILD_LIMIT: Duration = Duration::from_secs(3600);
 
 impl Grader {
-    /// Builds everything, and returns whether there is anything to run.
+    /// Builds the submission and the tests. Returns true if the build succeeded, so that tests can
+    /// run.
     pub(super) async fn build(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<bool> {
         // Opening the cache blocks while another process builds there.
         let cache = self.cache.clone();
@@ -70,8 +71,8 @@ impl Grader {
                     .map(|()| false);
             }
         };
-        // The submission may use items of its own Raft that ours lacks, so explain next to the
-        // compiler's errors that ours was used.
+        // If an earlier lab such as Raft is not graded, our solution replaced the student's, and it
+        // may lack items that the submission uses. Explain this next to the compiler's errors.
         let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(OURS_IS_USED));
         let ours: String = ours
             .map(|note| format!("note: {note}, which may lack items that yours has\n"))

@@ -22,7 +22,8 @@ pub(super) struct Grade {
     /// Notes for the reader, for example about ignored edits to protected files, or links that were
     /// not followed.
     pub(super) notes: Vec<String>,
-    /// What staff should look at. Students do not see it, and it costs no points.
+    /// Suspicious results and other findings that staff should review. Students do not see this
+    /// list, and it costs no points.
     #[serde(default)]
     pub(super) look_at: Vec<String>,
     /// Findings that cost no points, such as invariants broken in extra tests, servers that use
@@ -41,7 +42,7 @@ pub(super) struct Grade {
     pub(super) processor_seconds: f64,
     /// Whether grading is complete, with no test left to run.
     pub(super) finished: bool,
-    /// A public name and a figure for Gradescope's leaderboard, if the policy wants one.
+    /// The names and values for Gradescope's leaderboard. Empty unless the policy enables it.
     pub(super) leaderboard: Vec<LeaderboardEntry>,
     /// The visibility of the build's output and the notes.
     pub(super) visibility: Visibility,
@@ -79,7 +80,8 @@ pub(super) struct TestGrade {
     pub(super) part: String,
     /// Official name, e.g. `TestInitialElection2A`.
     pub(super) name: String,
-    /// The official title, without `Test (2A): `; empty where the original prints none.
+    /// The official title, without a prefix such as `Test (2A): `. Empty if the course's test
+    /// prints no title.
     pub(super) title: String,
     /// True for one of the course's tests, and false for an extra test.
     pub(super) official: bool,
@@ -97,8 +99,8 @@ pub(super) struct TestGrade {
     pub(super) planned: u64,
     /// The completed runs, in the order of their seeds.
     pub(super) runs: Vec<RunGrade>,
-    /// The smallest cause of the first failure that may be shown: the faults, and the events that
-    /// follow them. Empty if no cause is known.
+    /// The faults that remain after shrinking the first failed run that students may see, and the
+    /// events that follow them. Empty if no cause is known.
     #[serde(default)]
     pub(super) cause: Vec<String>,
     /// The report file that shows the cause as a diagram. Empty if there is none.
@@ -136,14 +138,15 @@ pub(super) struct RunGrade {
     /// Whether warnings counted as failures in this run, although the test is an official one.
     #[serde(default)]
     pub(super) strict: bool,
-    /// The warning of a run that passed. It reaches the reports as a finding.
+    /// The warning from a run that passed, if there was one. The reports show it as a finding that
+    /// costs no points.
     #[serde(skip)]
     pub(super) warning: Option<String>,
     /// Why the run failed, or `None` if it passed.
     pub(super) failure: Option<Failure>,
     /// The titles and statistics of the sections that passed.
     pub(super) sections: Vec<Section>,
-    /// Seconds on the test's own clock.
+    /// The duration of the run in seconds, on the test's own clock, which may be virtual.
     pub(super) seconds: f64,
     /// Seconds of wall time.
     pub(super) wall_seconds: f64,
@@ -151,7 +154,8 @@ pub(super) struct RunGrade {
     pub(super) output: String,
 }
 
-/// Who may see something, using Gradescope's values.
+/// Whether and when students may see a test's result or the build's output. The values are those of
+/// Gradescope.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Visibility {
@@ -178,24 +182,25 @@ pub(super) struct LeaderboardEntry {
 }
 
 impl Grade {
-    /// The sums of all tests so far.
+    /// Returns the total points and the counts of passed and failed tests so far.
     pub(super) fn totals(&self) -> Totals {
         Totals::of(&self.tests)
     }
 
-    /// Returns the parts, each with its sums.
+    /// Returns the parts of the course, each with its tests and their totals.
     pub(super) fn parts(&self) -> impl Iterator<Item = Part<'_, TestGrade>> {
         summary::parts(&self.tests)
     }
 
-    /// Returns the points of the tests that have no verdict because of a fault, and the message of
-    /// the first fault.
+    /// Returns the maximum points of the tests that are ungraded because of a problem with the
+    /// grader or the machine, and the message of the first problem. Returns `None` if no test is
+    /// ungraded.
     pub(super) fn ungraded(&self) -> Option<(f64, &str)> {
         let tests = || self.tests.iter().filter(|test| test.status == Status::Ungraded);
         Some((Totals::of(tests()).points_max, tests().find_map(TestGrade::fault)?))
     }
 
-    /// The runs of all tests.
+    /// Returns the runs of all tests.
     pub(super) fn runs(&self) -> impl Iterator<Item = &RunGrade> {
         self.tests.iter().flat_map(|test| &test.runs)
     }
@@ -212,7 +217,8 @@ impl Build {
         }
     }
 
-    /// The reason of a refusal, or the compiler's errors.
+    /// Returns the reason why the submission was refused, or the compiler's errors. Returns `None`
+    /// if there are neither.
     pub(super) fn error(&self) -> Option<&str> {
         match self {
             Self::Refused(text) | Self::Failed(text) => Some(text),
@@ -238,19 +244,20 @@ impl TestGrade {
         (&self.part, &self.name)
     }
 
-    /// The runs that failed, by seed.
+    /// Returns the failed runs with their failures, in the order of their seeds.
     pub(super) fn failures(&self) -> impl Iterator<Item = (&RunGrade, &Failure)> {
         self.runs.iter().filter_map(|run| Some((run, run.failure.as_ref()?)))
     }
 
-    /// Returns the message of the fault that prevented grading.
+    /// Returns the message of the problem that left this test ungraded, if there was one.
     pub(super) fn fault(&self) -> Option<&str> {
         self.failures()
             .find(|(_, failure)| is_inconclusive(failure))
             .map(|(_, failure)| &*failure.message)
     }
 
-    /// Returns the total seconds of the test's runs, on the chosen clock.
+    /// Returns the total seconds of the test's runs. `of` selects a run's wall time or its time on
+    /// the test's own clock.
     pub(super) fn seconds(&self, of: fn(&RunGrade) -> f64) -> f64 {
         self.runs.iter().fold(0.0, |sum, run| sum + of(run))
     }

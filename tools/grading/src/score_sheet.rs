@@ -20,14 +20,16 @@ use super::{
 
 /// How many bytes are kept from the end of a failed run's output.
 const OUTPUT_BYTES_MAX: usize = 8 << 10;
-/// Messages are truncated to this length, beyond which they add nothing.
+/// The length in bytes to which failure messages and warnings are truncated. Longer text would not
+/// help the reader.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
+/// The maximum number of entries that are kept in each of a failure's `servers` and `places`.
 const SERVERS_MAX: usize = 32;
 /// The advice for a run that was still making progress when it timed out.
 const MORE_TIME: &str =
     "\nfix: increase wall_seconds under [defaults] in the policy, and grade again";
 
-/// A grade, and where it is written.
+/// A grade that is being filled in, with the plan of its tests and the folder for its reports.
 pub(super) struct ScoreSheet {
     pub(super) grade: Grade,
     tests: Vec<Planned>,
@@ -94,7 +96,8 @@ impl ScoreSheet {
         over
     }
 
-    /// Notes the first warning of a test that the student may see and repeat.
+    /// Records the run's warning as a finding, if it is the test's first warning from a run that
+    /// the student may see and replay.
     fn add_warning(&mut self, index: usize, run: &RunGrade) {
         let test = &self.grade.tests[index];
         let is_shown = |run: &RunGrade| run.warning.is_some() && !run.hidden;
@@ -160,6 +163,7 @@ impl ScoreSheet {
     }
 }
 
+/// Returns the initial grade of a test, which has no runs and no points yet.
 fn not_run(test: &Planned) -> TestGrade {
     let planned = test.seeds.len() as u64;
     let title = test.case.title;

@@ -25,7 +25,7 @@ pub(super) struct Scratch {
     pub(super) workspace: PathBuf,
     /// The workspace for the tests that are built without the submission.
     pub(super) judge: PathBuf,
-    /// The target folder of that workspace's executables.
+    /// The target folder for the executables that are built in the workspace `judge`.
     pub(super) tests: PathBuf,
     pub(super) target: PathBuf,
     _lock: Lock,
@@ -53,7 +53,8 @@ impl Scratch {
         Ok(scratch)
     }
 
-    /// Returns true if no build has completed here yet. The first takes minutes for any submission.
+    /// Returns true if no build has completed here yet. The first build takes minutes, whatever the
+    /// submission.
     pub(super) fn is_new(&self) -> bool {
         !self.target.join(BUILT).exists()
     }
@@ -68,8 +69,8 @@ impl Scratch {
         place(&self.workspace, files)
     }
 
-    /// Like `place`, for the tests' workspace. Its lock file is kept, because Cargo rewrites it
-    /// there to match the lab crates.
+    /// Makes the workspace for the tests contain exactly these files. Its `Cargo.lock` is kept,
+    /// because Cargo rewrites it there to match the lab crates.
     pub(super) fn place_judge(&self, files: &Files) -> io::Result<()> {
         let lock = Path::new("Cargo.lock");
         let mut files = files.clone();
@@ -97,6 +98,7 @@ const BUILT: &str = "built";
 const LOCK: &str = "lock";
 
 /// Makes a folder contain exactly these files, by writing changed files and removing extra ones.
+/// Returns whether anything changed.
 fn place(workspace: &Path, files: &Files) -> io::Result<bool> {
     let mut mirror = Mirror::new(workspace);
     files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
@@ -176,7 +178,7 @@ mod tests {
         let now = fs::metadata(scratch.workspace.join("c.rs"))
             .and_then(|file| file.modified())
             .expect("it is there");
-        assert_eq!(now, kept, "what does not differ keeps its time");
+        assert_eq!(now, kept, "an unchanged file must keep its modification time");
     }
 
     #[test]

@@ -38,7 +38,7 @@ Exit codes:
   2  usage error: there is no such part, or there are no reports
   5  FILE cannot be written";
 
-/// `lab grade-step`.
+/// The options of `lab grade-step`.
 #[derive(Args)]
 pub struct Options {
     /// The folder that `lab grade` has written to
@@ -62,7 +62,8 @@ pub fn step(options: &Options) -> io::Result<u8> {
         Err(problem) => return usage_error(problem),
     };
     if let Some(file) = &options.result {
-        // This is how a step of a workflow hands its result to the reporter.
+        // A step of a GitHub workflow sets an output by appending a line `name=value` to this file.
+        // The step that reports the points reads that output.
         let line = format!("result={}\n", part.result);
         OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())?;
     }
@@ -82,6 +83,7 @@ fn find(out: &Path, name: &str) -> Result<Part> {
     })
 }
 
+/// Formats the verdict and points of each test in the part, followed by the part's total.
 fn text(part: &Part) -> String {
     let mut text = String::new();
     for test in part.tests().unwrap_or_default() {
@@ -109,7 +111,8 @@ mod tests {
         Options { out: out.to_owned(), part: part.to_owned(), result }
     }
 
-    /// The exit code gives the workflow the verdict, and the output gives the reporter the points.
+    /// The exit code tells the CI workflow whether the part passed, and the step's output `result`
+    /// contains the points.
     #[test]
     fn the_exit_code_is_the_verdict() {
         let folder = tempfile::tempdir().expect("a folder");

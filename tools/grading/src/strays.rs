@@ -53,7 +53,8 @@ mod system {
 
     fn parent(pid: i32) -> Option<i32> {
         let status = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The name, in parentheses, may contain anything; then come the state and the parent.
+        // Skip the process name, which is in parentheses and may contain any character. The next
+        // two fields are the state and the parent's PID.
         status.rsplit_once(')')?.1.split_whitespace().nth(1)?.parse().ok()
     }
 }
@@ -67,7 +68,8 @@ mod system {
         Ok(())
     }
 
-    /// Does nothing, because strays cannot be told apart from other processes on this system.
+    /// Does nothing, because this system cannot tell the processes that a run left behind from
+    /// other processes.
     pub(crate) fn kill_strays() {}
 }
 

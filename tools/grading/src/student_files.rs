@@ -49,12 +49,13 @@ impl StudentFiles {
         Lab::ALL.iter().any(|&lab| self.includes(lab, file))
     }
 
-    /// Returns the provided file or folder that `file` belongs to, if there is one.
+    /// Returns the file or folder provided by the course that `file` belongs to, if there is one.
     pub(super) fn given_path(&self, file: &Path) -> Option<&Path> {
         self.given.iter().map(PathBuf::as_path).find(|given| file.starts_with(given))
     }
 
-    /// Returns the source files of the lab's earlier guided handout, if white-box tests support it.
+    /// Returns the source files of an earlier version of the lab's guided handout, or `None` if the
+    /// white-box tests support no earlier version.
     pub(super) fn earlier_guided(&self, lab: Lab) -> Option<Vec<PathBuf>> {
         let names = self.earlier_guided.get(lab.solution())?;
         Some(names.iter().map(|name| source_folder(lab).join(name)).collect())
@@ -76,7 +77,8 @@ mod tests {
             }
             assert!(!rules.includes(lab, Path::new("tests/framework/simulator/src/lib.rs")));
         }
-        // The tests of Lab 1 take their measurements through these applications.
+        // The tests of Lab 1 take their measurements through these MapReduce applications, so a
+        // student's version of them must not be used.
         assert!(!rules.is_students(Path::new("mapreduce/src/given/apps/timing.rs")));
     }
 }

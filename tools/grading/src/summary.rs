@@ -12,7 +12,8 @@ pub(crate) trait Scored {
     fn score(&self) -> (Status, f64, f64);
 }
 
-/// The sums of some tests. The names of the fields are keys in `results.jsonl`.
+/// The total points of a set of tests, and how many of them passed or failed. The names of the
+/// fields are keys in `results.jsonl`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 pub(crate) struct Totals {
     pub(crate) points: f64,

@@ -29,7 +29,7 @@ pub(crate) fn clean(raw: &str) -> String {
     shorten(&lines.chars().filter(kept).collect::<String>(), Keep::Page(BYTES_MAX))
 }
 
-/// What is kept of a long text.
+/// Which part of a long text [`shorten`] keeps.
 #[derive(Clone, Copy)]
 pub(crate) enum Keep {
     /// This many bytes from the start, with the truncation marker on the same line.
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn long_text_is_cut_between_letters() {
+    fn long_text_is_truncated_at_a_character_boundary() {
         for (keep, expected) in [
             (Keep::Start(1), "… [7 more bytes]"),
             (Keep::Page(4), "ü\nb\n[the rest is not shown]"),

@@ -20,6 +20,7 @@ pub(super) fn of(source: &[u8]) -> Vec<Token> {
     tokens
 }
 
+/// Appends the tokens of `stream` to `tokens`, including those inside brackets.
 fn add(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
     let (mut marks, mut is_imported) = (String::new(), is_within_use);
     for token in stream {

@@ -34,7 +34,8 @@ pub(crate) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Res
     let test = fs::read_to_string(&path).map_err(|error| Error::Io(path, error))?;
     let test = test.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
     files.insert(Path::new(lab.folder()).join("tests/lab.rs"), test.replace("PART", part).into());
-    // Lab 4B's white-box tests stay, because they depend only on the controller, which is ours.
+    // Keep Lab 4B's white-box tests, because they use only the internals of the shard controller,
+    // and the handout contains our solution of that.
     if lab == Lab::SHARDKV { Ok(()) } else { white_box::remove(files, lab) }
 }
 

@@ -29,13 +29,15 @@ const SEARCH: Chapter =
 const PLAY: Chapter =
     ("play", "Playing", "how to watch your servers in a browser, crash them and drop messages");
 
-/// The schedules that these chapters replay, each with the lab that has its test.
+/// The schedule files that the documentation's examples replay, each with the lab whose test it is
+/// for.
 const SCHEDULES: [(Lab, &str); 3] = [
     (Lab::RAFT, "docs/examples/figure-8.schedule"),
     (Lab::RAFT, "docs/pages/2C.schedule"),
     (Lab::KVRAFT, "docs/pages/3A.schedule"),
 ];
 
+/// Returns the handout's chapters that are not about one particular lab.
 fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
     let lab = scope.lab().original().row();
     COMMON
@@ -47,7 +49,8 @@ fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
 /// Returns the files to be handed out: chapters, all pictures, and schedules.
 pub(crate) fn files(scope: &Scope) -> Vec<PathBuf> {
     let lab = scope.lab();
-    // The pages of the earlier labs of Spring 2026 stand in for the READMEs that those crates lack.
+    // The crates of Spring 2026 have no READMEs, so include the task pages of the earlier labs
+    // instead.
     let earlier = lab.prerequisites().map(Lab::task_page);
     let own = lab.row().pages.iter().chain(lab.original().row().pages).map(ToString::to_string);
     let general = general_chapters(scope).map(|(name, ..)| format!("{FOLDER}/{name}.md"));

@@ -34,7 +34,8 @@ pub struct Options {
 }
 
 impl Options {
-    /// Returns the requested scope, or an error if no such handout exists.
+    /// Returns the lab, parts and style that the options select, or an error if no such handout
+    /// exists.
     fn scope(&self) -> Result<Scope, Error> {
         let (lab, part) = (self.lab, self.part.as_deref());
         let no_such_part = || Error::NoSuchPart(lab, part.unwrap_or_default().to_owned());

@@ -30,7 +30,7 @@ pub struct Stub {
     pub text: String,
 }
 
-/// The result of cutting one source file.
+/// A source file after the code that students must write has been removed.
 #[derive(Debug, Default)]
 pub(crate) struct CutFile {
     pub(crate) text: String,
@@ -41,8 +41,8 @@ pub(crate) struct CutFile {
     pub(crate) modules: Vec<Module>,
 }
 
-/// Cuts one file of the lab that is to be written. `module_text` returns the source of a module
-/// that the file declares.
+/// Removes the code that students must write from one file of the reference solution. `module_text`
+/// returns the source of a module that the file declares.
 ///
 /// # Errors
 /// If the file is not valid Rust, or a mark is misspelled or not above a function. Ignoring such a
@@ -76,7 +76,8 @@ pub(crate) fn solution(
     let tests = GatedItems::of(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
     let mut texts = inline.chain(tests.modules.iter().map(module_text));
-    // Remove unit tests that call helpers, because the helpers have been removed.
+    // If the file's unit tests use a function that was removed because it is marked as `helper`,
+    // remove the unit tests too.
     if texts.any(|text| identifiers(&text).iter().any(|word| cutter.helpers.contains(word))) {
         cutter.cut.modules = tests.modules;
         tests.items.into_iter().for_each(|range| cutter.edits.remove_lines(range));
@@ -85,18 +86,20 @@ pub(crate) fn solution(
     Ok(CutFile { text: edits.apply(), ..cut })
 }
 
-/// Finds the marked functions of a file and cuts them.
+/// Finds the functions of a file that have a `// lab:` comment, and removes their bodies.
 struct Cutter<'a> {
     scope: &'a Scope,
     text: &'a str,
     edits: Edits<'a>,
     cut: CutFile,
     helpers: Vec<String>,
-    /// The line numbers of the marks found so far, for any part.
+    /// The line numbers of the `// lab:` comments found so far, for any part of the lab.
     marks: Vec<usize>,
 }
 
 impl Cutter<'_> {
+    /// Replaces the function's body, or removes the whole function, if its `// lab:` comment names
+    /// a part that the student must write.
     fn function(
         &mut self,
         attributes: &[Attribute],

@@ -28,10 +28,11 @@ pub enum Error {
     /// The lab has only a blank handout.
     #[error("{0} has no guided handout; use the blank style, which is its default")]
     NoGuidedStyle(Lab),
-    /// This handout cannot use the plain key/value service as Lab 3.
+    /// `--kvraft=course` was requested for a handout that is not a blank one of Lab 4A or 4B.
     #[error("--kvraft=course works only for a blank handout of Lab 4A or 4B")]
     NoPlainKvraft,
-    /// No function is marked for these parts.
+    /// No function has a `// lab:` comment for these parts, so there is nothing for the student to
+    /// write.
     #[error("part {} cannot be handed out, because no function is marked for it", .0.join(", "))]
     NothingMarked(Vec<String>),
     /// A file of the workspace is invalid.

@@ -1,5 +1,5 @@
-//! Removes features from source code: both the code that needs them and every `cfg` that tests
-//! them.
+//! Removes Cargo features from source code: both the code that needs them and every `cfg` that
+//! tests them.
 
 use std::path::{Path, PathBuf};
 
@@ -36,7 +36,7 @@ pub(crate) fn remove(files: &mut Files, folder: &Path, features: &[&str]) -> Res
     Ok(())
 }
 
-/// The pseudo-feature that stands for unit tests.
+/// A name that can be passed to [`remove`] like a feature, to remove the code under `#[cfg(test)]`.
 pub(crate) const TEST: &str = "test";
 
 /// Returns the text without the code that needs one of `features`, and the modules whose
@@ -67,6 +67,7 @@ fn collapse_empty_blocks(text: &str) -> String {
     closed
 }
 
+/// Visits a file and removes the code that needs one of `features`.
 struct Remover<'a> {
     features: &'a [&'a str],
     edits: Edits<'a>,
@@ -74,8 +75,9 @@ struct Remover<'a> {
 }
 
 impl Remover<'_> {
-    /// Removes `node` and returns true if it needs one of the features, so it need not be visited.
-    /// Otherwise removes only its `cfg` attributes that are now always true.
+    /// If `node` needs one of the features, removes it and returns true, so that the caller can
+    /// skip its children. Otherwise removes only its `cfg` attributes that are now always true, and
+    /// returns false.
     fn removes(&mut self, node: &(impl ToTokens + Spanned)) -> bool {
         for attribute in outer_attributes(node.to_token_stream()) {
             match self.evaluate_cfg(&attribute) {
@@ -90,6 +92,8 @@ impl Remover<'_> {
         false
     }
 
+    /// Evaluates a `cfg` attribute with the features off. Returns `None` for other attributes, and
+    /// for conditions that depend on something else.
     fn evaluate_cfg(&self, attribute: &Attribute) -> Option<bool> {
         let Meta::List(list) = &attribute.meta else { return None };
         list.path.is_ident("cfg").then(|| self.evaluate(&list.parse_args().ok()?)).flatten()

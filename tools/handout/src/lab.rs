@@ -99,7 +99,8 @@ impl Lab {
         self.row().prerequisites().filter_map(|row| Lab::named(row.name))
     }
 
-    /// Returns the further labs whose solutions only the reference solution of this lab uses.
+    /// Returns the labs whose solutions this lab's reference solution uses, although the lab does
+    /// not build on them.
     pub fn reference_uses(self) -> impl Iterator<Item = Lab> {
         self.row().reference_uses.iter().filter_map(|name| Lab::named(name))
     }
@@ -146,8 +147,8 @@ impl ValueEnum for Lab {
     }
 
     fn to_possible_value(&self) -> Option<PossibleValue> {
-        // `lab grade-all` hashes these names to recognise finished work, so they must stay in
-        // lowercase.
+        // `lab grade-all` hashes these names to recognise submissions that it has already graded,
+        // so they must stay in lowercase.
         static NAMES: LazyLock<[String; LABS.len()]> =
             LazyLock::new(|| Lab::ALL.map(|lab| lab.name().to_lowercase()));
         let help = format!("{} ({self})", self.row().title);

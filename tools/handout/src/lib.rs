@@ -175,6 +175,8 @@ impl Handout {
         written.map_err(|error| Error::Io(path, error))
     }
 
+    /// Removes the code that the student must write from the lab's source files, and records what
+    /// was removed.
     fn cut(&mut self, scope: &Scope) -> Result<(), Error> {
         let src = Path::new(scope.lab().folder()).join("src");
         let is_solution =
@@ -274,6 +276,7 @@ impl Handout {
         texts.flat_map(|text| links::tests_and_targets(&text)).collect()
     }
 
+    /// Returns the text of one of the handout's files, or `None` if the handout has no such file.
     fn text(&self, path: &Path) -> Result<Option<String>, Error> {
         let Some(bytes) = self.files.get(path) else { return Ok(None) };
         let text = String::from_utf8(bytes.clone());
@@ -288,7 +291,7 @@ fn write_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
     if bytes.starts_with(b"#!") { make_executable(path) } else { Ok(()) }
 }
 
-/// Lets everybody who may read a file run it.
+/// Gives execute permission to everybody who has read permission for the file.
 fn make_executable(path: &Path) -> io::Result<()> {
     #[cfg(unix)]
     {
@@ -334,13 +337,13 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     };
     let make = format!("make -C {}", shell::path(dir));
     let mut text = format!("{}: {task}\n", dir.display());
-    // `reuse` is suggested as a separate command, because it discards the handout's build and users
-    // repeat the test command.
+    // Suggest `make reuse` as a separate command and not as part of the test command. It discards
+    // the handout's build, and users run the test command repeatedly.
     if runner::build::directories(&reference)
         .is_ok_and(|built| built.build_dir.join("debug").is_dir())
     {
         text += &format!(
-            "to halve the first build, run this once: {make} reuse FROM={}\n",
+            "to halve the time of the first build, run this once: {make} reuse FROM={}\n",
             shell::path(&reference)
         );
     }

@@ -25,11 +25,11 @@ fn regex(text: &str) -> Regex {
 pub(crate) struct Omitted<'a> {
     /// Returns whether a file exists only in the full workspace.
     pub(crate) file: &'a dyn Fn(&Path) -> bool,
-    /// The names that `make` uses for the omitted parts and labs.
+    /// The names of the omitted parts and labs, as they appear in targets such as `make test-3A`.
     pub(crate) names: &'a [String],
     /// Whether a test name that ends in `3A`, for example, belongs to the part `3A`.
     pub(crate) tests_end_in_part: bool,
-    /// Returns whether a test or a target is missing from the handout.
+    /// Returns whether a test name or a `make` command is missing from the handout.
     pub(crate) word: &'a dyn Fn(&str) -> bool,
 }
 

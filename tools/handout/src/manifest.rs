@@ -60,12 +60,13 @@ pub(crate) fn adapt_workspace(manifest: &mut DocumentMut, scope: &Scope, omitted
     // An unwritten lab has much unused code, and those warnings would hide the ones that matter.
     let allow = [("level", Value::from("allow")), ("priority", Value::from(-1))];
     lints["unused"] = value(InlineTable::from_iter(allow));
-    // Students who design their first crate should not have to think about visibility either.
+    // Also allow unnecessary `pub`, because students who design their first crate should not have
+    // to think about visibility.
     lints["unreachable_pub"] = value("allow");
 }
 
-/// Returns the lab that a handout was made for, given its workspace's `Cargo.toml`. The files alone
-/// do not tell, because the editions share some labs.
+/// Returns the lab that a handout was made for, given its workspace's `Cargo.toml`. The folders
+/// alone do not determine the lab, because the editions of the course share some labs.
 pub fn lab_of_handout(manifest: &[u8]) -> Option<Lab> {
     let manifest: DocumentMut = str::from_utf8(manifest).ok()?.parse().ok()?;
     Lab::named(manifest.get("workspace")?.get("metadata")?.get("lab")?.as_str()?)

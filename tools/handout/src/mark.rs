@@ -10,7 +10,8 @@ use crate::Lab;
 /// The text that every mark starts with.
 const START: &str = "// lab:";
 
-/// `// lab: 2A`, `// lab: 2A, helper` or `// lab: 2C, until then: None`.
+/// A parsed comment that marks a function for students to write: `// lab: 2A`, `// lab: 2A, helper`
+/// or `// lab: 2C, until then: None`.
 pub(crate) struct Mark<'a> {
     /// The part in which the student writes the function, such as `2A`.
     pub(crate) part: &'a str,
@@ -23,17 +24,18 @@ pub(crate) enum Body<'a> {
     Todo,
     /// Nothing. The whole function is removed, because only our solution needs it.
     Helper,
-    /// This placeholder code, because the tests of earlier parts also call the function.
+    /// The given placeholder code. It is used instead of a `todo!` if the tests of earlier parts
+    /// also call the function.
     UntilThen(&'a str),
 }
 
 impl<'a> Mark<'a> {
-    /// Returns whether this line starts like a mark. It may still be malformed.
+    /// Returns whether this line starts like a `// lab:` comment. It may still be malformed.
     pub(crate) fn looks_like_mark(line: &str) -> bool {
         line.trim_start().starts_with(START)
     }
 
-    /// Parses a line as a mark.
+    /// Parses a `// lab:` comment, or returns `None` if the line is not a valid one.
     pub(crate) fn parse(line: &'a str) -> Option<Self> {
         let rest = line.trim().strip_prefix(START)?.trim_start();
         let (part, body) = match rest.split_once(", ") {
@@ -54,6 +56,7 @@ pub(crate) fn task(attributes: &[Attribute]) -> String {
     LINK.replace_all(&lines.collect::<Vec<_>>().join(" "), "$1").replace('*', "")
 }
 
+/// Returns the text of an attribute if it is a line of a doc comment.
 fn documentation(attribute: &Attribute) -> Option<String> {
     let Meta::NameValue(pair) = &attribute.meta else { return None };
     let Expr::Lit(literal) = &pair.value else { return None };

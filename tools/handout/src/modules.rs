@@ -26,7 +26,8 @@ pub(crate) fn is_cfg(attribute: &Attribute, conditions: &[&str]) -> bool {
         && required.any(|word| conditions.contains(&word))
 }
 
-/// Collects the items that have a matching attribute.
+/// Collects the items of a file that have an attribute that `is_gate` accepts, such as
+/// `#[cfg(test)]`.
 pub(crate) struct GatedItems<'a> {
     is_gate: &'a dyn Fn(&Attribute) -> bool,
     pub(crate) items: Vec<Range<usize>>,

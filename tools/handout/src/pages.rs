@@ -82,7 +82,7 @@ pub(crate) fn task(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
         page += &format!("make {command:<16} # {comment}\n");
     };
     command("doctor", "checks that this machine has everything you need");
-    command("test-labgob", "tests the provided codec, and passes");
+    command("test-labgob", "tests the provided codec; this passes already");
     for part in scope.parts() {
         command(&format!("test-{part}"), "fails until you have written this part");
     }

@@ -1,5 +1,5 @@
-//! Bases Lab 4 on a Lab 3 without reusable layers: a plain key/value service, like the one that the
-//! course's students have.
+//! Gives a handout of Lab 4 a plain key/value service as its Lab 3, like the one that the course's
+//! students have. Unlike our Lab 3, it has no server, clerk or sessions that Lab 4 could reuse.
 
 use std::path::{Path, PathBuf};
 
@@ -7,11 +7,11 @@ use toml_edit::{DocumentMut, InlineTable, Value, value};
 
 use crate::{Error, Files, Lab, Scope, blank, manifest::edit, white_box};
 
-/// The folder of that key/value service.
+/// The folder of the plain key/value service that replaces our Lab 3.
 const SERVICE: &str = "tests/solutions/classic-kvraft";
 
-/// In Lab 4B our controller still needs the reusable layers of our Lab 3. They move to this folder,
-/// under the crate name below.
+/// The folder to which our Lab 3 moves in a handout of Lab 4B, where our shard controller still
+/// needs its reusable code. The crate is renamed to `LAYERS_NAME`.
 const LAYERS: &str = "shardctrler/layers";
 const LAYERS_NAME: &str = "controller-layers";
 
@@ -24,6 +24,8 @@ pub(crate) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Res
     white_box::remove(files, Lab::KVRAFT)
 }
 
+/// Copies our Lab 3 to the folder `LAYERS`, and makes the shard controller and the tests of Lab 4B
+/// depend on that copy.
 fn keep_layers(files: &mut Files) -> Result<(), Error> {
     let kvraft = Path::new(Lab::KVRAFT.folder());
     let sources: Vec<(PathBuf, Vec<u8>)> = files
@@ -44,7 +46,7 @@ fn keep_layers(files: &mut Files) -> Result<(), Error> {
     edit(files, &suite, |manifest| depend_on_layers(manifest, &format!("../../../{LAYERS}")))
 }
 
-/// Makes a crate depend on the layers in this folder, under their old name `kvraft`.
+/// Makes a crate depend on the copy of our Lab 3 in `folder`, under its old name `kvraft`.
 fn depend_on_layers(manifest: &mut DocumentMut, folder: &str) {
     let before = &manifest["dependencies"]["kvraft"];
     let is_optional = before.get("optional").and_then(toml_edit::Item::as_bool).unwrap_or(false);

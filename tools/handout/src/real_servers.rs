@@ -1,4 +1,5 @@
-//! Removes the real servers from a handout: their code, programs, features and third-party crates.
+//! Removes the real servers, which run the solutions on a real network and disk, from a handout:
+//! their code, programs, features and third-party crates.
 
 use std::path::{Path, PathBuf};
 
@@ -107,6 +108,7 @@ fn remove_features(document: &mut DocumentMut) {
     }
 }
 
+/// Returns whether a Cargo feature's list turns on the optional `dependency`.
 fn enables(feature: &Array, dependency: &str) -> bool {
     feature.iter().any(|enabled| enabled.as_str() == Some(&format!("dep:{dependency}")))
 }

@@ -93,7 +93,7 @@ impl Scope {
         is_possible.then_some(Scope { kvraft: KvraftKind::Course, ..self })
     }
 
-    /// Returns each kind of handout of all of `lab`.
+    /// Returns the scope of each kind of handout that covers the whole of `lab`.
     pub fn all_kinds(lab: Lab) -> impl Iterator<Item = Scope> {
         let blank = Scope::blank(lab);
         [Some(blank), blank.with_plain_kvraft(), Scope::guided(lab, None)].into_iter().flatten()
@@ -151,7 +151,8 @@ impl Scope {
         folders
     }
 
-    /// Returns the omitted names that could follow `make test-`: parts, and the numbers of labs.
+    /// Returns the names of the omitted parts and the numbers of the omitted labs, as they would
+    /// follow `make test-`.
     pub fn omitted_names(&self) -> Vec<String> {
         let mut names = Vec::new();
         for lab in self.omitted_labs() {

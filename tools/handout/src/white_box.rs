@@ -8,7 +8,8 @@ use xtask::copy::without_white_box_tests;
 
 use crate::{Error, Files, Lab, features, real_servers};
 
-/// The white-box feature, and the feature for clients of the real servers.
+/// The feature that enables a suite's white-box tests, and the feature that enables its Redis
+/// clients for the real servers.
 const FEATURES: [&str; 2] = ["inside", "redis"];
 
 /// Turns off the white-box tests of `lab`'s solution in the manifest of every suite that has some.

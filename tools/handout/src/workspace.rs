@@ -13,7 +13,8 @@ use crate::{Lab, Scope, chapters, modules::Module};
 /// The page that only a handout has.
 pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
 
-/// The workspace's own files that are handed out. The others concern the reference, not a lab.
+/// The general files of the workspace, such as its build configuration, that are handed out. The
+/// remaining ones are needed only for work on the reference solutions.
 const FILES: &[&str] = &[
     ".gitignore",
     ".vscode/settings.json",
@@ -31,10 +32,11 @@ const FILES: &[&str] = &[
 /// later, concerns the reference: other solutions, tests of the framework, and maintainers' tools.
 const CRATE_ENTRIES: [&str; 5] = ["Cargo.toml", "README.md", "benches", "examples", "src"];
 
-/// An in-memory log that replaces Raft: `make test-3A RAFT=stand-in`.
+/// The folder of the in-memory log that replaces Raft in `make test-3A RAFT=stand-in`.
 const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
 
-/// The crates that replace the labs when each server has its own process: `make test-2A ISOLATE=1`.
+/// The folder of the crates that replace the lab solutions in the test programs when each server
+/// has its own process, as in `make test-2A ISOLATE=1`.
 const STAND_INS: &str = "tests/isolation/stand-ins";
 
 /// The folder of a crate's own tests. It is handed out unless the crate is in `WITHOUT_TESTS`.

@@ -31,7 +31,7 @@ use crate::{
 
 /// The file that stores the submission's fingerprint at the time of grading.
 const FINGERPRINT: &str = "submission.sha256";
-/// The output of `lab grade`.
+/// The name of the file that receives the output of `lab grade`.
 const LOG: &str = "lab.log";
 /// How long `lab grade` may take to end its runs when it is asked to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
@@ -54,7 +54,8 @@ pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
     then.is_some() && then == now && submission.is_finished()
 }
 
-/// Grades a submission, unless `stop` interrupts it. No other grading may use `slot` meanwhile.
+/// Grades a submission, unless `stop` interrupts it. `slot` is the build folder, which no other
+/// grading may use meanwhile.
 pub(super) async fn run(
     batch: &Batch,
     submission: &Submission,
@@ -92,6 +93,7 @@ async fn stop_requested(stop: &mut watch::Receiver<bool>) {
     stop.wait_for(|stop| *stop).await.map(drop).ok();
 }
 
+/// Starts `lab grade` for a submission, with `slot` as its build folder.
 fn start(
     batch: &Batch,
     submission: &Submission,
@@ -116,6 +118,7 @@ fn start(
     call.process_group(0).kill_on_drop(true).spawn()
 }
 
+/// Decides from the exit status and the log of `lab grade` whether the submission was graded.
 fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcome {
     let log = fs::read(submission.out.join(LOG)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
@@ -124,10 +127,11 @@ fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcom
     let code = status.as_ref().ok().and_then(|status| u8::try_from(status.code()?).ok());
     Outcome::NotGraded(match (status, code, last) {
         (Err(error), ..) => format!("cannot wait for lab grade: {error}"),
-        // `FAILED` means a low score, not that grading failed.
+        // The exit code `FAILED` means that the score is low, not that grading failed.
         (_, Some(PASSED | FAILED), _) if submission.is_finished() => return Outcome::Graded,
         (_, Some(PASSED | FAILED), _) => format!("lab grade left no complete {GRADE_JSON}"),
-        // `lab grade` explains a problem with the submission or the machine in one sentence.
+        // With these exit codes, the last line that `lab grade` printed explains what is wrong with
+        // the submission or the machine.
         (_, Some(USAGE | HARNESS_FAULT), Some(line)) => {
             line.trim_start_matches("error: ").to_owned()
         }

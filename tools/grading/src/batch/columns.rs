@@ -1,4 +1,5 @@
-//! The columns of a class's tables. To add a column, add an entry to one of the two lists.
+//! The columns of the tables that `lab grade-all` writes. To add a column, add an entry to
+//! `STUDENTS` or `SUBMISSIONS`.
 
 use itertools::Itertools;
 
@@ -49,22 +50,25 @@ const SUBMISSIONS: &[Column] = &[
     One("", "state", |row| text(row.state_in_full())),
 ];
 
+/// A function that computes one cell of a student's row.
 type CellOf = fn(&Entry<'_>) -> Cell;
 
+/// An entry of `SUBMISSIONS`: a single column, or one column for each part of the course.
 enum Column {
     One(&'static str, &'static str, fn(&Row) -> Cell),
     /// One column of points per part. The part's name replaces `PART` in the heading.
     Parts(&'static str, &'static str),
 }
 
-/// The table of students.
+/// Builds the table that has one row per student.
 pub(super) fn students(entries: &[Entry<'_>]) -> Table {
     let mut table = Table::new(entries.len());
     STUDENTS.iter().for_each(|(heading, cell)| table.add(heading, entries.iter().map(cell)));
     table
 }
 
-/// The table of submissions, for `index.html` or for `summary.csv`.
+/// Builds the table that has one row per submission: for `index.html` if `is_page` is true, and
+/// otherwise for `summary.csv`.
 pub(super) fn submissions(rows: &[Row], is_page: bool) -> Table {
     let mut table = Table::new(rows.len());
     for column @ (One(csv, page, _) | Parts(csv, page)) in SUBMISSIONS {

@@ -65,8 +65,8 @@ mod tests {
         assert_eq!(notes.iter().filter(|notes| !notes.is_empty()).count(), 2);
     }
 
-    /// A solution that is passed around is found in a class of any size. The test uses four copies,
-    /// each with some original lines.
+    /// A solution that several students share is found in a class of any size. The test uses four
+    /// copies, each with some original lines.
     #[test]
     fn four_copies_are_named() {
         for size in [4, 12, 100] {

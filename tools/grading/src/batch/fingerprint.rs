@@ -1,4 +1,5 @@
-//! Detects whether a submission or the rules have changed since the submission was graded.
+//! Detects whether a submission or the grading settings have changed since the submission was
+//! graded.
 
 use std::{
     fs,
@@ -39,7 +40,8 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
     Ok(hex(&hash.finalize()))
 }
 
-/// Adds a piece to the hash, prefixed with its length so that different lists of pieces differ.
+/// Adds `piece` to the hash. Its length is hashed first, so that the pieces `ab`, `c` give a
+/// different hash than `a`, `bc`.
 fn add(hash: &mut Sha256, piece: &[u8]) {
     hash.update((piece.len() as u64).to_le_bytes());
     hash.update(piece);
@@ -58,6 +60,8 @@ fn counts(name: &str) -> bool {
     name.ends_with(".rs") || name.ends_with(".toml") || archive::stem(name).is_some()
 }
 
+/// Adds the source files, manifests and archives below `folder` to `files`. Hidden folders and
+/// `target` are skipped.
 fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(()),

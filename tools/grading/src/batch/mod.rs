@@ -39,13 +39,14 @@ pub use options::{HELP, Options};
 
 use crate::{CACHE, runtime, sandbox::own_program, usage_error};
 
-/// Grades whatever is not graded yet, and returns the exit code.
+/// Grades every submission that is not graded yet, and returns the exit code.
 ///
 /// # Errors
 /// If standard output is closed, or a file cannot be written.
 pub fn grade_all(options: &Options) -> io::Result<u8> {
     let command = [own_program()?.into_os_string(), OsString::from("grade")];
-    // Staff usually grade the reference first to try their policy, so its build may be reusable.
+    // Staff usually try their policy by grading the reference solution first, so the workspace's
+    // cache may contain a build that can be reused.
     grade_all_with(options, &command, handout::find().map(|workspace| workspace.join(CACHE)))
 }
 

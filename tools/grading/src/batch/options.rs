@@ -45,7 +45,7 @@ Exit codes:
   5    the test framework failed, for example because OUT cannot be written
   130  interrupted by Ctrl-C (128 + the number of any other signal); run the command again";
 
-/// `lab grade-all`.
+/// The options of `lab grade-all`.
 #[derive(Args)]
 pub struct Options {
     /// The folder with the submissions
@@ -63,8 +63,8 @@ pub struct Options {
     /// The number of submissions to grade in parallel [default: the number of cores]
     #[arg(long, value_name = "N")]
     pub(super) jobs: Option<NonZeroUsize>,
-    /// The class list as CSV. It needs a column name, number or e-mail, and may have the columns
-    /// submission, late days, extension, points and reason
+    /// The class list as CSV. It needs a column with the heading name, number or e-mail, and may
+    /// have the columns submission, late days, extension, points and reason
     #[arg(long, value_name = "FILE")]
     pub(super) class: Option<PathBuf>,
     /// Grade only every K-th submission, starting with the I-th
@@ -107,7 +107,7 @@ impl FromStr for Shard {
 pub(super) struct Submission {
     /// The name of the folder, or of the archive without its extension.
     pub(super) name: String,
-    /// The folder or the archive.
+    /// The path of the submission's folder or archive.
     pub(super) place: PathBuf,
     pub(super) out: PathBuf,
     /// Whether the submission belongs to this shard.
@@ -126,7 +126,8 @@ impl Submission {
     }
 }
 
-/// The validated work of one invocation.
+/// Everything that one invocation of `lab grade-all` works with, after its options have been
+/// validated.
 pub(super) struct Batch {
     /// All submissions, including those of other shards, sorted by name.
     pub(super) submissions: Vec<Submission>,
@@ -138,7 +139,7 @@ pub(super) struct Batch {
     pub(super) rules: Vec<u8>,
     /// The students, if staff have given their list.
     pub(super) class: Option<Class>,
-    /// The folder that contains the [slots](super::slot).
+    /// The folder that contains the workers' build folders, which are called [slots](super::slot).
     pub(super) cache: PathBuf,
     /// Prevents another process from grading this shard into the same folder.
     _lock: Lock,
@@ -184,8 +185,8 @@ fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
     anyhow!("{}: {error}", path.display())
 }
 
-/// Returns the inputs other than arguments that determine the tests' points, and the late penalty
-/// in percent. The inputs are the policy and the hidden seeds, wherever `lab grade` finds them.
+/// Returns two values: the bytes of the policy and the hidden seeds, wherever `lab grade` finds
+/// them, and the late penalty in percent. A submission is graded again if those bytes change.
 ///
 /// The late penalty is not one of these inputs, because it is deducted afterwards and needs no
 /// regrading. Time limits are left out too, because a submission that ran out of time is not graded
@@ -198,7 +199,8 @@ fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
     // Leave an invalid policy to `lab grade`, which gives a better error message.
     let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0)) };
     without(&mut table, "limits", &["total_seconds", "build_seconds"]);
-    // On the real clock, exceeding `wall_seconds` is a failure, so there it affects the points.
+    // On the real clock, a run fails if it exceeds `wall_seconds`. The setting can therefore be
+    // ignored only if the policy does not use that clock.
     if !table.to_string().contains("real") {
         without(&mut table, "defaults", &["wall_seconds"]);
     }
@@ -291,6 +293,7 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
     Ok(found.into_iter().enumerate().map(submission).collect())
 }
 
+/// Locks `file`, and fails if another `lab grade-all` is already grading the same shard.
 fn lock(file: &Path) -> Result<Lock> {
     let (lock, fix) = (
         Lock::take(file).map_err(|error| path_error(file, &error))?,
@@ -301,6 +304,7 @@ fn lock(file: &Path) -> Result<Lock> {
     })
 }
 
+/// Returns the arguments that are passed to every `lab grade`.
 fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
     let mut arguments = vec![format!("--jobs={jobs}")];
     if let Some(policy) = &options.policy {

@@ -1,4 +1,4 @@
-//! Submissions that a person should look at, and why.
+//! Finds unusual submissions that staff should review, and gives the reasons.
 
 use itertools::Itertools;
 
@@ -11,12 +11,12 @@ use crate::{
     summary::Totals,
 };
 
-/// The smallest class in which outliers are looked for.
+/// The minimum number of submissions for statistical comparisons within a class.
 const CLASS_SIZE_MIN: usize = 8;
 /// If at least this percentage of the class passes a test, failing it is unusual.
 const EASY_TEST_PERCENT: usize = 90;
-/// If more than one in this many submissions has the same note, the cause is the handout or the
-/// machine.
+/// A note marks a submission as unusual only if at most one in this many submissions has it. A more
+/// frequent note is caused by the handout or the machine.
 const RARE_NOTE_RATIO: usize = 10;
 
 /// Returns each unusual submission with the reasons why it is unusual.
@@ -84,8 +84,8 @@ pub(super) fn by_test(rows: &[Row]) -> Vec<(&TestGrade, Totals)> {
     all().unique_by(|test| test.key()).map(with_sums).collect()
 }
 
-/// Returns Tukey's fences. An outlier lies more than 1.5 interquartile ranges outside the
-/// quartiles.
+/// Returns the lower and upper bound beyond which a value is an outlier (Tukey's fences). They lie
+/// 1.5 interquartile ranges outside the quartiles, and are infinite if there are too few values.
 fn fences(figures: Vec<f64>) -> (f64, f64) {
     match (figures.len(), quartiles(figures)) {
         (CLASS_SIZE_MIN.., Some([low, _, high])) => {

@@ -1,4 +1,5 @@
-// A click on a heading sorts by that column: numbers as numbers, the rest as text.
+// A click on a column's heading sorts the table by that column. Numbers are compared by value, and
+// other cells as text.
 for (const head of document.querySelectorAll('th')) {
   let down = false;
   head.onclick = () => {

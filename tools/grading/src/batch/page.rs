@@ -49,12 +49,13 @@ fn list(items: &[String]) -> Markup {
     html! { ul { @for item in items { li { (clean(item)) } } } }
 }
 
+/// Renders the notices about the class, such as missing or late submissions.
 fn notices(class: &Class, rows: &[Row]) -> Markup {
     html! {
         h2 { "Class" }
         p { (class.size()) " students; their points are in " a href="grades.xlsx" { "grades.xlsx" } }
         @for (heading, items) in class.notices(rows) {
-            // A long list would hide what follows.
+            // Collapse a long list, because it would push the rest of the page out of view.
             @if items.len() > NAMED_MAX {
                 details { summary { (heading) ": " (items.len()) } (list(&items)) }
             } @else if !items.is_empty() {
@@ -98,6 +99,7 @@ fn tests(rows: &[Row]) -> Markup {
     html! { @if !tests.is_empty() { h2 { "Tests" } (table.html(|_| None)) } }
 }
 
+/// Renders the list of unusual submissions that staff should review.
 fn to_review(rows: &[Row]) -> Markup {
     let found = outliers::find(rows);
     html! {

@@ -10,11 +10,12 @@ use crate::{
     summary::Totals,
 };
 
-/// Grading finished.
+/// The state of a submission whose grading has finished.
 pub(super) const GRADED: &str = "graded";
-/// This invocation tried to grade the submission and failed.
+/// The state of a submission that this invocation tried to grade, but could not.
 pub(super) const NOT_GRADED: &str = "not graded";
-/// Grading has not started, was interrupted, or is left to another machine.
+/// The state of a submission whose grading has not started, was interrupted, or is left to another
+/// machine.
 pub(super) const NOT_YET: &str = "not yet";
 
 /// A submission with its grade.
@@ -66,7 +67,8 @@ impl Row {
         self.grade.look_at.join("; ")
     }
 
-    /// Returns the state of the grading, with all its reasons.
+    /// Returns the state of the grading, followed by the state of an unsuccessful build, the
+    /// reason, and the findings for staff.
     pub(super) fn state_in_full(&self) -> String {
         let build = if self.build == "done" { "" } else { self.build };
         [self.state, build, &self.reason, &self.look_at()]

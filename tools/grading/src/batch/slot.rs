@@ -1,4 +1,5 @@
-//! Build folders. A slot keeps the artifacts of its last build, and one worker uses it at a time.
+//! Slots, which are the folders that workers build submissions in. A slot keeps the artifacts of
+//! its last build, and one worker uses it at a time.
 //!
 //! Each worker on this machine, even one of another shard, takes the first free slot. The first
 //! build takes minutes, so a new slot copies the artifacts of an existing one.
@@ -11,14 +12,14 @@ use std::{
 
 use crate::{files::ignore_not_found, lock::Lock, scratch};
 
-/// A folder in the cache, locked until this value is dropped.
+/// A build folder in the cache, locked until this value is dropped.
 pub(super) struct Slot {
     pub(super) folder: PathBuf,
     _lock: Lock,
 }
 
 impl Slot {
-    /// Locks the first free slot.
+    /// Locks and returns the first build folder in `cache` that no other worker is using.
     pub(super) fn take(cache: &Path) -> io::Result<Slot> {
         fs::create_dir_all(cache)?;
         let mut number = 1;
@@ -39,6 +40,8 @@ impl Slot {
     }
 }
 
+/// Replaces the folder `to` with a copy of the build folder `from`, once no build is running in
+/// `from`.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     let _no_build_there = scratch::lock(from)?;
     ignore_not_found(fs::remove_dir_all(to))?;

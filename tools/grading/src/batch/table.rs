@@ -21,7 +21,7 @@ pub(super) enum Cell {
     Empty,
 }
 
-/// A cell with text.
+/// Creates a cell that contains text.
 pub(super) fn text(text: impl Into<String>) -> Cell {
     Cell::Text(text.into())
 }
@@ -44,7 +44,8 @@ impl Table {
         self.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
     }
 
-    /// CSV has no types, so a `'` marks text that looks like a formula.
+    /// Renders the table as CSV. Text that looks like a formula gets a leading `'`, because CSV has
+    /// no other way to mark a cell as text.
     pub(super) fn csv(&self) -> io::Result<Vec<u8>> {
         let mut writer = csv::Writer::from_writer(Vec::new());
         writer.write_record(&self.headings)?;

@@ -25,7 +25,8 @@ use super::{
 mod class;
 mod page;
 
-/// Logs its invocation, and then behaves as the submission's name specifies.
+/// A shell script that replaces `lab grade`. It logs its invocation, and then succeeds, fails or
+/// hangs, depending on the end of the submission's name.
 const SCRIPT: &str = r#"
 for argument; do case $argument in --policy=*|--lab=*|--jobs=*) echo "$argument" >> "$HERE/arguments";; esac; done
 while [ $# -gt 0 ]; do
@@ -47,7 +48,7 @@ esac
 rmdir "$cache.busy"
 "#;
 
-/// A folder of submissions and the script.
+/// A temporary folder with submissions, and the script that replaces `lab grade`.
 struct Fixture {
     folder: TempDir,
 }
@@ -95,6 +96,7 @@ impl Fixture {
         }
     }
 
+    /// Runs `lab grade-all` for a shard such as `1/2`, and returns its exit code.
     fn grade(&self, shard: &str) -> u8 {
         // Run the script through the shell. It cannot be executed directly while another test's
         // child process holds an inherited descriptor for it.
@@ -113,10 +115,12 @@ impl Fixture {
         names
     }
 
+    /// Returns the contents of `summary.csv`.
     fn csv(&self) -> String {
         fs::read_to_string(self.path("out/summary.csv")).expect("a summary")
     }
 
+    /// Returns the error message with which `lab grade-all` refuses these options.
     fn complaint(options: &Options) -> String {
         options::Batch::new(options).err().expect("a refusal").to_string()
     }
@@ -143,10 +147,18 @@ fn a_second_run_grades_only_changed_submissions() {
     assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 3));
     let more_time = "[limits]\ntotal_seconds = 7\n[defaults]\nwall_seconds = 90\n[seeds]\nhidden_file = \"hidden\"";
     fs::write(stage.path("policy.toml"), more_time).expect("written");
-    assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 0), "nobody had too little");
-    assert!(!stage.path("clashes").exists(), "two processes had the same slot");
-    let built = fs::read_to_string(stage.path("built")).expect("somebody has built");
-    assert_eq!(built.lines().count(), 1, "the others take over what is there: {built}");
+    assert_eq!(
+        (stage.grade("1/1"), stage.called().len()),
+        (PASSED, 0),
+        "raising the time limits must not cause regrading"
+    );
+    assert!(!stage.path("clashes").exists(), "two processes used the same build folder at once");
+    let built = fs::read_to_string(stage.path("built")).expect("one worker has built the tests");
+    assert_eq!(
+        built.lines().count(),
+        1,
+        "only one worker may build from scratch, and the others must copy its build: {built}"
+    );
     let arguments = fs::read_to_string(stage.path("arguments")).expect("arguments");
     assert!(arguments.contains("--lab=2") && arguments.contains("policy.toml"), "{arguments}");
 }
@@ -180,7 +192,7 @@ fn failures_are_reported_and_tried_again_by_the_next_call() {
     ] {
         assert!(csv.contains(row), "{row} is not in\n{csv}");
     }
-    // Remove the busy marker of the slot in which the script was killed.
+    // The killed script left behind the folder that marks its build folder as in use, so remove it.
     for entry in fs::read_dir(stage.path("out/.cache/1-of-1")).expect("slots") {
         let path = entry.expect("an entry").path();
         if path.extension().is_some_and(|extension| extension == "busy") {
@@ -233,7 +245,7 @@ fn shards_share_the_work() {
 }
 
 #[test]
-fn the_page_cannot_be_broken_by_a_name() {
+fn special_characters_in_a_submission_name_are_escaped_on_the_page() {
     let stage = Fixture::new(&["<b>&\"'x #1?"]);
     assert_eq!(stage.grade("1/1"), PASSED);
     let page = fs::read_to_string(stage.path("out/index.html")).expect("a page");
@@ -245,7 +257,7 @@ fn the_page_cannot_be_broken_by_a_name() {
     );
     assert!(!page.contains("<b>"), "{page}");
     assert!(stage.csv().starts_with("submission,"), "ASCII needs no byte order mark");
-    assert!(!page.contains("http"), "it loads nothing: {page}");
+    assert!(!page.contains("http"), "the page must not load anything from the network: {page}");
 }
 
 /// Invalid options are refused with advice, and leave nothing behind.
@@ -286,7 +298,8 @@ fn archives_are_submissions() {
     assert!(Fixture::complaint(&stage.options("1/2")).contains("have the same name"));
 }
 
-/// A shard reuses another shard's build on this machine, and no two builds share a slot.
+/// Shards on one machine can share a cache and reuse each other's builds, but two workers never get
+/// the same build folder at once.
 #[test]
 fn the_first_free_slot_is_taken() {
     let stage = Fixture::new(&["ada"]);
@@ -298,7 +311,7 @@ fn the_first_free_slot_is_taken() {
     };
     assert_eq!(places("1/2"), places("2/2"));
     let own = |shard: &str| options::Batch::new(&stage.options(shard)).expect("a batch").cache;
-    assert_ne!(own("1/2"), own("2/2"), "other machines may see it");
+    assert_ne!(own("1/2"), own("2/2"), "without --cache, each shard must have its own cache");
     let take = || slot::Slot::take(&cache).expect("a slot");
     let (first, second) = (take(), take());
     assert_ne!(first.folder, second.folder);
@@ -307,7 +320,7 @@ fn the_first_free_slot_is_taken() {
     assert_eq!(take().folder, folder);
 }
 
-/// Two calls for the same shard do not grade into the same folder.
+/// Two invocations of `lab grade-all` cannot grade the same shard into the same folder at once.
 #[test]
 fn a_shard_is_locked_while_it_is_graded() {
     let stage = Fixture::new(&["ada"]);

@@ -36,8 +36,8 @@ struct Work<'a> {
     rows: RefCell<Vec<Row>>,
     /// Indexes of the submissions that no worker has taken yet.
     left: RefCell<VecDeque<usize>>,
-    /// A slot with a completed build, as soon as one exists. The first build takes minutes, so the
-    /// other workers copy it.
+    /// The first build folder that contains a completed build, or `None` until there is one. The
+    /// first build takes minutes, so the other workers copy it.
     built: Sender<Option<PathBuf>>,
     stop: Sender<bool>,
     bar: Bar,
@@ -106,8 +106,9 @@ pub(super) async fn run(
 }
 
 impl Work<'_> {
-    /// Runs one worker. The first worker copies a completed build if there is one, but does not
-    /// wait.
+    /// Runs one worker, which grades submissions in the build folder `slot` until none are left. If
+    /// the folder has no build yet, the worker first waits for a completed build and copies it. The
+    /// first worker never waits, and builds from scratch if there is nothing to copy.
     async fn grade(&self, slot: &Slot, is_first: bool) -> io::Result<()> {
         let (mut built, mut stop) = (self.built.subscribe(), self.stop.subscribe());
         let is_there = built.borrow().is_some();
@@ -121,7 +122,7 @@ impl Work<'_> {
                 && let Err(error) = slot.copy_build_from(other).await
             {
                 note(&format!(
-                    "{}: cannot copy the earlier build, so it is repeated: {error}",
+                    "{}: cannot copy the earlier build, so the tests are built again: {error}",
                     slot.folder.display()
                 ));
             }
@@ -160,6 +161,7 @@ impl Work<'_> {
         results::write(self.batch, &self.rows.borrow())
     }
 
+    /// Updates the progress bar.
     fn show(&self) {
         self.bar.show(self.done.get(), results::progress(&self.rows.borrow()));
     }

@@ -54,7 +54,7 @@ Exit codes:
   5    the machine lacks something, or a file cannot be written; this is not your code's fault
   130  interrupted by Ctrl-C; the archive has been written";
 
-/// `lab hand-in`.
+/// The options of `lab hand-in`.
 #[derive(Args)]
 pub struct Options {
     /// The labs to hand in [default: those in the policy, or else the lab of this handout]
@@ -111,13 +111,13 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
     line(&output::archive(&archive, &submission, &labs))?;
     if !handout::is_handout(&workspace) {
         note(
-            "note: this folder came with our solutions, and courses do not accept those. To write a lab yourself, run make handout",
+            "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run make handout",
         );
     }
     if options.only_archive {
         return Ok(PASSED);
     }
-    // The call of `lab grade` that the course will make.
+    // Grade the archive with the `lab grade` call that the course will make.
     let out = options.out.join("reports");
     let call = options::Options {
         submission: Some(archive),

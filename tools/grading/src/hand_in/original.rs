@@ -20,7 +20,7 @@ pub(super) enum OriginalWorkspace {
 }
 
 impl OriginalWorkspace {
-    /// Finds the original files of this workspace.
+    /// Finds the files of this workspace as they were handed out.
     ///
     /// # Errors
     /// If they can no longer be read.

@@ -8,7 +8,7 @@ use toml::Spanned;
 
 use crate::result::Visibility;
 
-/// The whole file.
+/// A whole policy file, as parsed from TOML.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct File {
@@ -34,6 +34,7 @@ pub(super) struct File {
     pub(super) test: BTreeMap<Spanned<String>, Entry>,
 }
 
+/// The `[seeds]` section of a policy file.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Seeds {
@@ -43,6 +44,7 @@ pub(super) struct Seeds {
     pub(super) reveal_hidden: Option<bool>,
 }
 
+/// The `[limits]` section of a policy file.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Limits {
@@ -74,7 +76,8 @@ pub(super) struct Entry {
     pub(super) visibility: Option<Visibility>,
     pub(super) skip: Option<bool>,
     pub(super) strict: Option<bool>,
-    /// The maximum number of faults in a schedule. Only bounded scenarios may set it.
+    /// The maximum number of faults in a schedule. It may be set only for bounded scenarios, the
+    /// tests that try every schedule with a few faults.
     pub(super) faults: Option<Spanned<u64>>,
 }
 

@@ -35,7 +35,7 @@ pub(super) struct Policy {
     pub(super) text: String,
     /// The labs to be graded, if the policy lists them.
     pub(super) labs: Option<Vec<Lab>>,
-    /// All tests that are not left out, in the course's order.
+    /// All tests that the policy grades, in the course's order.
     pub(super) tests: Vec<Planned>,
     /// The wall time limit for grading one submission.
     pub(super) total: Duration,

@@ -29,6 +29,7 @@ impl Policy {
     }
 }
 
+/// Formats the table row that sums up these tests.
 fn row(name: &str, tests: &[Planned]) -> String {
     let seeds = || tests.iter().flat_map(|test| &test.seeds);
     let hidden_runs = seeds().filter(|seed| seed.hidden).count();

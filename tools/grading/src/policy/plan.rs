@@ -27,10 +27,12 @@ use handout::Lab;
 /// sum of times overflows.
 const SECONDS_MAX: f64 = 1e6;
 const RUNS_MAX: u64 = 100_000;
+/// The largest value that a policy may set for `memory_mb`, `file_mb` and `processes`.
 const SIZE_MAX: u64 = 1 << 24;
-/// Extra CPU time for a run that has exceeded its wall time. Such a run still has to find out where
-/// its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both limits,
-/// and the verdict must not depend on which limit it reaches first.
+/// Extra CPU time for a run that has exceeded its wall time limit. Such a run still has to find out
+/// where its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both
+/// the wall time limit and the CPU time limit, and the verdict must not depend on which comes
+/// first.
 const HANG_REPORT_TIME: Duration = Duration::from_secs(20);
 
 /// The advice for an unknown test name, if the tests of Spring 2026 were not considered.
@@ -57,7 +59,8 @@ pub(crate) struct Planned {
     /// The other resource limits of a run.
     pub(crate) limits: Limits,
     pub(crate) visibility: Visibility,
-    /// For a bounded scenario, the test must pass every schedule with at most this many faults.
+    /// The maximum number of faults per schedule, if the test is a bounded scenario, which tries
+    /// every such schedule. It is 0 for other tests.
     pub(crate) faults: usize,
     /// If true, warnings fail this test even if it is an official one.
     pub(crate) strict: bool,
@@ -73,8 +76,9 @@ impl Scored for Planned {
     }
 }
 
-/// Turns a policy into tests. The tests of a later edition are planned only if the policy's labs or
-/// `also` include a lab of that edition, so that they cannot make an existing policy invalid.
+/// Parses a policy, and decides the seeds, limits and points of each test. The tests of a later
+/// edition of the course are included only if the policy's labs or `also` contain a lab of that
+/// edition, so that they cannot make an existing policy invalid.
 pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy> {
     let file: File = toml::from_str(&source.text).map_err(|error| {
         anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
@@ -121,6 +125,7 @@ fn without_type_names(complaint: &str) -> String {
         .replace("expected f64", "expected a number")
 }
 
+/// Combines a policy file with the default policy into the settings of each test.
 struct Planner<'a> {
     source: &'a Source<'a>,
     file: &'a File,
@@ -189,6 +194,7 @@ impl Planner<'_> {
         names.iter().map(one).collect()
     }
 
+    /// Selects the tests that the policy grades, and returns their settings in the course's order.
     fn tests(&self, all: &[TestCase]) -> Result<Vec<Planned>> {
         let extra = self.file.extra.unwrap_or(false);
         let wanted = |case: &&TestCase| {
@@ -209,7 +215,7 @@ impl Planner<'_> {
             .collect()
     }
 
-    /// Returns the settings under this test's own name.
+    /// Returns the policy's `[test.NAME]` section for this test, if there is one.
     fn named(&self, case: &TestCase) -> Option<&Entry> {
         self.file
             .test
@@ -218,6 +224,7 @@ impl Planner<'_> {
             .map(|(_, entry)| entry)
     }
 
+    /// Returns the points from the policy's `[test.NAME]` section for this test, if they are set.
     fn own_points(&self, case: &TestCase) -> Option<&Spanned<f64>> {
         self.named(case).and_then(|entry| entry.points.as_ref())
     }
@@ -240,8 +247,9 @@ impl Planner<'_> {
             let own = self.named(case).unwrap_or(&nothing).over(here).over(&part);
             return own.over(shipped).over(&entry).over(&self.default_policy.defaults);
         }
-        // The user's `[defaults]` normally override the default policy's settings for a part. Lab 1
-        // is the exception, because it is inherently slow.
+        // Lab 1, which runs on the real clock, is inherently slow. The default policy's settings
+        // for its part therefore override the user's `[defaults]`, which take precedence for other
+        // labs.
         if case.real_clock {
             let own = self.named(case).unwrap_or(&nothing).over(part);
             return own.over(shipped).over(&entry).over(&self.default_policy.defaults);
@@ -249,6 +257,8 @@ impl Planner<'_> {
         entry.over(&self.default_policy.defaults)
     }
 
+    /// Returns the seeds, limits and points of one test. `test_count` is the number of tests that
+    /// share the points of its part.
     fn test(&self, case: &TestCase, test_count: usize) -> Result<Planned> {
         let entry = self.entry(case);
         let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.count("runs", runs))?;
@@ -295,15 +305,15 @@ impl Planner<'_> {
         })
     }
 
-    /// Returns the `faults` setting. It is rejected outside bounded scenarios, where it has no
-    /// effect.
+    /// Returns the `faults` setting. Setting it is an error unless the test is a bounded scenario
+    /// (a search of schedules), because it has no effect on other tests.
     fn faults(&self, case: &TestCase, entry: &Entry) -> Result<usize> {
         match &entry.faults {
             None => Ok(0),
             Some(faults) if case.kind == Kind::World => Ok(self.count("faults", faults)? as usize),
             Some(faults) => {
                 let message = format!(
-                    "{} is not a bounded scenario, so it cannot have `faults`",
+                    "{} is not a bounded scenario (a test that `lab explore` runs), so it cannot have `faults`",
                     full_name(case)
                 );
                 Err(self.error_for(faults, &message))
@@ -311,6 +321,7 @@ impl Planner<'_> {
         }
     }
 
+    /// Returns the hidden seeds of a test with these settings.
     fn hidden(&self, entry: &Entry) -> Result<&[u64]> {
         let there = self.seeds.hidden.as_slice();
         let Some(wanted) = &entry.hidden_runs else { return Ok(there) };
@@ -324,6 +335,8 @@ impl Planner<'_> {
         })
     }
 
+    /// Returns a test's points: its own setting, or else its part's points divided by `test_count`,
+    /// or else the default.
     fn points(&self, case: &TestCase, test_count: usize) -> Result<f64> {
         let check = |points: &Spanned<f64>| {
             self.check(
@@ -349,6 +362,7 @@ impl Planner<'_> {
         self.source.error_at(value.span().start, message)
     }
 
+    /// Returns the value if `is_good` accepts it, and otherwise an error with the message `rule`.
     fn check<T: Copy>(
         &self,
         value: &Spanned<T>,
@@ -362,10 +376,12 @@ impl Planner<'_> {
         }
     }
 
+    /// Validates the setting `key`, which is a number of runs or faults.
     fn count(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         self.check(value, |count| count <= RUNS_MAX, &format!("{key} must be at most {RUNS_MAX}"))
     }
 
+    /// Validates the setting `key`, which is a limit in megabytes or processes.
     fn size(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         let rule = format!("{key} must be at least 1 and at most {SIZE_MAX}");
         self.check(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
@@ -383,6 +399,7 @@ pub(crate) fn full_name(case: &TestCase) -> String {
     format!("{}/{}", case.part, case.name)
 }
 
+/// Returns whether `name`, such as `TestBasic` or `4A/TestBasic`, refers to this test.
 fn is_called(case: &TestCase, name: &str) -> bool {
     Lab::of_part(case.part).is_some()
         && case.kind != Kind::Fixture

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, anyhow, bail};
 
-/// The rule of one test.
+/// How the results of a test's runs are converted into points.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rule {
     /// Every run must pass.
@@ -46,7 +46,7 @@ impl Rule {
         }
     }
 
-    /// Whether more runs could not change the points any more.
+    /// Returns whether the points are already certain, whatever the results of the remaining runs.
     pub(crate) fn is_settled(self, passed: u64, failed: u64, planned: u64) -> bool {
         match self {
             Self::All => failed > 0,
@@ -65,6 +65,7 @@ impl Rule {
     }
 }
 
+/// Returns the error for a text that is not a valid rule.
 fn unknown(text: &str) -> anyhow::Error {
     anyhow!("rule `{text}` is unknown; use `all`, `fraction`, or a rule like `4 of 5`")
 }
@@ -74,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rules_are_read_and_fit_the_runs() {
+    fn rules_are_parsed_and_checked_against_the_number_of_runs() {
         assert_eq!(Rule::parse("all", 3).ok(), Some(Rule::All));
         assert_eq!(Rule::parse("fraction", 3).ok(), Some(Rule::Fraction));
         assert_eq!(Rule::parse("2 of 3", 3).ok(), Some(Rule::AtLeast(2)));
@@ -91,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn shares_follow_the_rule() {
+    fn the_share_of_points_depends_on_the_rule() {
         assert_eq!([0, 2, 3].map(|passed| Rule::All.share(passed, 3)), [0.0, 0.0, 1.0]);
         assert_eq!([1, 2, 3].map(|passed| Rule::AtLeast(2).share(passed, 3)), [0.0, 1.0, 1.0]);
         assert_eq!([0, 1, 4].map(|passed| Rule::Fraction.share(passed, 4)), [0.0, 0.25, 1.0]);

@@ -53,10 +53,13 @@ impl Seeds {
     }
 }
 
+/// Reads the hidden seeds from a file. Fails if the file is in a folder that submissions can read.
 fn in_file(path: &Path) -> Result<Vec<u64>> {
     if let Some(folder) = world_readable_folder(path) {
         let advice = "move the seeds elsewhere, such as into a folder of your own";
-        bail!("every submission may read {folder}; {advice}");
+        bail!(
+            "the hidden seeds are not secret there, because every submission may read {folder}; {advice}"
+        );
     }
     numbers(&plain_text::read(path, BYTES_MAX)?)
 }

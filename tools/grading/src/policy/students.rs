@@ -15,7 +15,8 @@ use crate::{
     text::points,
 };
 
-/// Generous limits, because students at home are in no hurry and a first build is slow.
+/// The time limits in a handout's policy. They are generous, because students who grade their own
+/// work are in no hurry, and a first build is slow.
 const LIMITS: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
 
 impl Policy {
@@ -36,6 +37,8 @@ impl Policy {
         }
     }
 
+    /// Returns the `policy.toml` of a handout. It grades the tests in `shown`, and skips those in
+    /// `left_out`.
     fn policy_text(&self, lab: Lab, shown: &[Planned], left_out: &[String]) -> String {
         let mut text = format!(
             "# The rules of your course, as `make hand-in` reads them. Additional public seeds replace its hidden ones.\n\
@@ -61,6 +64,8 @@ impl Policy {
         text
     }
 
+    /// Describes the points and runs of the tests in `shown` as Markdown. For the tests in
+    /// `hidden`, it gives only their total points.
     fn description_of(&self, shown: &[Planned], hidden: &[Planned]) -> String {
         let total = |tests: &[Planned]| points(Totals::of(tests).points_max);
         let mut text = "| part | points | tests |\n| --- | --- | --- |\n".to_owned();
@@ -91,6 +96,7 @@ impl Policy {
     }
 }
 
+/// Returns whether a handout's policy may list this test.
 fn is_shown(test: &Planned) -> bool {
     test.visibility == Visibility::Visible && !is_my_test(test.case.name)
 }

@@ -7,6 +7,7 @@ use protocol::{
 
 use super::*;
 
+/// Parses a policy. `hidden` is the text of the hidden seeds.
 fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
     let source = Source {
         name: "p.toml".into(),
@@ -17,6 +18,7 @@ fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
     plan::plan(&source, &test_support::cases(), &[])
 }
 
+/// Returns the tests that a valid policy grades.
 fn planned(text: &str, hidden: Option<&str>) -> Vec<Planned> {
     policy(text, hidden).expect("it is good").tests
 }
@@ -109,23 +111,25 @@ fn hidden_seeds_follow_the_public_ones() {
 }
 
 #[test]
-fn extra_tests_are_graded_if_they_are_asked_for() {
+fn extra_tests_are_graded_if_the_policy_enables_them() {
     let count = |text: &str| planned(text, None).len();
     assert_eq!(count("[test.TestVoteSurvivesCrash2C]\npoints = 5\n"), count("") + 1);
     assert!(count("extra = true\n") > count("") + 5);
 }
 
 #[test]
-fn bounded_scenarios_are_graded_if_they_are_named() {
+fn schedule_searches_are_graded_only_if_the_policy_lists_them() {
     let text = "[defaults]\nruns = 9\n[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let tests = planned(text, Some("70"));
     let named: Vec<&Planned> = tests.iter().filter(|test| test.case.kind == Kind::World).collect();
-    let [scenario] = named[..] else { panic!("one was named, and there are {}", named.len()) };
+    let [scenario] = named[..] else {
+        panic!("the policy lists one scenario, but {} were planned", named.len())
+    };
     assert_eq!((scenario.faults, scenario.seeds.len(), scenario.points), (1, 1, 5.0));
     let usual = planned("[test.TestWorldVotes2C]\n", None);
-    assert!(usual.iter().any(|test| test.faults == 2), "two faults, if nothing else is said");
+    assert!(usual.iter().any(|test| test.faults == 2), "the default number of faults must be 2");
     let error = policy("[test.TestReElection2A]\nfaults = 1\n", None)
-        .expect_err("it is not a bounded scenario")
+        .expect_err("`faults` must be rejected for an ordinary test")
         .to_string();
     assert!(error.contains("p.toml:2: ") && error.contains("not a bounded scenario"), "{error}");
 }
@@ -136,8 +140,8 @@ fn errors_do_not_quote_hidden_seeds() {
     assert!(!error.contains("4711"), "{error}");
 }
 
-/// A rule for twenty runs does not break tests that have one run. The test sets the rule in both
-/// places that the documentation shows.
+/// A rule such as `18 of 20` does not make the policy invalid for tests that have only one run. The
+/// test sets the rule in both places that the documentation shows.
 #[test]
 fn a_rule_for_twenty_runs_is_not_applied_to_tests_with_one_run() {
     for text in ["[defaults]\nrule = \"18 of 20\"\n", "[part.2B]\nrule = \"18 of 20\"\n"] {
@@ -153,8 +157,8 @@ fn a_rule_for_twenty_runs_is_not_applied_to_tests_with_one_run() {
     }
 }
 
-/// The example custom tests cost nobody points. The test checks that the examples are graded if
-/// named, but not through `extra`.
+/// The example custom tests do not affect anybody's points by accident. They are graded if the
+/// policy names them, but the setting `extra` does not include them.
 #[test]
 fn custom_tests_are_graded_only_if_the_policy_names_them() {
     let mine =

@@ -17,26 +17,29 @@ const LINES_MAX: usize = 20;
 /// and Linux allows 128 KiB per variable.
 const BYTES_MAX: usize = 2000;
 
-/// `classroom.json`: the parts in the course's order.
+/// The contents of `classroom.json`: one result per part, in the course's order.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Classroom {
     pub(crate) parts: Vec<Part>,
 }
 
-/// A part, readable without decoding its result.
+/// The result of one part of the lab. Its status and points can be read without decoding `result`.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Part {
     /// The name of the part, such as `2A`.
     pub(crate) part: String,
-    /// `pass` with all points, `fail` without, `error` if a test was not run.
+    /// `pass` if the part has all its points, `fail` if it lost some, and `error` if a test was not
+    /// run.
     pub(crate) status: Outcome,
     pub(crate) score: f64,
     pub(crate) max_score: f64,
-    /// A [`StepResult`] as JSON in base64: the output `result` of a step.
+    /// The part's [`StepResult`] as base64-encoded JSON. A step of a CI workflow sets its output
+    /// `result` to this value.
     pub(crate) result: String,
 }
 
-/// The output of a step.
+/// The result of one part, in the format that a step of a CI workflow passes to GitHub Classroom's
+/// reporter.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StepResult {
     /// The version of the format.
@@ -47,13 +50,13 @@ pub(crate) struct StepResult {
     pub(crate) tests: Vec<StepTest>,
 }
 
-/// A test of a part.
+/// The result of one test within a [`StepResult`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StepTest {
     pub(crate) name: String,
     pub(crate) status: Outcome,
     pub(crate) score: f64,
-    /// The failure message; empty if it passed.
+    /// The failure message, which is empty if the test passed.
     pub(crate) message: String,
 }
 
@@ -65,7 +68,8 @@ pub(crate) enum Outcome {
     Pass,
     /// Some or all points were lost.
     Fail,
-    /// The outcome is unknown, because a test was not run or a fault kept it from being graded.
+    /// The outcome is unknown, because a test was not run or a problem with the grader or the
+    /// machine kept it from being graded.
     Error,
 }
 
@@ -79,7 +83,7 @@ fn part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
     let tests: Vec<StepTest> = part.tests.iter().map(|test| step_test(grade, test)).collect();
     let status = tests.iter().map(|test| test.status).max().unwrap_or(Outcome::Error);
     let result = StepResult { version: 1, status, max_score, tests };
-    let result = serde_json::to_vec(&result).expect("a result has text keys only");
+    let result = serde_json::to_vec(&result).expect("all JSON keys are strings");
     Part { part: part.name.to_owned(), status, score, max_score, result: STANDARD.encode(result) }
 }
 
@@ -90,7 +94,7 @@ fn step_test(grade: &Grade, test: &TestGrade) -> StepTest {
         (Status::Ungraded, _) => (Outcome::Error, describe::test(test)),
         (Status::NotRun, Build::Refused(reason)) => (Outcome::Error, format!("not run: {reason}")),
         (Status::NotRun, Build::Failed(errors)) => {
-            (Outcome::Error, format!("not run: it does not compile\n{errors}"))
+            (Outcome::Error, format!("not run: the submission does not compile\n{errors}"))
         }
         (Status::NotRun, _) => (Outcome::Error, "not run".to_owned()),
     };

@@ -9,7 +9,8 @@ use crate::{
     text::first_line,
 };
 
-/// The number of a test's failed runs that are shown in full. The rest probably repeat them.
+/// The number of a test's failed runs that are shown in full. Further runs probably fail in the
+/// same way.
 const RUNS_MAX: usize = 3;
 
 /// Returns one line that says how many runs failed, and what the rule requires.
@@ -39,8 +40,9 @@ pub(super) fn test(test: &TestGrade) -> String {
     runs(test) + &cause(test, usize::MAX)
 }
 
-/// Describes the smallest cause of the first failure. If it is too long, the first lines are
-/// omitted, because the failure is at the end.
+/// Describes the smallest cause of the first failure, which is the faults and events that remain
+/// after shrinking the run. If there are more than `lines_max` lines, the first ones are omitted,
+/// because the failure is at the end.
 pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
     let more = test.cause.len().saturating_sub(lines_max);
     let left_out = if more > 0 {
@@ -76,7 +78,8 @@ pub(super) fn run(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String
     text + &format!("    replay: {}\n", replay(test, run))
 }
 
-/// The command by which a student repeats the run.
+/// Returns the command with which a student can replay the run, or `hidden seed` if its seed is
+/// hidden.
 pub(crate) fn replay(test: &TestGrade, run: &RunGrade) -> String {
     if run.hidden {
         return HIDDEN_SEED.to_owned();

@@ -8,11 +8,12 @@ use serde::Serialize;
 use super::{describe, json};
 use crate::result::{Build, Grade, LeaderboardEntry, Status, TestGrade, Visibility};
 
+/// The top-level object of Gradescope's `results.json`.
 #[derive(Serialize)]
 struct Results {
     #[serde(skip_serializing_if = "Option::is_none")]
     score: Option<f64>,
-    /// Whole seconds.
+    /// The wall time of the grading, rounded up to whole seconds.
     execution_time: u64,
     output: String,
     output_format: &'static str,
@@ -25,7 +26,7 @@ struct Results {
 
 #[derive(Serialize)]
 struct Test {
-    /// `None` for an ungraded test, which is different from zero points.
+    /// The points earned. `None` for an ungraded test, which is different from zero points.
     #[serde(skip_serializing_if = "Option::is_none")]
     score: Option<f64>,
     max_score: f64,
@@ -38,6 +39,7 @@ struct Test {
     visibility: Visibility,
 }
 
+/// An entry of Gradescope's leaderboard.
 #[derive(Serialize)]
 struct Entry {
     name: String,
@@ -48,8 +50,8 @@ struct Entry {
 /// Renders the file. `grade` must already be redacted for students.
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let open = grade.visibility == Visibility::Visible;
-    // Only tests have a visibility, so restricted build output is reported as a test without
-    // points.
+    // Gradescope can hide only the output of tests. If the policy hides the build's output, it is
+    // therefore reported as a test without points.
     let closed = (!open).then(|| build_test(grade));
     let numbered = grade.parts().flat_map(|part| (1..).zip(part.tests).map(numbered));
     let tests: Vec<Test> = closed.into_iter().chain(numbered).collect();
@@ -66,13 +68,15 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     })
 }
 
-/// Tests are numbered within their parts: `2A.1`, `2A.2`, `2B.1`.
+/// Converts a test to Gradescope's format. `number` is its position within its part, which gives
+/// numbers such as `2A.1`, `2A.2` and `2B.1`.
 fn numbered((number, test): (usize, &TestGrade)) -> Test {
     let kind = if test.official { "official" } else { "extra" };
     Test {
         score: (test.status != Status::Ungraded).then_some(test.points),
         max_score: test.points_max,
-        // Gradescope has no third status, so the output explains that the test was not run.
+        // Gradescope supports only `passed` and `failed`. A test that was not run is therefore
+        // reported as failed, and its output says that it was not run.
         status: match test.status {
             Status::Passed => Some("passed"),
             Status::Failed | Status::NotRun => Some("failed"),
@@ -90,6 +94,7 @@ fn numbered((number, test): (usize, &TestGrade)) -> Test {
     }
 }
 
+/// Returns an entry without points that reports the build's output as if it were a test.
 fn build_test(grade: &Grade) -> Test {
     Test {
         score: Some(0.0),
@@ -109,6 +114,7 @@ fn overview(grade: &Grade) -> String {
     grade.notes.iter().fold(progress(grade) + &build, |text, note| text + "note: " + note + "\n")
 }
 
+/// Returns a sentence that says how far the build and the tests have got.
 fn progress(grade: &Grade) -> String {
     let text = match &grade.build {
         Build::Unfinished if grade.ungraded().is_some() => {

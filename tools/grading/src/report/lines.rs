@@ -1,4 +1,5 @@
-//! JSON lines: a header, one line per test, a summary.
+//! Writes `results.jsonl`, which has one JSON object per line: a header, one line per test, and a
+//! summary.
 
 use protocol::{Clock, Failure};
 use serde::Serialize;
@@ -8,7 +9,7 @@ use crate::{
     summary::Totals,
 };
 
-/// The first line.
+/// The first line of `results.jsonl`, which describes the submission and its build.
 #[derive(Serialize)]
 struct Header<'a> {
     /// Version of the format.
@@ -50,7 +51,7 @@ struct Run<'a> {
     output: &'a str,
 }
 
-/// The last line.
+/// The last line of `results.jsonl`, which has the totals.
 #[derive(Serialize)]
 struct Summary {
     /// `finished`, or `unfinished` if something is left to be run.
@@ -77,9 +78,10 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 }
 
 fn line(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("a line has text keys only") + "\n"
+    serde_json::to_string(value).expect("all JSON keys are strings") + "\n"
 }
 
+/// Converts a test's grade to its line in `results.jsonl`.
 fn of(test: &TestGrade) -> Test<'_> {
     Test {
         part: &test.part,

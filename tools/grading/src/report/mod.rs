@@ -41,14 +41,15 @@ pub(super) const GRADE_JSON: &str = "grade.json";
 /// The file that `lab grade-step` reads.
 pub(super) const CLASSROOM: &str = "classroom.json";
 
-/// A report's file name, whether its consumer enforces visibility, and its writer.
+/// A report's file name, whether the program that reads it hides restricted tests from students by
+/// itself, and the function that renders it.
 type Report = (&'static str, bool, fn(&Grade) -> Vec<u8>);
 
-/// The page for the student, in a folder of its own.
+/// The path of the HTML report for the student. It has its own folder, which can be sent as it is.
 pub(super) const PAGE: &str = "for-students/grade.html";
 
-/// The reports made from the redacted grade. The report that must exist after a global timeout
-/// comes first.
+/// The reports that are made from the grade without its hidden seeds, in the order of writing.
+/// Gradescope's comes first, because it must exist even if a timeout kills the grader.
 const FOR_STUDENTS: [Report; 7] = [
     ("results.json", true, gradescope::write),
     (CLASSROOM, false, classroom::write),
@@ -92,7 +93,7 @@ pub(super) fn foreign(out: &Path) -> Option<&'static str> {
     names.find(|name| out.join(name).exists()).filter(|_| !is_ours())
 }
 
-/// The reports that students may see, by file name.
+/// Renders the reports that students may see, and returns each with its file name.
 fn for_students(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
     let shown = redact::copy(grade);
     let public = redact::public(&shown);
@@ -101,9 +102,9 @@ fn for_students(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
     FOR_STUDENTS.into_iter().map(written).collect()
 }
 
-/// Pretty JSON with a line break at its end.
+/// Serializes a value as indented JSON with a final line break.
 fn json(value: &impl serde::Serialize) -> Vec<u8> {
-    let mut bytes = serde_json::to_vec_pretty(value).expect("reports have text keys only");
+    let mut bytes = serde_json::to_vec_pretty(value).expect("all JSON keys are strings");
     bytes.push(b'\n');
     bytes
 }

@@ -15,6 +15,7 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     packages.flat_map(|tests| package(tests, grade).into_bytes()).collect()
 }
 
+/// Formats the tests of one Go package of the course as `go test` prints them.
 fn package(tests: &[TestGrade], grade: &Grade) -> String {
     let name = protocol::package(&tests[0].part);
     if let Some(error) = grade.build.error() {
@@ -25,6 +26,7 @@ fn package(tests: &[TestGrade], grade: &Grade) -> String {
     tests.iter().map(of).collect::<String>() + &package_end(name, seconds, failed, true)
 }
 
+/// Formats one test as `go test` prints it.
 fn of(test: &TestGrade) -> String {
     let Some(run) = shown(test) else {
         return format!("--- SKIP: {} (0.00s)\n    {}\n", test.name, describe::verdict(test));
@@ -38,7 +40,7 @@ fn of(test: &TestGrade) -> String {
     sections.chain([end]).collect()
 }
 
-/// Returns the run that represents the test.
+/// Returns the run whose output is printed for the test, or `None` if the test has no verdict.
 fn shown(test: &TestGrade) -> Option<&RunGrade> {
     let failed = test.status == Status::Failed;
     let fits = test.runs.iter().find(|run| run.failure.is_some() == failed);

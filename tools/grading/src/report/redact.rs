@@ -10,7 +10,7 @@ use crate::{
     text::{self, Keep, shorten},
 };
 
-/// Replaces a seed that must not be shown.
+/// The text that replaces a seed that must not be shown.
 pub(super) const HIDDEN_SEED: &str = "hidden seed";
 /// The maximum number of lines of compiler output shown.
 const COMPILER_LINES_MAX: usize = 200;
@@ -28,7 +28,8 @@ pub(super) fn copy(grade: &Grade) -> Grade {
     shown.look_at.clear();
     shown.findings.clear();
     shown.own_lines.clear();
-    // Only staff may learn of missing isolation, because it would invite students to exploit it.
+    // Remove the notes about gaps in the sandbox, because they would invite students to exploit
+    // those gaps.
     shown.notes = grade
         .notes
         .iter()
@@ -92,8 +93,9 @@ fn ends_with_seed(before: &str) -> bool {
     word.get(word.len().saturating_sub(4)..).is_some_and(|end| end.eq_ignore_ascii_case("seed"))
 }
 
-/// Returns a copy for consumers that do not enforce visibility. Restricted items lose their text
-/// but keep their points, so that all reports agree.
+/// Returns a copy of the grade for reports that cannot hide anything from students by themselves.
+/// Tests and build output that the policy hides lose their text, but the tests keep their points,
+/// so that all reports agree.
 pub(super) fn public(shown: &Grade) -> Grade {
     let mut public = shown.clone();
     if public.visibility != Visibility::Visible {
@@ -133,7 +135,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_seed_is_found_as_a_whole_number() {
+    fn a_hidden_seed_is_redacted_only_where_it_is_a_complete_number() {
         let hidden = HashSet::from([4711, 7]);
         let cleaned =
             without("SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7", &hidden);

@@ -23,6 +23,7 @@ mod texts;
 /// A seed that no report for students may contain.
 const SECRET: u64 = 987_654_321;
 
+/// Returns an example run, which failed with `message` or passed if that is `None`.
 fn run(seed: u64, message: Option<&str>) -> RunGrade {
     let failure = message.map(|message| Failure {
         kind: FailureKind::Check,
@@ -59,6 +60,7 @@ fn run(seed: u64, message: Option<&str>) -> RunGrade {
     }
 }
 
+/// Returns an example run whose seed is hidden from students.
 fn hidden(seed: u64, message: Option<&str>) -> RunGrade {
     RunGrade { hidden: true, ..run(seed, message) }
 }
@@ -185,7 +187,7 @@ fn examples() -> Vec<Grade> {
     vec![mixed(), fresh(), uncompilable(), refused, empty, staff, ungraded()]
 }
 
-/// The report called `name`, as text.
+/// Renders the report with the file name `name`, and returns it as text.
 fn report(grade: &Grade, name: &str) -> String {
     let found = for_students(grade).into_iter().find(|(file, _)| *file == name);
     String::from_utf8(found.expect("a report").1).expect("reports are text")

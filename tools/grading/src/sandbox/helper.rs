@@ -23,12 +23,12 @@ use nix::{
 
 use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Sandbox, limits, own_program, probe};
 
-/// The argument that is passed in place of a program to request a probe. The helper then tries the
-/// allowed folders, prints how much of Landlock is enforced, and exits.
+/// The argument that is passed in place of a program to test the sandbox. The helper then checks
+/// that it can access the allowed folders, prints how much of Landlock is enforced, and exits.
 pub(super) const PROBE: &str = "__probe";
 /// The exit status if the helper itself fails. Shells use it for a program that cannot be started.
 const NOT_STARTED: i32 = 126;
-/// Death by signal N is reported as this value plus N.
+/// A program that is killed by signal N is reported with this exit code plus N.
 const SIGNALLED: i32 = 128;
 
 /// The entry point of the sandbox helper. Does not return.
@@ -47,13 +47,15 @@ fn exit_like(code: i32) -> ! {
     if let Some(signal) =
         code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok())
     {
-        // The first process of a namespace ignores its own signals, so it exits with the code
-        // instead.
+        // This returns if the helper is the first process of a PID namespace, because such a
+        // process ignores its own signals. The helper then exits with the code instead.
         raise(signal).ok();
     }
     exit(code)
 }
 
+/// Enters the sandbox that the arguments describe, runs the program in it, and returns the
+/// program's exit code.
 fn enter_and_run() -> io::Result<i32> {
     let mut arguments = env::args_os().skip(1);
     let stage = arguments.next().unwrap_or_default();
@@ -98,6 +100,7 @@ fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result
     }
 }
 
+/// Converts an exit status to an exit code as shells do, with 128 plus N for signal N.
 fn code_of(status: ExitStatus) -> i32 {
     status
         .code()
@@ -136,7 +139,7 @@ mod system {
         fs::write("/proc/self/gid_map", format!("{gid} {gid} 1"))
     }
 
-    /// Drops privileges, and returns the word by which a probe reports how much of Landlock the
+    /// Drops privileges. Returns `whole`, `part` or `none`, depending on how much of Landlock the
     /// kernel enforces.
     pub(super) fn drop_privileges(sandbox: &Sandbox) -> io::Result<&'static str> {
         let alone = sandbox.uid.is_some() || sandbox.namespaces && !geteuid().is_root();
@@ -145,7 +148,8 @@ mod system {
             setgid(Gid::from_raw(uid))?;
             setuid(Uid::from_raw(uid))?;
         }
-        // This call must follow the change of UID, which would undo its effect.
+        // This call must come after the change of UID, because that change resets the signal that
+        // is sent when the parent dies.
         die_with_parent()?;
         // Adopt the run's orphans, which would otherwise go to the machine's init process.
         prctl::set_child_subreaper(true)?;
@@ -163,6 +167,7 @@ mod system {
         Ok(landlock)
     }
 
+    /// Returns the word that a probe prints for this level of Landlock enforcement.
     fn word(status: RulesetStatus) -> &'static str {
         match status {
             RulesetStatus::FullyEnforced => "whole",

@@ -18,14 +18,15 @@ pub(crate) struct Limits {
     pub(crate) memory_mb: u64,
     /// The maximum size of one file.
     pub(crate) file_mb: u64,
-    /// Processes and threads of the run together, where they can be counted.
+    /// The maximum number of processes and threads in the run together. It applies only if they can
+    /// be counted separately from the user's other processes.
     pub(crate) processes: u64,
 }
 
 impl Limits {
-    /// Applies the limits to this process and its descendants. The process limit applies only if
-    /// `alone`, because without its own UID or namespace a run would be charged for all of the
-    /// user's processes.
+    /// Applies the limits to this process and its descendants. `alone` says that the run has its
+    /// own UID or user namespace. The process limit applies only then, because otherwise all of the
+    /// user's processes would count towards it.
     #[cfg_attr(
         not(target_os = "linux"),
         allow(unused_variables, reason = "only Linux counts processes")
@@ -52,6 +53,7 @@ pub(super) fn no_core_files() -> io::Result<()> {
     same(Resource::RLIMIT_CORE, 0)
 }
 
+/// Sets both the soft and the hard limit of a resource to `value`.
 fn same(resource: Resource, value: u64) -> io::Result<()> {
     lower(resource, value, value)
 }

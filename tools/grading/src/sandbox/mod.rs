@@ -53,7 +53,8 @@ pub(crate) const CONFINED_ARGUMENT: &str = "__confined";
 /// The first UID used for runs.
 const UID_FIRST: u32 = 65_000;
 
-/// What a program may do.
+/// The restrictions under which a program runs: the files that it may access, its UID and its
+/// resource limits.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Sandbox {
     /// Whether to create new namespaces, for example for processes and the network.
@@ -148,7 +149,7 @@ pub(super) fn variable(name: &str, value: impl AsRef<OsStr>) -> (OsString, OsStr
     (name.into(), value.as_ref().to_owned())
 }
 
-/// The prefix of each note about isolation that this machine cannot provide.
+/// The prefix of each note that reports a sandbox mechanism that this machine cannot provide.
 pub(super) const ISOLATION_GAP: &str = "isolation: ";
 
 /// The system paths that every sandbox may read: programs, libraries and the files that they need,

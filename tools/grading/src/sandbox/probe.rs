@@ -14,7 +14,8 @@ use super::{
     CONFINE_ARGUMENT, ISOLATION_GAP, SYSTEM, Sandbox, UID_FIRST, Users, helper::PROBE, own_program,
 };
 
-/// The output of a probe that was denied access to a path that its sandbox allows.
+/// The text that the sandbox helper prints if it cannot access a path that its sandbox should
+/// allow.
 pub(super) const LOCKED_OUT: &str = "locked out";
 
 /// The isolation mechanisms that work on this machine.
@@ -22,11 +23,11 @@ pub(super) const LOCKED_OUT: &str = "locked out";
 pub(crate) struct Capabilities {
     pub(super) namespaces: bool,
     pub(super) landlock: bool,
-    /// Each run can have its own UID.
+    /// Whether each run can have its own UID.
     pub(super) users: bool,
-    /// Processes of a run can be counted apart from all others.
+    /// Whether the processes of a run can be counted separately from all other processes.
     counted: bool,
-    /// The kernel supports every Landlock feature that we use.
+    /// Whether the kernel supports every Landlock feature that we use.
     whole_landlock: bool,
 }
 
@@ -68,7 +69,7 @@ impl Capabilities {
         !self.namespaces
     }
 
-    /// Returns notes for the report about missing isolation.
+    /// Returns notes for the report about the sandbox mechanisms that this machine lacks.
     pub(crate) fn gaps(&self) -> Vec<String> {
         let mut gaps = Vec::new();
         let mut gap = |text: &str| gaps.push(format!("{ISOLATION_GAP}{text}"));
@@ -117,12 +118,16 @@ impl Sandbox {
     }
 }
 
+/// Returns whether a process in this sandbox is denied access to a path that it should be able to
+/// use.
 fn is_denied(sandbox: &Sandbox) -> io::Result<bool> {
     Ok(run_probe(sandbox)?.as_deref() == Some(LOCKED_OUT))
 }
 
-/// Runs in the confined process: opens every readable path, and writes and reads a file in every
-/// writable folder. Only a denial counts. A full disk, for example, is reported when it matters.
+/// Returns whether this process, which must already be in the sandbox, is denied access to a path
+/// that the sandbox allows. It opens every readable path, and writes and reads a file in every
+/// writable folder. Other errors, such as a full disk, are ignored here and reported when they
+/// affect a build or a run.
 pub(super) fn is_locked_out(sandbox: &Sandbox) -> bool {
     let write_and_read = |folder: &Path| {
         let file = tempfile::Builder::new().prefix(".probe").tempfile_in(folder)?;
@@ -136,7 +141,8 @@ pub(super) fn is_locked_out(sandbox: &Sandbox) -> bool {
     trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))
 }
 
-/// Runs the sandbox helper as a probe, and returns its output if it succeeded.
+/// Starts the sandbox helper only to test this sandbox. Returns what the helper printed, or `None`
+/// if it failed.
 fn run_probe(sandbox: &Sandbox) -> io::Result<Option<String>> {
     let mut command = Command::new(own_program()?);
     command.arg(CONFINE_ARGUMENT).arg(serde_json::to_string(sandbox)?).arg(PROBE);

@@ -12,8 +12,10 @@ use std::{
 use super::UID_FIRST;
 use crate::lock::Lock;
 
-/// Debian leaves this many UIDs unassigned.
+/// The number of UIDs, starting at `UID_FIRST`, that runs may use. Debian leaves this many
+/// unassigned.
 const UIDS: u32 = 500;
+/// The name of the folder that has a lock file for each UID.
 const FOLDER: &str = "lab-grade-users";
 
 /// UIDs reserved by this grader.
@@ -31,6 +33,7 @@ impl Users {
         Self::take_in(&folder()?, count)
     }
 
+    /// Reserves `count` free UIDs by locking their files in `folder`.
     fn take_in(folder: &Path, count: usize) -> io::Result<Self> {
         let mut taken = Vec::new();
         for uid in UID_FIRST..UID_FIRST + UIDS {
@@ -51,7 +54,8 @@ impl Users {
         Ok(Self { taken })
     }
 
-    /// Returns the UID for runs in this slot, or `None` if they run with the grader's UID.
+    /// Returns the UID of the concurrent run with the number `slot`, or `None` if runs use the
+    /// grader's UID.
     pub(crate) fn of(&self, slot: usize) -> Option<u32> {
         self.taken.get(slot).map(|(uid, _)| *uid)
     }
@@ -76,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_graders_never_have_the_same_user() {
+    fn two_graders_never_reserve_the_same_uid() {
         let folder = tempfile::tempdir().expect("a folder");
         let take = |count| Users::take_in(folder.path(), count);
         let (first, second) = (take(3).expect("free"), take(400).expect("free"));
@@ -85,6 +89,6 @@ mod tests {
         let refusal = take(98).expect_err("97 are left").to_string();
         assert!(refusal.contains("leave only 97 of 500 free; use --jobs 97"), "{refusal}");
         drop(first);
-        assert!(take(98).is_ok(), "what is given back is free");
+        assert!(take(98).is_ok(), "UIDs must be free again after they are released");
     }
 }

@@ -28,11 +28,14 @@ pub(crate) fn stem(name: &str) -> Option<&str> {
     without(&SUPPORTED, name)
 }
 
-/// Like `stem`, but also accepts unsupported archives, so that their students are not overlooked.
+/// Like `stem`, but also accepts unsupported archive formats, so that a student who hands in such
+/// an archive is not overlooked.
 pub(crate) fn any_stem(name: &str) -> Option<&str> {
     stem(name).or_else(|| without(&UNSUPPORTED, name))
 }
 
+/// Returns `name` without the first of `endings` that it ends with, ignoring case. Returns `None`
+/// if none matches.
 fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
     let small = name.to_ascii_lowercase();
     let ending =
@@ -61,6 +64,7 @@ pub(crate) fn unpack(archive: &Path) -> Result<TempDir> {
     Ok(folder)
 }
 
+/// The folder that an archive is being unpacked into, and how much has been unpacked so far.
 struct Unpacked<'a> {
     folder: &'a Path,
     files: usize,
@@ -91,6 +95,8 @@ impl Unpacked<'_> {
         Ok(())
     }
 
+    /// Writes one file of the archive into the folder, unless its path is unsafe. Fails if the
+    /// archive has too many files or bytes.
     fn add(&mut self, name: &str, text: &mut impl Read) -> io::Result<()> {
         let Some(path) = safe_path(name) else { return Ok(()) };
         self.files += 1;
@@ -175,7 +181,7 @@ mod tests {
             let mut header = tar::Header::new_gnu();
             header.set_size(text.len() as u64);
             // Set the name by hand, because the library refuses paths that escape the folder.
-            header.as_gnu_mut().expect("it is one").name[..name.len()]
+            header.as_gnu_mut().expect("the header is a GNU header").name[..name.len()]
                 .copy_from_slice(name.as_bytes());
             header.set_cksum();
             archive.append(&header, *text).expect("memory");
@@ -183,6 +189,7 @@ mod tests {
         archive.into_inner().expect("memory")
     }
 
+    /// Unpacks an archive with this file name and these bytes, and returns the paths of its files.
     fn unpacked(name: &str, bytes: &[u8]) -> Result<Vec<String>> {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join(name);
@@ -205,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn bombs_and_broken_archives_are_refused() {
+    fn oversized_and_corrupt_archives_are_refused() {
         let huge = vec![0; (BYTES_MAX + 1) as usize];
         let bomb = zipped(&[("a.rs", &huge)]);
         assert!(bomb.len() < 1 << 20);
@@ -215,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn archives_are_known_by_their_names() {
+    fn archives_are_recognized_by_their_extensions() {
         assert_eq!(stem("Ada Lovelace.ZIP"), Some("Ada Lovelace"));
         assert_eq!(stem("ada.v2.tar.gz"), Some("ada.v2"));
         assert_eq!((stem("ada.rar"), stem(".zip")), (None, None));

@@ -10,12 +10,14 @@ use super::Files;
 use crate::tokens;
 use handout::Lab;
 
-/// Crates by name, and whether the lab's tests are built with them.
+/// Maps the name of each dependency to whether it is available in a graded build. Optional
+/// dependencies are not.
 type Crates = BTreeMap<String, bool>;
 
-/// Checks which of the crates named in the student's manifest or ours the sources in `files` use.
-/// The student's manifest is not used for the build, but this check explains a missing crate better
-/// than the compiler would. Returns a note for the report, if there is one.
+/// Fails if the sources in `files` use a crate that the student's manifest or ours lists, but that
+/// a graded build does not have. The student's manifest is not used for the build, but this check
+/// explains a missing crate better than the compiler would. Returns a note for the report if that
+/// manifest is invalid or lists additional crates that are unused.
 pub(super) fn check(
     lab: Lab,
     theirs: Option<&[u8]>,
@@ -84,8 +86,10 @@ fn crates(manifest: &[u8]) -> Option<Crates> {
 mod tests {
     use super::*;
 
+    /// The lab's original manifest in these tests.
     const OURS: &str = "[dependencies]\nbytes = \"1\"\nanyhow = { version = \"1\", optional = true }\n[target.'cfg(unix)'.dependencies]\nnix = \"1\"\n";
 
+    /// Checks the dependencies of a Raft submission with the manifest `theirs` and one source file.
     fn checked(theirs: &str, source: &str) -> Result<Option<String>> {
         let pristine = [("raft/Cargo.toml".into(), OURS.into())].into();
         check(
@@ -96,8 +100,9 @@ mod tests {
         )
     }
 
-    /// Only code that cannot be built is refused, and the suggested crates are available. The test
-    /// tries crates that are used, only listed, optional, or named like something else.
+    /// A submission is refused only if its code uses an unavailable crate, and the message lists
+    /// only crates that are available. The test tries crates that are used, only listed in the
+    /// manifest, optional, or named like something else in the code.
     #[test]
     fn only_crates_that_the_sources_use_are_refused() {
         let wants = "[dependencies]\ntime = \"1\"\nfast-map = \"1\"\n";

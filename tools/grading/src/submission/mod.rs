@@ -256,8 +256,8 @@ impl Submission {
     }
 }
 
-/// Returns the files of `lab` without the code of the real servers, which handouts omit and grading
-/// does not build.
+/// Returns the files of `lab` without the code that runs its servers on a real network and disk.
+/// Handouts omit that code, and grading does not build it.
 fn without_real_servers(files: &Files, lab: Lab) -> Files {
     let (folder, programs) = (source_folder(lab), source_folder(lab).join("bin"));
     let is_built = |path: &Path| !path.starts_with(&programs) || !lab.row().programs.is_empty();
@@ -316,7 +316,7 @@ fn check_size(
 /// workspace in other folders.
 fn workspaces(dir: &Path) -> Vec<PathBuf> {
     // A handout whose lab was deleted is still a workspace. Searching below it would find one of
-    // our stand-ins, and take that for the student's solution.
+    // the crates that replace a lab in our own tests, and mistake it for the student's solution.
     let is_workspace = |folder: &PathBuf| {
         !present(folder).is_empty() || folder.join("labrpc/Cargo.toml").is_file()
     };
@@ -346,6 +346,7 @@ pub(super) fn packed(dir: &Path) -> Option<PathBuf> {
     (only.components().count() <= NESTING_MAX + 1).then(|| dir.join(only))
 }
 
+/// Returns the labs whose `src` folder exists below `root`.
 fn present(root: &Path) -> Vec<Lab> {
     Lab::ALL.into_iter().filter(|&lab| walk::is_folder(root, &source_folder(lab))).collect()
 }

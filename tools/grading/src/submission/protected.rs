@@ -11,7 +11,8 @@ use crate::student_files::{StudentFiles, source_folder};
 
 /// The maximum number of files that are named individually.
 const NAMED_MAX: usize = 20;
-/// No protected file is this large, so a larger file must have been changed.
+/// The size limit for comparing a submitted file with ours. None of our files is this large, so a
+/// larger file must have been changed.
 const FILE_BYTES_MAX: u64 = 4 << 20;
 /// Files that would affect the build.
 const BUILD_FILES: [&str; 4] =
@@ -67,6 +68,7 @@ impl Submission {
         notes
     }
 
+    /// Returns a note for each file that the course provides and the student has edited.
     fn edited(&self, rules: &StudentFiles, pristine: &Files, workspace: &Path) -> Vec<String> {
         let is_edited = |path: &Path, ours: &[u8]| {
             self.root.join(path).symlink_metadata().is_ok_and(|found| found.is_file())
@@ -79,8 +81,9 @@ impl Submission {
             })
             .map(|(path, _)| path.as_path())
             .collect();
-        // A handout differs from its source workspace, and those differences are not edits. The
-        // starting part is ignored, because it does not affect protected files.
+        // A handout differs from the workspace that it was made from, and those differences are not
+        // edits. It does not matter which part the handout starts at, because that affects only the
+        // student's files.
         for scope in self.main_lab().into_iter().flat_map(Scope::all_kinds) {
             if !paths.is_empty() {
                 let handout = files_of(Handout::new(workspace, &scope));
@@ -107,7 +110,8 @@ impl Submission {
             let mut ours = pristine.clone();
             ours.retain(|path, _| rules.includes(lab, path));
             let has_all = |ours: &Files| ours.iter().all(|(path, ours)| self.has_same(path, ours));
-            // A handout has our solution without the code of the real servers.
+            // A handout contains our solution without the code for real networks and disks, so that
+            // version also counts as unchanged.
             has_all(&ours) || has_all(&without_real_servers(&ours, lab))
         };
         let changed = others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab));

@@ -1,4 +1,4 @@
-//! Submissions of every kind, good and bad.
+//! Tests of how valid and invalid submissions are read.
 
 use std::os::unix::fs::symlink;
 
@@ -6,7 +6,7 @@ use tempfile::TempDir;
 
 use super::*;
 
-/// A folder with these files.
+/// Creates a temporary folder with these files.
 fn folder(files: &[(&str, &str)]) -> TempDir {
     let dir = tempfile::tempdir().expect("a temporary folder can be made");
     for (path, text) in files {
@@ -18,6 +18,7 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
     dir
 }
 
+/// Returns a small workspace that serves as the course's original files.
 fn pristine() -> Files {
     let files = [
         (
@@ -32,6 +33,7 @@ fn pristine() -> Files {
     files.map(|(path, text)| (path.into(), text.into())).into()
 }
 
+/// Reads the submission in `dir` as `lab grade` does.
 fn take(dir: &Path) -> Result<Submission> {
     let student_files = StudentFiles::load();
     let mut found = Submission::find(dir);
@@ -39,6 +41,7 @@ fn take(dir: &Path) -> Result<Submission> {
     found.take(&labs, &student_files, &pristine(), Path::new("/nowhere")).map(|()| found)
 }
 
+/// Returns the message with which the submission in `dir` is refused.
 fn refusal(dir: &Path) -> String {
     take(dir).expect_err("it must be refused").to_string()
 }
@@ -69,8 +72,9 @@ fn only_sources_are_graded_and_ignored_files_are_reported() {
     assert_eq!(found.notes.len(), 4, "{notes}");
 }
 
-/// A solution must not measure itself. Our storage is built in place of the submitted one, even at
-/// the path that older handouts used, so the solution cannot misreport its size.
+/// The provided storage and apply channel are built in place of submitted ones, even at the path
+/// that older handouts used. The tests measure through them, so a solution cannot misreport the
+/// size of its state.
 #[test]
 fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
     let mine = "pub fn raft_state_size(&self) -> usize { 1 }";
@@ -110,7 +114,8 @@ fn files_of_an_older_handout_are_not_reported_as_edits() {
     assert!(notes.len() == 1 && notes[0].contains("from an older handout"), "{notes:?}");
 }
 
-/// The real servers use optional crates, but their code is not built.
+/// The reference solutions use optional crates for real networks and disks. That code is not built
+/// for grading, so it causes no refusal and no note.
 #[test]
 fn the_reference_solutions_are_accepted_without_notes() {
     let workspace = handout::find().expect("the tests run in the workspace");
@@ -157,7 +162,8 @@ fn a_workspace_in_a_folder_is_found() {
     assert!(found.notes[0].contains("ada-main"), "{:?}", found.notes);
 }
 
-/// Learning platforms export a folder for each student.
+/// An archive inside a folder is found, because learning platforms export a folder for each
+/// student.
 #[test]
 fn an_archive_in_a_folder_is_found() {
     let found = |files: &[(&str, &str)]| {
@@ -168,11 +174,15 @@ fn an_archive_in_a_folder_is_found() {
         found(&[("1_file/labs.ZIP", ""), ("notes.txt", "")]),
         Some("1_file/labs.ZIP".into())
     );
-    assert_eq!(found(&[("old.zip", ""), ("new.zip", "")]), None, "which one?");
+    assert_eq!(
+        found(&[("old.zip", ""), ("new.zip", "")]),
+        None,
+        "neither of two archives may be chosen"
+    );
     assert_eq!(
         found(&[("raft/src/lib.rs", ""), ("old.zip", "")]),
         None,
-        "the folder itself is handed in"
+        "an archive must be ignored if the folder itself contains a lab"
     );
     assert_eq!(found(&[]), None);
 }
@@ -243,7 +253,10 @@ fn oddly_packaged_submissions_are_graded_or_refused_with_a_reason() {
             Err(reason) => {
                 let reason = reason.to_string();
                 assert!(!output.is_empty() && reason.contains(output), "{file}: {reason}");
-                assert!(reason.ends_with("with raft/src"), "no other lab is asked for: {reason}");
+                assert!(
+                    reason.ends_with("with raft/src"),
+                    "the message must ask for raft/src only: {reason}"
+                );
             }
         }
     }

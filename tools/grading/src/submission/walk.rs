@@ -9,7 +9,7 @@ use std::{
 /// The depth limit, which no genuine source tree exceeds.
 const DEPTH_MAX: usize = 16;
 
-/// What is in a folder.
+/// The entries that [`walk`] found below a folder.
 #[derive(Debug, Default)]
 pub(super) struct Walk {
     /// Files and their sizes in bytes, sorted.

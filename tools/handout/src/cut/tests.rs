@@ -1,7 +1,8 @@
 use super::*;
 use crate::Lab;
 
-/// Cuts a file whose modules all contain `calls(may())`.
+/// Removes the students' code from `source` for a handout that starts at `part`. Every module that
+/// `source` declares is assumed to contain `calls(may())`.
 fn cut_from(source: &str, part: &str) -> CutFile {
     let scope = Scope::guided(Lab::RAFT, Some(part)).expect("a part of Lab 2");
     solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
@@ -79,7 +80,7 @@ fn earlier_parts_are_unchanged() {
 }
 
 #[test]
-fn a_mark_that_cuts_nothing_is_refused() {
+fn a_misplaced_or_misspelled_lab_comment_is_an_error() {
     let scope = Scope::guided(Lab::RAFT, None).expect("there is a Lab 2");
     let misplaced = ["// lab: 2A\n", "// lab: 2A\n/// X.\nstruct A;", "/// X.\n// lab: 2A"];
     for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr"]) {

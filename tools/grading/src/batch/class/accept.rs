@@ -33,7 +33,7 @@ Exit codes:
   2  usage error: no student or several students match, the points or the reason are missing, or
      the list cannot be read or written";
 
-/// `lab grade-accept`.
+/// The options of `lab grade-accept`.
 #[derive(Args)]
 pub struct Options {
     /// The class list, as for `lab grade-all`
@@ -48,7 +48,7 @@ pub struct Options {
     reason: String,
 }
 
-/// Writes accepted points into the list, and returns the exit code.
+/// Writes the points that staff give a student into the class list, and returns the exit code.
 ///
 /// # Errors
 /// If standard output is closed.
@@ -145,8 +145,9 @@ fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -
     text
 }
 
-/// Returns a row's cells as written, with their quotation marks. A quoted cell spans as many
-/// separators as its value contains.
+/// Returns a row's cells as they are written in the file, with their quotation marks. The row is
+/// split at every separator, and the pieces of a quoted cell that contains separators are joined
+/// again.
 fn as_written(text: &str, row: &Row, separator: &str) -> Vec<String> {
     let mut pieces = text[row.span.clone()].split(separator);
     row.cells
@@ -167,6 +168,8 @@ fn quoted(value: &str, separator: u8) -> String {
 mod tests {
     use super::*;
 
+    /// Runs `lab grade-accept` on a class list with these bytes. Returns the command's message or
+    /// error, and the bytes of the list afterwards.
     fn accepted(
         list: &[u8],
         student: &str,
@@ -209,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_that_are_missing_come_last() {
+    fn missing_points_and_reason_columns_are_appended() {
         for (list, expected) in [
             ("name,room\nAda,3\nBob\n", "name,room,points,reason\nAda,3,,\nBob,,1.5,ill\n"),
             ("Lab 2\nname\nBob\n", "Lab 2\nname,points,reason\nBob,1.5,ill\n"),
@@ -224,7 +227,8 @@ mod tests {
         }
     }
 
-    /// No student gets another's points, and a refused command leaves the list unchanged.
+    /// A name that matches no student or several students is refused, so that nobody gets another
+    /// student's points. A refused command leaves the list unchanged.
     #[test]
     fn an_ambiguous_name_is_refused() {
         let list = "name,number,email\nJan Novak,100,jn1@x.edu\nJan Novak,200,\nAda Byron,5,\n";

@@ -7,8 +7,9 @@ use unicode_normalization::{UnicodeNormalization, char::is_combining_mark};
 use super::{Student, number};
 use crate::submission::archive;
 
-/// The indexes of each student's submissions, and the indexes of unmatched submissions with the
-/// reason.
+/// The result of matching submissions to students. The first list has the indexes of each student's
+/// submissions. The second has the index of each submission that matches no single student, with
+/// the reason.
 type Join = (Vec<Vec<usize>>, Vec<(usize, String)>);
 
 /// A student's identifiers, split into words that can be searched for in a submission's name.
@@ -16,7 +17,7 @@ struct Identifiers {
     submission: Vec<String>,
     name: Vec<String>,
     number: Vec<String>,
-    /// The number without its thousands separators, if it has any.
+    /// The student number without its thousands separators. Empty if it has no separators.
     ungrouped: Vec<String>,
     email: Vec<String>,
     /// The part of the e-mail address before the `@`.
@@ -61,8 +62,9 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
     (of, unmatched)
 }
 
-/// Returns all students that `by` could identify. It may be a full name in any order, a student
-/// number, an e-mail address, or the part before the `@`.
+/// Returns the indexes of all students that the text `by` could identify. The text may be a full
+/// name in any order, a student number, an e-mail address, or the part of an address before the
+/// `@`.
 pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
     let (marks, by): (Vec<Identifiers>, _) =
         (students.iter().map(Identifiers::new).collect(), words(&number::plain(by)));
@@ -73,8 +75,8 @@ pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
     if by.is_empty() { Vec::new() } else { places(&marks, is_meant) }
 }
 
-/// Returns all students who could own a submission with this name, except those to whom the list
-/// assigns another submission.
+/// Returns the indexes of all students who could own a submission with this name, except those to
+/// whom the class list assigns another submission.
 fn owners(marks: &[Identifiers], submission: &[String]) -> Vec<usize> {
     let free = |one: &Identifiers| one.submission.is_empty();
     let has_mark = |one: &Identifiers| {
@@ -98,10 +100,12 @@ fn owners(marks: &[Identifiers], submission: &[String]) -> Vec<usize> {
     }
 }
 
+/// Returns the indexes of the students whose identifiers satisfy `is_meant`.
 fn places(marks: &[Identifiers], is_meant: impl Fn(&Identifiers) -> bool) -> Vec<usize> {
     marks.iter().positions(is_meant).collect()
 }
 
+/// Returns whether `words` is not empty and occurs in `all` as consecutive words.
 fn is_in(words: &[String], all: &[String]) -> bool {
     !words.is_empty() && all.windows(words.len()).any(|some| some == words)
 }
@@ -146,6 +150,7 @@ mod tests {
         }
     }
 
+    /// Returns the students that these tests match submissions to.
     fn class() -> Vec<Student> {
         vec![
             student("Zoë Müller", "42", "zm17@x.edu"),
@@ -212,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn the_list_can_name_a_submission_for_a_team() {
+    fn the_class_list_can_assign_one_submission_to_several_students() {
         let mut class = class();
         for place in [0, 2] {
             class[place].submission = "Team 7.zip".to_owned();
@@ -222,7 +227,7 @@ mod tests {
         assert_eq!(
             unmatched.len(),
             1,
-            "a member of a team has handed in nothing else: {unmatched:?}"
+            "a second submission by a team member must stay unmatched: {unmatched:?}"
         );
     }
 }

@@ -12,23 +12,24 @@ use super::number;
 /// The size limit of the class list, about a thousand times the size of a university's list.
 pub(super) const BYTES_MAX: u64 = 10_000_000;
 const SEPARATORS: [u8; 3] = [b'\t', b';', b','];
-/// The headings must be in one of this many rows at the top, not counting blank rows.
+/// The number of rows at the top of the list that are searched for the row of headings. Blank rows
+/// are not counted.
 const HEADING_ROWS_MAX: usize = 20;
 const LINE_ENDS: [char; 2] = ['\r', '\n'];
 
-/// A row of the list.
+/// A student, as read from one row of the class list.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::batch) struct Student {
     pub(in crate::batch) name: String,
     pub(in crate::batch) number: String,
     pub(in crate::batch) email: String,
-    /// The name of the submission, if staff have written it down.
+    /// The name of the student's submission, if staff have entered it in the class list.
     pub(in crate::batch) submission: String,
     /// The number of days after the deadline that the student handed in.
     pub(in crate::batch) late: u32,
     /// The number of late days that staff have excused.
     pub(in crate::batch) extension: u32,
-    /// Points that replace those of the tests, and why.
+    /// The points that staff give instead of those from the tests, and their reason.
     pub(in crate::batch) corrected: Option<(f64, String)>,
 }
 
@@ -56,6 +57,7 @@ pub(super) enum Column {
 }
 
 impl Column {
+    /// Returns whether this column alone can identify a student.
     fn identifies(self) -> bool {
         matches!(self, Column::Name | Column::Last | Column::Number | Column::Email)
     }
@@ -76,7 +78,7 @@ const HEADINGS: [(Column, &[&str]); 10] = [
     (Column::Reason, &["reason"]),
 ];
 
-/// A list that has been read.
+/// A parsed class list.
 pub(super) struct List {
     pub(super) students: Vec<Student>,
     pub(super) separator: u8,
@@ -117,6 +119,7 @@ impl Row {
         self.values().filter(|cell| !cell.is_empty()).count()
     }
 
+    /// Counts the cells of this row that are recognized as column headings.
     fn known_headings(&self) -> usize {
         self.values().filter(|head| is_heading(head)).count()
     }
@@ -210,6 +213,7 @@ fn count_title_rows(rows: &[Row]) -> usize {
     candidates.find(|(_, row)| is_better(row)).map_or(index, |(index, _)| index)
 }
 
+/// Splits CSV text into its rows, leaving out blank rows.
 fn rows(text: &str, separator: u8) -> Vec<Row> {
     let mut reader = csv::ReaderBuilder::new();
     let mut reader =
@@ -217,7 +221,7 @@ fn rows(text: &str, separator: u8) -> Vec<Row> {
     let (mut rows, mut cells, mut from) = (Vec::new(), csv::StringRecord::new(), 0);
     while reader
         .read_record(&mut cells)
-        .expect("it is text in memory, and rows may differ in length")
+        .expect("reading cannot fail: the text is in memory, and rows may differ in length")
     {
         let to = reader.position().byte() as usize;
         let read = text[from..to].trim_start_matches(LINE_ENDS);
@@ -262,9 +266,12 @@ fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
         return Ok(columns);
     }
     let heads = heads.iter().filter(|head| !head.is_empty()).join(", ");
-    Err(anyhow!("there must be a column name, number or e-mail; the headings are: {heads}"))
+    Err(anyhow!(
+        "there must be a column with the heading `name`, `number` or `e-mail`; the headings are: {heads}"
+    ))
 }
 
+/// Parses one row of the class list.
 fn student(list: &List, row: &Row) -> Result<Student> {
     let cell = |column| list.index(column).and_then(|index| row.cells.get(index)).map_or("", value);
     let name = match cell(Column::Name) {
@@ -278,7 +285,7 @@ fn student(list: &List, row: &Row) -> Result<Student> {
     let corrected = match (cell(Column::Points), cell(Column::Reason)) {
         ("", _) => None,
         (_, "") => {
-            bail!("points that are corrected by hand need a reason, in the column reason");
+            bail!("points that are corrected by hand need a reason, in the column `reason`");
         }
         (points, reason) => Some((parse_number(points, "points")?, reason.to_owned())),
     };
@@ -293,6 +300,8 @@ fn student(list: &List, row: &Row) -> Result<Student> {
     })
 }
 
+/// Parses a cell as a whole number of days. An empty cell counts as 0. `what` names the cell in
+/// error messages.
 fn days(cell: &str, what: &str) -> Result<u32> {
     let days = if cell.is_empty() { 0.0 } else { parse_number(cell, what)? };
     if days.fract() == 0.0 && days <= 366.0 {
@@ -320,6 +329,7 @@ mod tests {
         read(&file)
     }
 
+    /// Returns the two students that the class lists in these tests contain.
     fn expected() -> Vec<Student> {
         let student = |name: &str, number: &str, email: &str| Student {
             name: name.into(),
@@ -350,7 +360,7 @@ mod tests {
     }
 
     #[test]
-    fn titles_and_formatted_numbers_give_the_same_list() {
+    fn title_rows_and_spreadsheet_number_formats_are_ignored() {
         let list = "name;number;email\nZoë, the second;0042.0;zoe@x.edu\n=Eve;7,00;eve@x.edu\n";
         for title in [
             "Class list, autumn term\n",
@@ -379,13 +389,13 @@ mod tests {
     }
 
     #[test]
-    fn errors_name_their_line() {
+    fn errors_report_the_line_number() {
         for (list, part) in [
             ("", "the list is empty"),
             ("name\n", "no students below the headings"),
             (
                 "group,room\n3,E51\n",
-                "line 1: there must be a column name, number or e-mail; the headings are: group, room",
+                "line 1: there must be a column with the heading `name`, `number` or `e-mail`; the headings are: group, room",
             ),
             ("name,Name\na,b\n", "line 1: two columns are called name"),
             ("name,late\nada,-1\n", "line 2: late days: -1 is not a number"),

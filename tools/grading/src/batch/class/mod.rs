@@ -70,7 +70,7 @@ impl Class {
         Ok(Self { students, submissions_of, unmatched, late_percent })
     }
 
-    /// The number of students.
+    /// Returns the number of students.
     pub(super) fn size(&self) -> usize {
         self.students.len()
     }
@@ -80,14 +80,15 @@ impl Class {
         (0..self.size()).map(|student| self.entry(student, rows)).collect()
     }
 
-    /// Returns the standings of the students who handed in this submission and no other. There are
-    /// several if they worked as a team.
+    /// Returns the final points of each student who handed in this submission and no other. There
+    /// are several such students if they worked as a team.
     pub(super) fn standings(&self, submission: usize, rows: &[Row]) -> Vec<Standing> {
         let students =
             self.submissions_of.iter().positions(|submissions| *submissions == [submission]);
         students.map(|student| self.entry(student, rows).standing).collect()
     }
 
+    /// Returns the student at index `student`, with that student's submissions and points.
     fn entry<'a>(&'a self, student: usize, rows: &'a [Row]) -> Entry<'a> {
         let rows: Vec<&Row> =
             self.submissions_of[student].iter().map(|&index| &rows[index]).collect();
@@ -115,6 +116,8 @@ impl Entry<'_> {
         self.rows.iter().map(|row| &row.name).join(", ")
     }
 
+    /// Returns the text for the student's cell in the column `state`, such as `graded` or
+    /// `nothing handed in`.
     pub(super) fn state(&self) -> &'static str {
         match self.rows[..] {
             [] => "nothing handed in",
@@ -133,6 +136,7 @@ impl Entry<'_> {
     }
 }
 
+/// Returns the row if `rows` has exactly one and that submission is graded.
 fn only_graded<'a>(rows: &[&'a Row]) -> Option<&'a Row> {
     rows.iter().copied().exactly_one().ok().filter(|row| row.is_graded())
 }

@@ -26,7 +26,9 @@ impl Class {
         ]
     }
 
-    /// Returns one line for the terminal for each of the first three groups, which need a decision.
+    /// Returns one line for the terminal for each group of notices that needs a decision by staff:
+    /// students who handed in nothing, students who handed in more than once, and submissions
+    /// without a student.
     pub(in crate::batch) fn warnings(&self, rows: &[Row]) -> impl Iterator<Item = String> + use<> {
         self.notices(rows).into_iter().take(3).filter(|(_, all)| !all.is_empty()).map(
             |(heading, all)| {
@@ -46,16 +48,19 @@ fn address(student: &Student) -> String {
     }
 }
 
+/// Returns a notice if the student handed in more than one submission.
 fn several(one: &Entry<'_>) -> Option<String> {
     let fix = "enter one of them in the class list's column `submission`";
     (one.rows.len() > 1).then(|| format!("{} ({}; {fix})", one.standing.name, one.submissions()))
 }
 
+/// Returns a notice if the student handed in late.
 fn late(Entry { standing: one, .. }: &Entry<'_>) -> Option<String> {
     (one.late > 0)
         .then(|| format!("{}: {}, {} of them excused", one.name, days(one.late), one.granted))
 }
 
+/// Returns a notice if staff have overridden the student's points.
 fn corrected(one: &Entry<'_>) -> Option<String> {
     let (corrected, reason) = one.student.corrected.as_ref()?;
     let by_tests = one.standing.tests.map_or("nothing".to_owned(), points);

@@ -12,7 +12,8 @@ pub(super) fn plain(cell: &str) -> String {
         return exact.map_or(cell, |(whole, _)| whole).to_owned();
     }
     match cell.rsplit_once(['.', ',']) {
-        // In `12.000` the point may separate thousands.
+        // Keep a cell such as `12.000` unchanged, because its point may be a thousands separator
+        // and not a decimal point.
         _ if ungrouped(cell).is_some() => cell,
         Some((whole, fraction))
             if is_digits(fraction)
@@ -74,7 +75,7 @@ mod tests {
     }
 
     #[test]
-    fn other_numbers_stay_as_they_are() {
+    fn numbers_without_removable_formatting_are_unchanged() {
         for cell in ["", "1002.5", "12.000", "A7.0", "1E5", "12-345-678", "1002.", "1.23457E+11"] {
             assert_eq!(plain(cell), cell);
             assert_eq!(is_rounded(cell), cell == "1.23457E+11");

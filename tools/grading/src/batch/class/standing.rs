@@ -3,7 +3,7 @@
 use super::Student;
 use crate::summary::round;
 
-/// The points from the tests, and the adjustments made to them.
+/// A student's points from the tests, the late penalty or manual correction, and the final points.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Standing {
     pub(crate) name: String,
@@ -45,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn late_days_that_are_not_granted_cost_their_share() {
+    fn each_unexcused_late_day_deducts_a_percentage() {
         for (late, extension, percent, points) in [
             (0, 0, 10.0, 30.0),
             (2, 0, 10.0, 24.0),
@@ -62,7 +62,7 @@ mod tests {
     }
 
     #[test]
-    fn a_correction_is_final() {
+    fn manually_corrected_points_get_no_late_penalty() {
         let corrected = Some((28.0, "accepted at home".to_owned()));
         let student = Student { late: 3, corrected, ..Student::default() };
         for tests in [None, Some(10.0)] {

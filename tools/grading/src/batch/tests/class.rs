@@ -4,6 +4,7 @@ use std::io::Read;
 
 use super::*;
 
+/// A class list with three students, as a spreadsheet saves it.
 const LIST: &str = "\u{feff}Name;Number;E-Mail;Late days;Extension;Points;Reason\r\n\
     Ada Lovelace;0042;ada@x.edu;3;1;;\r\n=Eve;7;eve@x.edu;;;;\r\nBob Brown;8;bob@x.edu;;;;\r\n;;;;;;\r\n";
 
@@ -16,6 +17,7 @@ fn class() -> (Fixture, Options) {
     (stage, options)
 }
 
+/// Runs `lab grade-all`, and returns the names of the submissions that it graded.
 fn graded(stage: &Fixture, options: &Options) -> Vec<String> {
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
     assert_eq!(grade_all_with(options, &command, None).expect("it can be written"), PASSED);
@@ -78,7 +80,10 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
     fs::write(stage.path("list.csv"), "name\nZoë\n").expect("written");
     graded(&stage, &options);
     let table = fs::read_to_string(stage.path("out/grades.csv")).expect("a table");
-    assert!(table.starts_with("\u{feff}name,"), "a double click must open it as UTF-8: {table}");
+    assert!(
+        table.starts_with("\u{feff}name,"),
+        "the CSV needs a byte order mark, so that spreadsheets read it as UTF-8: {table}"
+    );
     assert!(!sheet.contains("<f>") && sheet.contains("<c r=\"A3\" t=\"s\">"), "{sheet}");
 }
 
@@ -108,7 +113,7 @@ fn corrections_survive_the_next_call() {
 }
 
 #[test]
-fn results_are_refused_as_a_class_list() {
+fn a_results_table_is_refused_as_a_class_list() {
     let (stage, options) = class();
     graded(&stage, &options);
     let again = Options { class: Some(stage.path("out/grades.csv")), ..options };

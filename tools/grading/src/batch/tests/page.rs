@@ -22,8 +22,8 @@ fn class(change: impl Fn(usize, &mut Grade)) -> String {
     page(&(0..13).map(row).collect::<Vec<_>>(), None)
 }
 
-/// A common note flags nobody, and points from different versions of the tests are not presented as
-/// comparable.
+/// A note that every submission has does not mark any of them for review. The page also warns if
+/// the submissions were graded by different versions of the tests.
 #[test]
 fn a_class_that_is_alike_has_no_outliers() {
     let page = class(|number, grade| {
@@ -32,7 +32,7 @@ fn a_class_that_is_alike_has_no_outliers() {
     });
     assert!(!page.contains("Submissions to review"), "{page}");
     for part in [
-        // 6.5 of 10.5 points: all in one bar.
+        // Every submission has 6.5 of 10.5 points, so all 13 are in one bar of the histogram.
         "<li>60 to 70 %<span style=\"width: 300px\"></span>13</li>",
         "<td>TestCount2B</td><td>2B</td><td>0</td><td>0</td><td>13</td><td>52.00</td>",
         "2 versions of the tests were used (12 by 0, 1 by 1)",

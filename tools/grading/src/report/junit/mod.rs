@@ -54,7 +54,7 @@ fn build(grade: &Grade) -> TestSuite {
 fn case(test: &TestGrade) -> TestCase {
     let mut case = TestCase::new(test.name.as_str(), status(test));
     case.set_classname(test.part.as_str()).set_time(seconds(test.seconds(|run| run.wall_seconds)));
-    // The dialect has no field for points, so they are written as properties.
+    // JUnit XML has no field for points, so they are written as properties.
     case.add_property(("points", test.points.to_string().as_str()));
     case.add_property(("points_max", test.points_max.to_string().as_str()));
     case
@@ -94,6 +94,7 @@ fn skipped(why: &str) -> TestCaseStatus {
     status
 }
 
+/// Converts a failed run to a JUnit rerun, which is how further runs of one test are reported.
 fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
     let mut rerun = TestRerun::new(kind(failure));
     rerun.set_time(seconds(run.wall_seconds)).set_type(failure::name(failure.kind));

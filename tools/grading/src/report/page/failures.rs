@@ -12,13 +12,14 @@ use crate::{
     text::{first_line, points},
 };
 
-/// The maximum number of lines of a failure message that are shown as the broken rule.
+/// The maximum number of lines of a failure message that a card shows as its summary.
 const RULE_LINES_MAX: usize = 3;
 /// The size limit for all diagrams on a page, which may be sent by e-mail. Causes beyond the limit
 /// are shown only as text.
 const DIAGRAMS_BYTES_MAX: usize = 500_000;
 
-/// Renders a card for each rule that was broken, and lists the tests without a verdict.
+/// Renders a card (a box on the page) for each distinct failure, and lists the tests without a
+/// verdict.
 pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
     let with = |status| grade.tests.iter().filter(move |test| test.status == status);
     let names =
@@ -33,7 +34,8 @@ pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
     }
 }
 
-/// Tests that have broken the same rule share a card, unless one has a cause of its own.
+/// Groups failed tests into cards. Tests share a card if their failure messages start with the same
+/// lines and none of them has a smallest cause to show.
 fn cards<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGrade>> {
     let mut cards: Vec<Vec<&TestGrade>> = Vec::new();
     for test in failed {
@@ -60,6 +62,7 @@ fn shown(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
     test.failures().find_or_first(|(run, _)| !run.hidden)
 }
 
+/// Renders the box that explains one failure, which all of `tests` have in common.
 fn card(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
     let test = tests[0];
     html! {

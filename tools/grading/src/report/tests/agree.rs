@@ -1,4 +1,4 @@
-//! Points are the same in every format.
+//! Checks that every report format gives the same points.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use quick_junit::Report;
 
 use super::*;
 
-/// Points and possible points by test.
+/// The points earned and the maximum points of each test, by its name.
 type Points = BTreeMap<String, (f64, f64)>;
 
 fn expected(grade: &Grade) -> Points {
@@ -17,6 +17,7 @@ fn number(value: &Value) -> f64 {
     value.as_f64().expect("a number")
 }
 
+/// Reads each test's points back from Gradescope's `results.json`.
 fn by_gradescope(grade: &Grade) -> Points {
     let results: Value = serde_json::from_str(&report(grade, "results.json")).expect("JSON");
     let tests =
@@ -30,6 +31,7 @@ fn by_gradescope(grade: &Grade) -> Points {
         .collect()
 }
 
+/// Reads each test's points back from `junit.xml`.
 fn by_junit(grade: &Grade) -> Points {
     let report = Report::deserialize_from_str(&report(grade, "junit.xml")).expect("JUnit");
     let cases = report.test_suites.iter().flat_map(|suite| &suite.test_cases);
@@ -41,6 +43,7 @@ fn by_junit(grade: &Grade) -> Points {
     cases.filter_map(|case| Some((case.name.as_str().to_owned(), points(case)?))).collect()
 }
 
+/// Reads each test's points back from `results.csv`.
 fn by_csv(grade: &Grade) -> Points {
     let text = report(grade, "results.csv");
     let mut reader = csv::Reader::from_reader(text.as_bytes());
@@ -50,6 +53,7 @@ fn by_csv(grade: &Grade) -> Points {
         .collect()
 }
 
+/// Reads each test's points back from `results.jsonl`.
 fn by_lines(grade: &Grade) -> Points {
     let text = report(grade, "results.jsonl");
     let lines: Vec<Value> =

@@ -29,7 +29,7 @@ fn all_files_are_there_and_readable_by_others() {
     assert_eq!(
         names(&out.join(folder)),
         BTreeSet::from([page.to_owned()]),
-        "nothing but what can be sent"
+        "the folder for students must contain only the page"
     );
     for name in &expected {
         let mode = fs::metadata(out.join(name)).expect("a file").permissions().mode();
@@ -73,7 +73,7 @@ fn unrelated_files_are_not_overwritten() {
     fs::write(folder.path().join("summary.md"), "My thesis").expect("written");
     assert_eq!(foreign(folder.path()), Some("summary.md"));
     write_all(&mixed(), folder.path()).expect("written");
-    // Regrading a class starts by removing this file.
+    // `lab grade-all` removes this file before it grades a submission again.
     fs::remove_file(folder.path().join(GRADE_JSON)).expect("it is there");
     assert_eq!(foreign(folder.path()), None);
 }

@@ -1,10 +1,11 @@
-//! Reads `classroom.json` as the reporter does. It decodes the base64, and takes `max_score` and
-//! each test's `name`, `status`, `score` and `message`.
+//! Reads `classroom.json` as GitHub Classroom's reporter does. The reporter decodes the base64, and
+//! takes `max_score` and each test's `name`, `status`, `score` and `message`.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
 
 use super::*;
 
+/// Returns a pair for each part in `classroom.json`: its decoded `result`, and the part itself.
 fn results(grade: &Grade) -> Vec<(Value, Value)> {
     let file: Value = serde_json::from_str(&report(grade, CLASSROOM)).expect("JSON");
     let parts = file["parts"].as_array().expect("parts").clone();
@@ -42,8 +43,8 @@ fn results_have_the_fields_that_the_reporter_reads() {
     }
 }
 
-/// A job's results fit into its environment variables. Here, every graded test has a very long
-/// failure message.
+/// The results of a CI job are small enough for its environment variables, even if every graded
+/// test has a very long failure message.
 #[test]
 fn results_stay_small() {
     let mut grade = mixed();

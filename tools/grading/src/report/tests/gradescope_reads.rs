@@ -2,6 +2,7 @@
 
 use super::*;
 
+/// The fields that Gradescope's specification allows at the top level of `results.json`.
 const TOP: [&str; 11] = [
     "score",
     "execution_time",
@@ -15,6 +16,7 @@ const TOP: [&str; 11] = [
     "tests",
     "leaderboard",
 ];
+/// The fields that Gradescope's specification allows in a test.
 const TEST: [&str; 11] = [
     "score",
     "max_score",
@@ -31,17 +33,19 @@ const TEST: [&str; 11] = [
 const VISIBILITIES: [&str; 4] = ["visible", "hidden", "after_due_date", "after_published"];
 const FORMATS: [&str; 5] = ["text", "html", "simple_format", "md", "ansi"];
 
+/// Asserts that `value` is an object whose keys are all in `fields`, and returns the object.
 fn known<'a>(value: &'a Value, fields: &[&str]) -> &'a serde_json::Map<String, Value> {
     let object = value.as_object().expect("an object");
     for key in object.keys() {
-        assert!(fields.contains(&key.as_str()), "{key} is no field of the specification");
+        assert!(fields.contains(&key.as_str()), "{key} is not a field in the specification");
     }
     object
 }
 
+/// Asserts that `value` is one of the strings in `words`.
 fn word(value: &Value, words: &[&str]) {
     let text = value.as_str().expect("a word");
-    assert!(words.contains(&text), "{text} is none of {words:?}");
+    assert!(words.contains(&text), "{text} is not one of {words:?}");
 }
 
 fn check_test(test: &Value) {
@@ -97,7 +101,7 @@ fn tests_are_numbered_within_their_parts() {
 }
 
 #[test]
-fn tests_that_were_not_run_say_so() {
+fn tests_that_were_not_run_are_reported_as_failed_with_the_output_not_run() {
     let results: Value = serde_json::from_str(&report(&fresh(), "results.json")).expect("JSON");
     for test in results["tests"].as_array().expect("tests") {
         assert_eq!((&test["status"], &test["score"]), (&Value::from("failed"), &Value::from(0.0)));

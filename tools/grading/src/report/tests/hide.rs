@@ -49,7 +49,8 @@ fn no_report_has_control_characters() {
     }
 }
 
-/// The output of a restricted test reaches only Gradescope, which enforces visibility.
+/// The output of a test that the policy hides appears only in the report for Gradescope, because
+/// Gradescope itself hides it from students.
 #[test]
 fn restricted_output_reaches_only_gradescope() {
     let mut grade = mixed();

@@ -1,4 +1,4 @@
-//! What a student reads on the page.
+//! Tests of the HTML report that a student gets.
 
 use super::*;
 use crate::batch::Standing;
@@ -7,6 +7,7 @@ fn page(grade: &Grade, standings: &[Standing], out: &Path) -> String {
     String::from_utf8(page::write(grade, standings, out)).expect("a page is text")
 }
 
+/// Returns the result of a student who was two days late, with these final points.
 fn standing(points: f64) -> Standing {
     Standing {
         name: "Zoë <b>".to_owned(),
@@ -19,7 +20,7 @@ fn standing(points: f64) -> Standing {
     }
 }
 
-/// A student who has lost a point reads which rule was broken, and what to type at home.
+/// For a lost point, the page shows which rule was broken and the command that replays the run.
 #[test]
 fn a_lost_point_has_its_rule_and_its_command() {
     let page = page(&mixed(), &[], Path::new("/nowhere"));
@@ -36,7 +37,7 @@ fn a_lost_point_has_its_rule_and_its_command() {
 }
 
 #[test]
-fn tests_that_failed_alike_share_a_card() {
+fn tests_with_the_same_failure_are_shown_together() {
     let failed =
         |name| test("2A", name, 0.0, 1.0, vec![run(1, Some("not yet implemented: Lab 2A"))]);
     let page = page(&grade(vec![failed("TestA"), failed("TestB")]), &[], Path::new("/nowhere"));
@@ -48,7 +49,7 @@ fn tests_that_failed_alike_share_a_card() {
 }
 
 #[test]
-fn students_are_not_told_of_missing_isolation() {
+fn notes_about_sandbox_gaps_are_hidden_from_students() {
     let mut grade = mixed();
     grade.notes.push("isolation: no Landlock here".to_owned());
     for (name, bytes) in crate::report::for_students(&grade) {
@@ -95,5 +96,8 @@ fn a_picture_stays_in_its_frame() {
             && !shown.contains("src=")
     );
     grade.tests[2].visibility = Visibility::Hidden;
-    assert!(!page(&grade, &[], folder.path()).contains("<iframe"), "the test is for staff alone");
+    assert!(
+        !page(&grade, &[], folder.path()).contains("<iframe"),
+        "the page must not show the diagram of a hidden test"
+    );
 }

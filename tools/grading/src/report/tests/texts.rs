@@ -92,7 +92,7 @@ fn each_row_of_the_csv_names_the_submission() {
 }
 
 #[test]
-fn lines_leave_hidden_seeds_out() {
+fn results_jsonl_omits_hidden_seeds() {
     let text = report(&mixed(), "results.jsonl");
     let test: Value = serde_json::from_str(text.lines().nth(1).expect("a line")).expect("JSON");
     let seeds: Vec<_> =

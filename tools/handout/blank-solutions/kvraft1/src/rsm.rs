@@ -38,7 +38,7 @@ pub struct Rsm<S: StateMachine> {
     machine: PhantomData<fn() -> S>,
 }
 
-// `#[derive(Clone)]` would require `S: Clone`.
+// `Clone` is implemented by hand, because `#[derive(Clone)]` would require `S: Clone`.
 impl<S: StateMachine> Clone for Rsm<S> {
     fn clone(&self) -> Self {
         Rsm { machine: self.machine }

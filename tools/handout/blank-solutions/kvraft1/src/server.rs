@@ -10,10 +10,10 @@ use crate::rsm::NotLeader;
 /// The RPCs that clerks send to a server. The tests never call them, so you may change them.
 #[tarpc::service]
 pub trait KvService {
-    /// Answers as in Lab 2, or with `NotLeader`.
+    /// Answers a Get as the server of Lab 2 does, or with `NotLeader`.
     async fn get(key: String) -> Result<Result<(String, Version), Error>, NotLeader>;
 
-    /// Answers as in Lab 2, or with `NotLeader`.
+    /// Answers a Put as the server of Lab 2 does, or with `NotLeader`.
     async fn put(
         key: String,
         value: String,

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 /// The number of times that a key has been written. A key that does not exist has version 0.
 pub type Version = u64;
 
-/// The reason why a Get or Put did not succeed. It is displayed under the course's name.
+/// The reason why a Get or Put did not succeed. It is displayed with the name that the course uses,
+/// such as `ErrNoKey`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Error {
     /// The key does not exist (`ErrNoKey`). A Put with version 0 creates the key instead.

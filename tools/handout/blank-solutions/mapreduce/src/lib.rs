@@ -66,7 +66,7 @@ pub fn work(app: &dyn Application) -> Result<()> {
 
 /// Hashes a key. All pairs with this key belong to reduce task `ihash(key) % reduces`.
 pub fn ihash(key: &str) -> u32 {
-    // The course's function, FNV-1a.
+    // This is FNV-1a, the hash function that the course uses.
     let mut hash = 2_166_136_261_u32;
     for byte in key.bytes() {
         hash ^= u32::from(byte);

@@ -27,8 +27,8 @@ pub const NO_GROUP: Gid = 0;
 /// The number of a configuration, starting at 0.
 pub type ConfigNum = u64;
 
-/// The course's -1 in a Query. Like any other number for which there is no configuration, it
-/// selects the newest one.
+/// The number with which a Query asks for the newest configuration, where the course uses -1. Any
+/// other number for which there is no configuration has the same effect.
 pub const NEWEST: ConfigNum = ConfigNum::MAX;
 
 /// An assignment of shards to groups.

@@ -33,7 +33,8 @@ impl ShardCtrler {
     /// only then returns (5A). It waits while a group that it needs is down.
     ///
     /// `new.num` is one more than the number that the caller last got from `query`. If another
-    /// controller has won that number, `new` must have no effect, and this must still return (5C).
+    /// controller has already claimed that number for its own configuration, `new` must have no
+    /// effect, but this method must still return (5C).
     pub async fn change_config_to(&mut self, new: ShardConfig) {
         let _ = new;
         todo!("ShardCtrler::change_config_to")

@@ -1,4 +1,4 @@
-//! `mrcoordinator FILE...`
+//! `mrcoordinator FILE...` coordinates a MapReduce job over the given input files.
 
 use std::env;
 

@@ -1,4 +1,4 @@
-//! `mrworker APP`
+//! `mrworker APP` runs map and reduce tasks with the application `APP`.
 
 use std::env;
 
