@@ -1,4 +1,4 @@
-//! Produces the result: the printed verdict, the exit code, and the page.
+//! Produces the result of `lab check`: the printed verdict, the exit code, and the HTML page.
 
 use std::{io, time::Duration};
 
@@ -16,7 +16,8 @@ use super::{
     models::{In, Out, Translator},
 };
 
-/// The operations, with the line number and the extra fields of each.
+/// The operations of a history, and two lists in the same order: each operation's line number in
+/// the file, and the note that shows the extra fields of that line.
 type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
 
 /// Checks the operations, and prints the verdict.
@@ -36,8 +37,8 @@ pub(crate) fn of<W: Translator>(
     Ok(print::<W>(&model, args, &history, (&lines, notes), &report))
 }
 
-/// Converts lines to operations. The notes with each line's extra fields are kept only if a page is
-/// written, because they take as much memory as everything else.
+/// Converts lines to operations. A line's extra fields are kept as a note only if `with_notes` is
+/// set. Only the HTML page shows these notes, and they double the memory use.
 fn history<W: Translator>(
     translator: &mut W,
     lines: impl Iterator<Item = Result<Line>>,
@@ -93,8 +94,8 @@ fn print<W: Translator>(
     Ok(code)
 }
 
-/// Explains why a history is not linearizable, by naming the operation that fits into no order and
-/// how many earlier operations can be explained.
+/// Returns the lines that explain why a history is not linearizable. They name the operation whose
+/// answer is impossible in every order, and count the operations that returned before it.
 fn reason<W: Translator>(
     model: &W::Model,
     history: &[Operation<In<W>, Out<W>>],
@@ -111,7 +112,7 @@ fn reason<W: Translator>(
     let mut reason = vec![
         format!("  line {}, client {client}, from {call} to {ret}: {what}", lines[bad]),
         "  no order of the operations explains this answer".to_owned(),
-        format!("  the {seen} operations on this key that returned before it can be explained"),
+        format!("  the {seen} operations on this key that returned earlier can all be explained"),
     ];
     let mut others = part.operations.iter().map(|&index| &history[index]);
     let follows_write =
@@ -123,11 +124,13 @@ fn reason<W: Translator>(
 /// Wraps a model so that each operation carries a note with the extra fields of its line.
 struct Annotated<'a, M>(&'a M);
 
+/// Attaches a note to the input of an operation, as the [`Annotated`] model expects.
 fn with_note<I, O>((operation, note): (Operation<I, O>, String)) -> Operation<(I, String), O> {
     let Operation { client, input, output, call, ret } = operation;
     Operation { client, input: (input, note), output, call, ret }
 }
 
+/// Formats the extra fields of a line as `name=value` pairs, each preceded by a space.
 fn note(extra_fields: &[(String, String)]) -> String {
     extra_fields.iter().map(|(name, value)| format!(" {name}={value}")).collect()
 }

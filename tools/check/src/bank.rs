@@ -11,7 +11,8 @@ use super::{
     models::{Parsed, Translator, operation, unknown_op},
 };
 
-const BALANCES: &str = "{\"account\":balance, …}, in whole numbers of 64 bits";
+/// Describes the required format of balances, for use in error messages.
+const BALANCES: &str = "{\"account\":balance, …}, where each balance is a 64-bit integer";
 
 /// Translates a bank's lines. Accounts are numbered in order of appearance.
 #[derive(Default)]
@@ -63,7 +64,7 @@ impl Bank {
         if let Some(initial) = initial {
             let balances = bank.balances(initial);
             bank.initial =
-                Some(balances.ok_or_else(|| anyhow!("--initial of a bank is {BALANCES}"))?);
+                Some(balances.ok_or_else(|| anyhow!("for a bank, --initial must be {BALANCES}"))?);
         }
         Ok(bank)
     }
@@ -80,6 +81,7 @@ impl Bank {
         Some(balances)
     }
 
+    /// Returns the number of the account with this name. A new account gets the next free number.
     fn number(&mut self, name: &str) -> u32 {
         let next = self.numbers.len() as u32;
         *self.numbers.entry(name.to_owned()).or_insert(next)
@@ -87,7 +89,7 @@ impl Bank {
 
     fn read(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
         let seen = line.value.as_ref().and_then(|value| self.balances(value));
-        let seen = seen.ok_or_else(|| anyhow!("the `value` of a read is {BALANCES}"))?;
+        let seen = seen.ok_or_else(|| anyhow!("the `value` of a read must be {BALANCES}"))?;
         let returned = line.ret.unwrap_or(u64::MAX);
         if self.first_read.as_ref().is_none_or(|(first, _)| returned < *first) {
             self.first_read = Some((returned, seen.clone()));
@@ -98,7 +100,7 @@ impl Bank {
     fn transfer(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
         let wrong = || {
             anyhow!(
-                "the `value` of a transfer is {{\"from\":account, \"to\":account, \"amount\":whole number of 64 bits}}"
+                "the `value` of a transfer must be {{\"from\":account, \"to\":account, \"amount\":64-bit integer}}"
             )
         };
         let Some(Json::Object(fields)) = &line.value else { return Err(wrong()) };

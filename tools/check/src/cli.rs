@@ -41,7 +41,7 @@ pub(crate) struct CheckArgs {
     /// Whether the values of a Jepsen history are pairs [key value] [default: detected]
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
     pub(crate) independent: Option<bool>,
-    /// Write an HTML page that shows the history and marks the operation that no order explains
+    /// Write an HTML page that shows the history and marks the operation that is not linearizable
     #[arg(long, value_name = "PAGE.html")]
     pub(crate) out: Option<PathBuf>,
     /// Give up after this many seconds
@@ -128,5 +128,5 @@ however long they are: 1, 1.0 and 10e-1 are equal. Letter case does not matter i
 `op` or in field names. The file must be UTF-8, or UTF-16 with a byte order mark,
 and at most 256 MB. One EDN event may be at most 4 MB.
 
-Exit codes: 0 linearizable, 1 not, 2 wrong usage or an invalid history,
-5 undecided, 141 standard output was closed."#;
+Exit codes: 0 linearizable, 1 not linearizable, 2 wrong usage or an invalid
+history, 5 undecided, 141 standard output was closed."#;

@@ -88,7 +88,7 @@ fn describe(error: &Error, line: usize, is_window_full: bool) -> String {
 /// lists and sets become arrays, and tags are dropped.
 fn to_json(value: &Edn<'_>, depth: usize) -> Result<Json> {
     if depth > DEPTH_MAX {
-        bail!("a value is nested more than {DEPTH_MAX} times");
+        bail!("a value is nested more than {DEPTH_MAX} levels deep");
     }
     let convert = |value| to_json(value, depth + 1);
     let number = |text: String| Number::read(&text).map(Json::Number);

@@ -38,7 +38,8 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
     }
     match (is_json_event(first), element) {
         (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),
-        // If the first line is malformed, the reader reports where.
+        // If the first line is malformed, assume our own format, whose parser reports the position
+        // of the error.
         (_, None) => Ok(Format::Operations),
         (Some(false), Some(_)) => Err(anyhow!(
             "this is a JSON array, but not of Jepsen events; `jq -c '.[]'` prints one element per line. \

@@ -9,11 +9,11 @@ pub(crate) struct ModelGuess {
     cas: bool,
     append: bool,
     write: bool,
-    /// `get` or `put`, as opposed to `read` or `write`.
+    /// Whether an operation was called `get` or `put`, as opposed to `read` or `write`.
     kv_name: bool,
-    /// A value that is neither a string nor null.
+    /// Whether an operation had a value that is neither a string nor null.
     non_string: bool,
-    /// A read that returned a map, as reads of a bank do.
+    /// Whether a read returned a map, as the reads of a bank do.
     map_read: bool,
 }
 

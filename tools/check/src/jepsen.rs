@@ -17,7 +17,7 @@ use super::{
     lines::{Line, Outcome},
 };
 
-/// The operations of all models.
+/// The names of the operations that at least one model supports.
 const OPERATIONS: [&str; 7] = ["read", "write", "cas", "get", "put", "append", "transfer"];
 
 /// How to read the events.
@@ -25,7 +25,7 @@ const OPERATIONS: [&str; 7] = ["read", "write", "cas", "get", "put", "append", "
 pub(crate) struct Options {
     /// Whether each value is a pair `[key value]`. `None` detects this from the invocations.
     pub(crate) independent: Option<bool>,
-    /// Whether to keep unknown fields, which only the page shows.
+    /// Whether to keep unknown fields, which only the HTML page shows.
     pub(crate) keep_extra_fields: bool,
 }
 
@@ -51,7 +51,7 @@ fn for_each_json_value(text: &str, mut each: impl FnMut(usize, Json) -> Result<(
     };
     let (mut line, mut counted) = (1, 0);
     for value in values.context("invalid JSON")? {
-        // A raw value is a slice of the text.
+        // A raw value is a slice of `text`, so its address gives its offset in the file.
         let offset = value.get().as_ptr().addr() - text.as_ptr().addr();
         line += text[counted..offset].matches('\n').count();
         counted = offset;
@@ -79,6 +79,7 @@ impl Event {
         self.take(name).ok_or_else(|| anyhow!("missing field `{name}`"))
     }
 
+    /// Removes the required field `name`, and returns its value as a lower-case keyword.
     fn keyword(&mut self, name: &str) -> Result<String> {
         Ok(normalized(&self.require(name)?.into_name()))
     }
@@ -89,11 +90,11 @@ fn normalized(keyword: &str) -> String {
     keyword.trim().trim_start_matches(':').to_lowercase()
 }
 
-/// An operation whose values may still contain its key.
+/// An operation as Jepsen recorded it. Its values may still be pairs `[key value]`.
 struct Call {
     /// The operation, with the value of its invocation.
     line: Line,
-    /// The value of its completion, if that has the type `ok`.
+    /// The value of the completion event, if that event has the type `ok`.
     result: Option<Json>,
 }
 
@@ -114,6 +115,7 @@ impl History {
         Self { options, calls, running, events: 0, last_index: None, has_key_field: false }
     }
 
+    /// Processes the next event of the file, which starts in line `number`.
     fn add(&mut self, number: usize, event: Json) -> Result<()> {
         let position = self.events;
         self.events += 1;
@@ -131,7 +133,7 @@ impl History {
             "ok" => Outcome::Done,
             "fail" => Outcome::NotDone { by_ok_field: false },
             "info" => Outcome::Unknown,
-            _ => bail!("`type` is invoke, ok, fail or info, not `{kind}`"),
+            _ => bail!("`type` must be invoke, ok, fail or info, not `{kind}`"),
         };
         let Some(index) = self.running.remove(&process) else {
             return match outcome {
@@ -164,7 +166,8 @@ impl History {
         Ok(())
     }
 
-    /// Refuses a file that was reordered, because its verdict would mean nothing.
+    /// Fails if `index` is lower than the previous event's index. The events of such a file were
+    /// reordered, so a verdict on it would be meaningless.
     fn check_order(&mut self, index: Option<u64>) -> Result<()> {
         match (std::mem::replace(&mut self.last_index, index), index) {
             (Some(last), Some(index)) if index < last => Err(anyhow!(
@@ -174,6 +177,7 @@ impl History {
         }
     }
 
+    /// Records the invocation of an operation. `number` is its line, and `call` is its time stamp.
     fn invoke(&mut self, number: usize, call: u64, process: usize, mut event: Event) -> Result<()> {
         if let Some(earlier) = self.running.insert(process, self.calls.len()) {
             bail!(
@@ -235,12 +239,14 @@ impl Call {
         pair.is_some_and(|[_, value]| self.line.op != "cas" || value.as_pair().is_some())
     }
 
+    /// Converts the call to a line of our own format. If `independent` is set, the values are pairs
+    /// `[key value]`, and the key is split off.
     fn into_line(self, independent: bool) -> Result<Line> {
         let Call { mut line, mut result } = self;
         let is_read = line.request() == "read";
         if independent {
             let (key, argument) = split_key(line.value.take().unwrap_or(Json::Null))?;
-            // The completion of a write may have any value, unless the invocation has none.
+            // The value in a write's completion is ignored, unless the invocation has no value.
             result = match result
                 .filter(|_| is_read || argument == Json::Null)
                 .map(split_key)
@@ -264,6 +270,6 @@ impl Call {
 fn split_key(value: Json) -> Result<(Json, Json)> {
     match value.as_pair() {
         Some([key, value]) => Ok((key.clone(), value.clone())),
-        None => Err(anyhow!("with independent keys, `value` is [key value], not {value}")),
+        None => Err(anyhow!("with independent keys, `value` must be [key value], not {value}")),
     }
 }

@@ -27,7 +27,7 @@ pub(crate) enum Json {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Number {
     is_negative: bool,
-    /// Without zeros at either end; empty for zero.
+    /// The decimal digits, without leading or trailing zeros. Empty if the number is zero.
     digits: String,
     exponent: i64,
 }
@@ -37,6 +37,7 @@ pub(crate) struct Fields<'a>(pub(crate) Vec<(String, &'a RawValue)>);
 
 impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        /// A visitor that collects all fields of an object, including duplicates.
         struct All;
         impl<'de> Visitor<'de> for All {
             type Value = Vec<(String, &'de RawValue)>;
@@ -63,9 +64,10 @@ impl Json {
         Json::read_at(raw.get(), 0)
     }
 
+    /// Converts the JSON in `text`, which is nested `depth` levels deep in the outermost value.
     fn read_at(text: &str, depth: usize) -> Result<Self> {
         if depth > DEPTH_MAX {
-            bail!("a value is nested more than {DEPTH_MAX} times");
+            bail!("a value is nested more than {DEPTH_MAX} levels deep");
         }
         Ok(match text.as_bytes()[0] {
             b'n' => Json::Null,
@@ -135,6 +137,7 @@ impl Number {
         Ok(Number { is_negative, digits: trimmed.to_owned(), exponent })
     }
 
+    /// Returns the number as an integer, or `None` if it has a fraction or is too large.
     fn whole(&self) -> Option<i128> {
         if self.digits.is_empty() {
             return Some(0);
@@ -200,7 +203,8 @@ mod tests {
         Json::read(serde_json::from_str(text).expect("it is JSON"))
     }
 
-    /// Goal: values, and their texts, are equal if and only if they have the same meaning.
+    /// Goal: two values are equal, and are formatted as the same text, if and only if they differ
+    /// at most in notation.
     #[test]
     fn equality_ignores_notation() {
         let kinds: [&[&str]; 12] = [
@@ -253,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn whole_numbers_are_found() {
+    fn integers_are_recognized() {
         let whole = |text: &str| read(text).expect("a value").whole::<u64>();
         assert_eq!(
             ["7", "7.0", "7e1", "18446744073709551615"].map(whole),

@@ -7,19 +7,20 @@ use serde_json::value::RawValue;
 
 use super::json::{Fields, Json};
 
-/// The largest history that is read, in bytes: more than two million operations.
+/// The size limit of a history file, in bytes. It allows more than two million operations.
 pub(crate) const BYTES_MAX: u64 = 256_000_000;
 
 /// One operation as it appears in the file.
 #[derive(Debug)]
 pub(crate) struct Line {
-    /// The line number, from 1. In a Jepsen history, this is the line of the last event.
+    /// The line number, from 1. In a Jepsen history, this is the line of the operation's last
+    /// event.
     pub(crate) number: usize,
     pub(crate) client: usize,
     /// The operation's name in lower case.
     pub(crate) op: String,
     pub(crate) key: String,
-    /// `None` if the line has no such field.
+    /// The field `value`, or `None` if the line has no such field.
     pub(crate) value: Option<Json>,
     pub(crate) outcome: Outcome,
     pub(crate) call: u64,
@@ -78,7 +79,7 @@ fn read_line(number: usize, text: &str) -> Result<Line> {
     match ret {
         Some(u64::MAX) => bail!("`return` must be at most {}", u64::MAX - 1),
         Some(ret) if ret < call => {
-            bail!("it returned at {ret}, before its call at {call}");
+            bail!("the operation returned at {ret}, before its call at {call}");
         }
         _ => {}
     }
@@ -129,10 +130,12 @@ impl<'a> Fields<'a> {
         }
     }
 
+    /// Removes the field `name` and parses it as an integer. Returns `None` if it is missing.
     fn whole<T: TryFrom<i128>>(&mut self, name: &str) -> Result<Option<T>> {
         self.take(name)?.map(|value| whole(name, value)).transpose()
     }
 
+    /// Removes the field `name` and parses it as a string. Returns `None` if it is missing.
     fn text(&mut self, name: &str) -> Result<Option<String>> {
         let text = |value: &RawValue| {
             serde_json::from_str(value.get())
@@ -163,6 +166,7 @@ impl<'a> Fields<'a> {
     }
 }
 
+/// Parses `value` as an integer. `name` is the field's name, for the error message.
 fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T> {
     let number = Json::read(value)?.whole();
     number.ok_or_else(|| {
@@ -181,7 +185,7 @@ mod tests {
     /// Goal: the error message explains what is wrong with a line. Method: use lines with one error
     /// each.
     #[test]
-    fn errors_are_named() {
+    fn errors_explain_what_is_wrong_with_a_line() {
         for (text, expected) in [
             (r#"{"client":1"#, "EOF while parsing an object, at column 11"),
             (r#"{"client":1,"op":"get","return":3}"#, "missing field `call`"),

@@ -106,12 +106,14 @@ fn check_operations(args: &CheckArgs, text: &str) -> CheckResult {
     })
 }
 
+/// Prints a note that `model` was chosen automatically, and returns the model.
 fn announce(model: ModelKind) -> ModelKind {
     note(&format!("note: using `--model {model}`, chosen from the operations in the history"));
     model
 }
 
-/// Adds the model that fits the operations to an error, if the model in use does not fit them.
+/// If the model `used` does not support the history's operations, extends the error message with a
+/// suggestion of a model that does.
 fn suggest(error: Error, used: ModelKind, guess: ModelGuess) -> Error {
     if guess.allows(used) { error } else { anyhow!("{error:#}; try `--model {}`", guess.model()) }
 }
@@ -129,7 +131,7 @@ fn check(
             Err(anyhow!("--initial applies to the models register, cas and bank"))
         }
         (ModelKind::Register, None) => answer::of(&mut Register, args, lines),
-        // `Register` is faster, but its keys always start empty.
+        // `Register` is faster, but it does not support initial values, so use `Cas` here.
         (ModelKind::Register | ModelKind::Cas, _) => {
             answer::of(&mut Cas::new(initial), args, lines)
         }

@@ -22,20 +22,21 @@ pub(crate) trait Translator {
     /// Returns the model against which the history is checked.
     fn model(&self) -> Self::Model;
 
-    /// Converts a line to an operation. Returns `None` if it constrains nothing, like a read
-    /// without an answer.
+    /// Converts a line to an operation. Returns `None` if the line cannot affect the verdict, such
+    /// as a read without an answer.
     fn operation(&mut self, line: &Line) -> Parsed<Self::Model>;
 
-    /// Returns advice for an answer that no order explains, if the file may mean something else.
-    /// `follows_write` is true if a write to the same key was called before the answer came.
+    /// Returns advice for a non-linearizable answer that may be due to a mistake in the file or in
+    /// the options. `follows_write` is true if a write to the same key was called before the answer
+    /// came.
     fn hint(_answer: &Out<Self>, _follows_write: bool) -> Option<&'static str> {
         None
     }
 }
 
-/// The hint for a register that holds a value before the first write.
+/// The hint for a history in which a register seems to hold a value before the first write.
 const INITIAL_HINT: &str =
-    "no write precedes it; if the register starts with a value, pass that as `--initial`";
+    "no write precedes this answer; if the register starts with a value, pass that as `--initial`";
 
 /// The hint for a refused compare-and-set.
 const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register held another value; for a cas that \
@@ -44,7 +45,9 @@ const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register hel
 /// An operation of a model, `None` for a line to skip, or an error message.
 pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
 
+/// The input type of the model that the translator `W` uses.
 pub(crate) type In<W> = <<W as Translator>::Model as Model>::Input;
+/// The output type of the model that the translator `W` uses.
 pub(crate) type Out<W> = <<W as Translator>::Model as Model>::Output;
 
 /// Builds an operation from the client and times of a line, with this input and output.
@@ -59,7 +62,7 @@ pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, 
 }
 
 pub(crate) fn unknown_op(line: &Line, known: &str) -> anyhow::Error {
-    anyhow!("this model has no op `{}`, only {known}", line.op)
+    anyhow!("this model does not support the operation `{}`; it supports {known}", line.op)
 }
 
 impl Line {
@@ -72,8 +75,8 @@ impl Line {
         }
     }
 
-    /// Returns whether the line constrains nothing. A failed operation changes nothing, and a read
-    /// without an answer has seen nothing.
+    /// Returns whether the line cannot affect the verdict. That is the case for a failed operation,
+    /// which changes nothing, and for a read without an answer.
     pub(crate) fn is_irrelevant(&self) -> Result<bool> {
         let is_read = self.request() == "read";
         let has_seen = !matches!(&self.value, None | Some(Json::Null))
@@ -88,6 +91,7 @@ impl Line {
         }
     }
 
+    /// Returns the line's `value`, which is required for operations that write.
     pub(crate) fn written(&self) -> Result<&Json> {
         self.value.as_ref().ok_or_else(|| anyhow!("missing field `value`"))
     }
@@ -98,7 +102,7 @@ impl Line {
     }
 }
 
-/// Keys with string values.
+/// Translates lines for a key/value store with string values.
 pub(crate) struct Kv;
 
 impl Translator for Kv {
@@ -127,6 +131,7 @@ impl Translator for Kv {
     }
 }
 
+/// Builds a key/value operation. `text` is the result of a get, or the argument of a put or append.
 fn kv(line: &Line, op: Op, text: String) -> Operation<Input, String> {
     let (value, output) = if op == Op::Get { (String::new(), text) } else { (text, String::new()) };
     operation(line, Input { op, key: line.key.clone(), value }, output)
@@ -179,6 +184,7 @@ impl Cas {
         Self { numbers: HashMap::from([(initial.unwrap_or(&Json::Null).to_string(), INITIAL)]) }
     }
 
+    /// Returns the number that represents `value`. A new value gets the next free number.
     fn number(&mut self, value: &Json) -> i64 {
         let next = self.numbers.len() as i64;
         *self.numbers.entry(value.to_string()).or_insert(next)
@@ -187,7 +193,7 @@ impl Cas {
     /// Returns the request and the answer of a compare-and-set.
     fn compare_and_set(&mut self, line: &Line) -> Result<(RegisterInput, RegisterOutput)> {
         let Some([old, new]) = line.written()?.as_pair() else {
-            bail!("the `value` of a cas is [old, new], not {}", line.written()?);
+            bail!("the `value` of a cas must be [old, new], not {}", line.written()?);
         };
         let output = match line.outcome {
             Outcome::Unknown => RegisterOutput::Unknown,
@@ -233,7 +239,7 @@ impl Translator for Cas {
 
 /// Registers with compare-and-set, one per key.
 pub(crate) struct CasModel {
-    /// The values, by number.
+    /// The JSON text of each value, indexed by the number that represents the value.
     texts: Vec<String>,
 }
 
@@ -245,6 +251,7 @@ pub(crate) struct CasInput {
 }
 
 impl CasModel {
+    /// Returns the JSON text of the value that this number represents.
     fn text(&self, value: Option<i64>) -> &str {
         value.map_or("null", |number| &self.texts[number as usize])
     }
@@ -280,7 +287,8 @@ impl Model for CasModel {
         RegisterModel.forgets(&input.what, output)
     }
 
-    /// Works as for a single register, because each part has one key.
+    /// Groups interchangeable operations. The key is ignored, because all operations in `part` have
+    /// the same key.
     fn alike(&self, part: &Part<'_, Self>) -> Option<Vec<u32>> {
         // A write's answer carries no information.
         Some(part.classes(|input, output| {

@@ -9,7 +9,7 @@ use super::{
     models::{Parsed, Translator, operation, unknown_op},
 };
 
-/// Keys with a string value and a version.
+/// Translates lines for a store in which each key has a string value and a version.
 pub(crate) struct Versioned;
 
 impl Translator for Versioned {
@@ -72,10 +72,13 @@ fn value(line: &Line) -> Result<String> {
 
 fn version(line: &Line) -> Result<u64> {
     let version = extra_field(line, "version")?.context("missing field `version`")?;
-    version.whole().with_context(|| format!("`version` must be an integer from 0, not {version}"))
+    version
+        .whole()
+        .with_context(|| format!("`version` must be a non-negative integer, not {version}"))
 }
 
-/// Returns a field that the other models ignore.
+/// Returns the extra field `name`, or `None` if the line lacks it. Extra fields are those that the
+/// other models ignore.
 fn extra_field(line: &Line, name: &str) -> Result<Option<Json>> {
     let mut fields = line.extra_fields.iter().filter(|(field, _)| field.eq_ignore_ascii_case(name));
     match (fields.next(), fields.next()) {

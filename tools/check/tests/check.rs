@@ -4,7 +4,8 @@ use std::{fs, process::Output};
 
 use test_support::{Lab, saved};
 
-/// Checks a file with this content.
+/// Runs `lab check` on a file that contains `history`. Returns the exit code, the standard output,
+/// the standard error, and the `Lab` whose temporary folder holds the files.
 fn check(history: impl AsRef<[u8]>, arguments: &[&str]) -> (Option<i32>, String, String, Lab) {
     let lab = Lab::new();
     fs::write(lab.folder.path().join("history.jsonl"), history).expect("a temporary folder");
@@ -19,10 +20,12 @@ fn contains(text: &str, words: &[&str]) {
     words.iter().for_each(|word| assert!(text.contains(word), "no {word:?} in:\n{text}"));
 }
 
+/// The start of a history: a put of `x`, and an append of `y` whose outcome is unknown.
 const WRITTEN: &str = r#"{"client":1,"op":"put","key":"k","value":"x","call":1,"return":4,"node":"n7"}
 {"client":2,"op":"append","key":"k","value":"y","call":3,"return":null}
 "#;
 
+/// Returns the history [`WRITTEN`] followed by `lines`.
 fn with(lines: &str) -> String {
     format!("{WRITTEN}{lines}\n")
 }
@@ -73,7 +76,7 @@ fn versioned_puts_are_checked() {
 /// Goal: a wrong answer exits with status 1 and its line is named. The page shows it, including
 /// fields that the command does not know.
 #[test]
-fn a_wrong_answer_is_named_and_drawn() {
+fn a_wrong_answer_is_reported_and_shown_on_the_page() {
     let stale =
         r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
     let (code, printed, _, lab) = check(with(stale), &["--out", "page.html"]);
@@ -90,7 +93,7 @@ fn a_wrong_answer_is_named_and_drawn() {
 /// Goal: a malformed line is reported by its number and exits with status 2, as a missing file
 /// does.
 #[test]
-fn malformed_lines_are_named() {
+fn malformed_lines_are_reported_by_number() {
     for (line, words) in [
         (r#"{"client":3"#, ["line 3: ", "EOF"]),
         (
@@ -168,10 +171,10 @@ fn many_operations_at_once_are_decided() {
     }
 }
 
-/// Goal: a write that certainly failed changes nothing, and one with an unknown outcome may or may
-/// not take effect. Method: follow each with reads that reveal which happened.
+/// Goal: a write that certainly failed changes nothing, and a write with an unknown outcome may or
+/// may not take effect. Method: follow each write with reads that show whether it took effect.
 #[test]
-fn outcomes_of_writes_count() {
+fn failed_writes_have_no_effect_and_unknown_writes_may_have_one() {
     let read = |value: &str, call: u64| {
         format!(
             r#"{{"client":1,"op":"read","value":{value},"ok":true,"call":{call},"return":{}}}"#,
@@ -277,13 +280,13 @@ fn a_bank_is_checked() {
     contains(&printed, &["line 4, client 2, from 4 to 8: read() -> {a: 85, b: 10}"]);
     let (code, _, complaints, _) = check(history("5"), &["--model", "bank"]);
     assert_eq!(code, Some(2));
-    contains(&complaints, &["line 4: the `value` of a read is {\"account\":balance, …}"]);
+    contains(&complaints, &["line 4: the `value` of a read must be {\"account\":balance, …}"]);
 }
 
 /// Goal: a history that cannot be decided within the limits exits with status 5 and names the
 /// limit. Method: use many concurrent writes, and a read that none of their orders explains.
 #[test]
-fn an_undecided_history_says_why() {
+fn an_undecided_history_reports_the_limit_that_was_reached() {
     let write = |client: usize| {
         format!(r#"{{"client":{client},"op":"write","value":{client},"call":1,"return":100}}"#)
     };

@@ -10,6 +10,7 @@ fn check(history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&st
     check_named("history", history, options, code, expected);
 }
 
+/// Like `check`, but saves the history under the file name `name`.
 #[track_caller]
 fn check_named(
     name: &str,
@@ -112,7 +113,7 @@ fn a_failed_operation_has_no_effect_and_an_unfinished_one_may_have() {
 }
 
 #[test]
-fn a_failed_cas_says_nothing_about_the_value() {
+fn a_failed_cas_does_not_constrain_the_register_value() {
     check(
         edn(&format!("{WRITE_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")),
         &[],
@@ -224,7 +225,10 @@ fn an_invalid_history_is_refused_with_its_line() {
             edn("0 invoke write 7 | 0 ok read 7"),
             "line 2: process 0 completes `read`, but invoked `write`",
         ),
-        (edn("0 invoke write 7 | 0 done write 7"), "line 2: `type` is invoke, ok, fail or info"),
+        (
+            edn("0 invoke write 7 | 0 done write 7"),
+            "line 2: `type` must be invoke, ok, fail or info",
+        ),
         (edn("\"c1\" invoke write 7"), "line 1: `process` must be a whole number or `nemesis`"),
         (
             edn("0 invoke write 7 :index 5 | 1 invoke write 7 :index 2"),
@@ -251,7 +255,8 @@ fn an_invalid_history_is_refused_with_its_line() {
 }
 
 #[test]
-fn an_unsupported_format_is_named() {
+fn the_error_for_an_unsupported_format_names_that_format() {
+    /// The reference to the help that the error messages must contain.
     const POINTER: &str = "`lab check --help`";
     for (history, name) in [
         ("0\t:invoke\t:read\tnil\n0\t:ok\t:read\t3\n", "history.txt"),

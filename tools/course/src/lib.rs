@@ -9,7 +9,7 @@
 
 use std::path::Path;
 
-/// A year's version of the course.
+/// One year's version of the course.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Edition {
     /// 6.824, Spring 2022. If both editions have a test of the same name, the name selects the test
@@ -41,29 +41,31 @@ impl Edition {
 /// One lab of the course, or the foundation that all labs share.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Lab {
-    /// The edition that it belongs to.
+    /// The edition that the lab belongs to.
     pub edition: Edition,
-    /// Its unique name, as in `make handout LAB=kvsrv1`. Empty for the foundation.
+    /// The lab's unique name, as in `make handout LAB=kvsrv1`. Empty for the foundation.
     pub name: &'static str,
-    /// Its number within the edition. Labs 4A and 4B of 2022 both have the number 4.
+    /// The lab's number within its edition. Labs 4A and 4B of 2022 both have the number 4.
     pub number: u8,
-    /// What students build in it.
+    /// The lab's title, which describes what students build.
     pub title: &'static str,
-    /// The names of its parts, as in `make test-2A`. No two labs have a part of the same name.
+    /// The names of the lab's parts, as in `make test-2A`. No two labs have a part of the same
+    /// name.
     pub parts: &'static [&'static str],
     /// For each part, the target that runs it in the course's own Makefile, if the course has one.
     pub course_targets: &'static [&'static str],
     /// The name of the solution's crate. Empty for the foundation.
     pub solution: &'static str,
-    /// That crate's folder, relative to the workspace root.
+    /// The folder of the solution's crate, relative to the workspace root.
     pub solution_folder: &'static str,
-    /// The Go package that the official output names.
+    /// The name of the Go package that is printed in the official test output.
     pub go_package: &'static str,
-    /// The parts for which the official output names another package, each with that package.
+    /// The parts whose official output prints a package other than `go_package`, as pairs of part
+    /// and package.
     pub part_packages: &'static [(&'static str, &'static str)],
-    /// The name of the crate with its tests, and of that crate's program.
+    /// The name of the crate with the lab's tests, which is also the name of that crate's program.
     pub suite: &'static str,
-    /// That crate's folder, relative to the workspace root.
+    /// The folder of the crate with the lab's tests, relative to the workspace root.
     pub suite_folder: &'static str,
     /// The programs of the solution that the tests start.
     pub programs: &'static [&'static str],
@@ -105,7 +107,7 @@ const EMPTY: Lab = Lab {
     reference_uses: &[],
 };
 
-/// The tests of `labgob`, `labrpc` and the simulator.
+/// The foundation that all labs share, which has the tests of `labgob`, `labrpc` and the simulator.
 pub const FOUNDATION: Lab = Lab {
     title: "RPC, encoding and the simulator",
     parts: &["labrpc", "labgob", "sim"],
@@ -382,7 +384,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_selects_labs_of_2022_only() {
+    fn a_lab_number_selects_only_labs_of_2022() {
         let named = |name| all().filter(|lab| lab.is_named(name)).map(|lab| lab.name).collect();
         let labs: [Vec<_>; 5] = ["2", "4", "5", "0", "LOCK1"].map(named);
         assert_eq!(labs, [&["2"][..], &["4A", "4B"], &[], &[], &["kvsrv1"]]);

@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use trace::{Event, Message, Messages, Name, Trace, What};
 
-/// A fault on a repeated event is offered again after this many milliseconds.
+/// If the same kind of event keeps repeating, its faults are offered once per interval of this many
+/// milliseconds.
 const AGAIN_AFTER: u64 = 1000;
-/// The maximum number of message faults offered for one run, and separately of server faults.
+/// The maximum number of message faults offered for one run. The same limit applies separately to
+/// server faults.
 const EACH_MAX: usize = 200;
 
 /// A fault and its time, in milliseconds on the run's clock.
@@ -43,8 +45,8 @@ pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
     all
 }
 
-/// Reduces too many faults to an evenly spaced sample of each kind that fits the limit. Each fault
-/// is given with its kind.
+/// Returns at most `EACH_MAX` of the faults. If there are more, an evenly spaced sample of each
+/// kind is kept. `found` contains pairs of a kind and a fault.
 fn sampled(found: Vec<(String, Fault)>) -> Vec<Fault> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     found.iter().for_each(|(kind, _)| *counts.entry(kind.clone()).or_default() += 1);
@@ -73,19 +75,22 @@ struct Server {
     leads: bool,
 }
 
+/// Collects the faults to offer while the events of a run are visited in time order.
 #[derive(Default)]
 struct Faults<'a> {
-    /// The message faults, each with its kind. `server_faults` holds the server faults in the same way.
+    /// The message faults, each with its kind. `server_faults` holds the server faults in the same
+    /// way.
     messages: Vec<(String, Fault)>,
     server_faults: Vec<(String, Fault)>,
     command: Option<char>,
     servers: BTreeMap<&'a str, Server>,
-    /// The kinds of faults that have been offered since a server last changed, each with its time
-    /// interval.
+    /// The kinds of faults that have been offered since a server last changed, each with the number
+    /// of the `AGAIN_AFTER` interval in which it was offered.
     offered: HashSet<(String, u64)>,
 }
 
 impl<'a> Faults<'a> {
+    /// Updates the state of the server that this event is about.
     fn follow(&mut self, event: &'a Event) {
         let Some(server) = event.text(Name::Server) else { return };
         let known = self.servers.entry(server).or_default();
@@ -96,10 +101,11 @@ impl<'a> Faults<'a> {
             What::Connects => known.is_cut = false,
             _ => known.leads = event.text(Name::Role).map_or(known.leads, |role| role == "leader"),
         }
-        // The same fault may have different consequences now.
+        // Offer all faults again, because they may have different consequences in the new state.
         self.offered.clear();
     }
 
+    /// Offers the faults that can affect this request or reply: loss, delay and duplication.
     fn offer_message(&mut self, event: &Event, message: &Message<'_>, sent_ms: u64) {
         let (name, kind) =
             (message.name(), format!("{} from {} to {}", message.method, message.from, message.to));

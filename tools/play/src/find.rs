@@ -1,5 +1,5 @@
-//! *Find a fault from here*: the search of `lab explore`, started in the middle of the run that the
-//! page shows.
+//! Implements the button *find a fault from here*. It runs the search of `lab explore`, starting in
+//! the middle of the run that the page shows.
 
 use std::{convert::Infallible, fs, io, sync::Arc, time::Duration};
 
@@ -28,7 +28,7 @@ enum SearchUpdate {
     Found { schedule: String, failure: String },
     /// The search found nothing. Holds a description of what was tried.
     Nothing(String),
-    /// The search could not be done.
+    /// The search failed with this error message.
     Failed(String),
 }
 
@@ -39,7 +39,8 @@ pub(crate) fn from_here(
 ) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
     let (sender, receiver) = mpsc::unbounded();
     let work = async move {
-        // Errors can be ignored, because a page that stops listening drops this future too.
+        // A failed send can be ignored, because this future is dropped when the page stops
+        // listening.
         let send = |update| drop(sender.unbounded_send(update));
         let last = search(&program, &order, |text| send(SearchUpdate::Tried(text))).await;
         send(last.unwrap_or_else(|error| SearchUpdate::Failed(error.to_string())));

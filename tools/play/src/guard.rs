@@ -6,7 +6,7 @@
 
 use hyper::{HeaderMap, header};
 
-/// The values that a request must match.
+/// The secret and the host that a request must match to be accepted.
 #[derive(Clone, Debug)]
 pub(crate) struct Guard {
     /// The host and port, such as `127.0.0.1:4711`.
@@ -62,7 +62,7 @@ mod tests {
         assert_eq!(
             route("/abc/run", "evil.example:7", None),
             None,
-            "another name for this machine"
+            "a request with a different Host header must be rejected"
         );
         for origin in ["http://evil.example", "http://127.0.0.1:8", "null", "https://127.0.0.1:7"] {
             assert_eq!(route("/abc/run", "127.0.0.1:7", Some(origin)), None, "{origin}");

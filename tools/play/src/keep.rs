@@ -48,7 +48,7 @@ pub(crate) fn as_test(
     let text = fs::read_to_string(&list)?;
     let with_module = with_module(&text, &names.module).ok_or_else(|| {
         error(format!(
-            "cannot add the test to {}, because its list of tests has changed too much",
+            "cannot add the test to {}, because its list of tests no longer has the expected layout",
             list.display()
         ))
     })?;
@@ -58,8 +58,9 @@ pub(crate) fn as_test(
     Ok(format!("make test-{} TEST={} SEED={seed}", case.part, names.test))
 }
 
-/// Returns the suite's source with one more module. The module is declared after the last one, and
-/// its tests are added just before the list is returned.
+/// Returns the suite's source with one more module, or `None` if the source does not have the
+/// expected layout. The module is declared after the last `mod` line, and its tests are added just
+/// before the list of tests is returned.
 fn with_module(text: &str, module: &str) -> Option<String> {
     let (before, after) = text.rsplit_once("\nmod ")?;
     let (last, after) = after.split_once('\n')?;
@@ -69,6 +70,7 @@ fn with_module(text: &str, module: &str) -> Option<String> {
     ))
 }
 
+/// Returns the Rust source of the module that replays the saved schedule as a test.
 fn source(case: &TestCase, seed: u64, Names { test, module }: &Names) -> String {
     let (suite, name) = (suites::of_part(case.part).replace('-', "_"), case.name);
     format!(

@@ -46,8 +46,9 @@ impl Live {
         latest.expect("the sender is here").clone()
     }
 
-    /// Rebuilds whenever a file is saved. Watches nothing if there are no sources, or if another
-    /// solution is built from a copy.
+    /// Rebuilds whenever a file is saved, and never returns. No files are watched if there is no
+    /// workspace, or if a variable such as `RAFT=` selects another solution, which is built in a
+    /// copy.
     pub(crate) async fn follow(&self) {
         let Some(root) = workspace::find().filter(|_| other_solutions().is_empty()) else {
             return std::future::pending().await;
@@ -59,7 +60,8 @@ impl Live {
     }
 
     async fn watch(&self, root: &Path) -> io::Result<()> {
-        // Scanning every source folder would block the page, which is requested at the same time.
+        // Scan the source folders on another thread, so that the scan does not delay the browser's
+        // first request for the page.
         let below = root.to_owned();
         let mut saved = spawn_blocking(move || Saved::below(&below)).await??;
         let suite = self.program().suite.name.clone();
@@ -74,7 +76,7 @@ impl Live {
                         self.program.send_replace(Arc::new(program));
                         String::new()
                     }
-                    None => "the new program does not have this test".to_owned(),
+                    None => "the rebuilt program no longer contains this test".to_owned(),
                 },
                 Err(build::CompileErrors(errors)) => errors,
             };
@@ -82,6 +84,7 @@ impl Live {
         }
     }
 
+    /// Publishes a new build status to the page. `saved` is the file that triggered the build.
     fn announce(&self, saved: &str, is_building: bool, errors: String) {
         self.status.send_modify(|status| {
             *status = BuildStatus {

@@ -77,15 +77,15 @@ fn play(args: &cli::Play) -> io::Result<u8> {
         }
         let server = server::Server::bind(args.port, program, first).await?;
         let address = server.address();
-        // Print only one line. A program that reads the address from a pipe may then close it, and
-        // a second line would end the server.
+        // Print only one line. A program that reads the address from a pipe may then close the
+        // pipe, and writing a second line would terminate the server.
         line(&address)?;
         if !args.no_browser {
             note("  opening it in your browser; press Ctrl-C to quit");
             browser::open(&address);
         }
         tokio::select! {
-            // Dropping the other branch ends the runs in progress.
+            // When a signal arrives, the other future is dropped, which stops the runs in progress.
             code = signals.next() => Ok(code),
             () = server.serve() => Ok(0),
         }

@@ -6,7 +6,7 @@ use crate::program::{Answer, InitialRun};
 
 const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = include_str!("page/page.css");
-/// The page's scripts, in dependency order. They follow the diagram's scripts.
+/// The page's scripts, in dependency order. In the page, they come after the diagram's scripts.
 const SCRIPTS: &str = concat!(
     include_str!("page/time.js"),
     include_str!("page/servers.js"),

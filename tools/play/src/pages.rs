@@ -1,20 +1,20 @@
 //! Builds a page that needs no server, because it contains every run that can be requested.
 //!
 //! A run shares most of its events with its parent, the run with one fault fewer. It is therefore
-//! stored as a difference from its parent, and all followers of one parent (the runs that extend
+//! stored as a difference from its parent, and all children of one parent (the runs that extend
 //! its schedule) are compressed together.
 //!
-//! The page has one line for each run that can have followers. The first run comes first, then the
+//! The page has one line for each run that can have children. The first run comes first, then the
 //! runs with one fault, then those with two, in the order in which they were executed. Each line is
 //! JSON, compressed with `deflate-raw` and encoded as base64:
 //!
-//! | field | what it has |
+//! | field | contents |
 //! | --- | --- |
-//! | `first` | the number of the first of its followers among all runs |
-//! | `lines` | what each follower has in its schedule in addition |
-//! | `runs` | the followers, as [`difference`] and [`columns`] make them |
+//! | `first` | the index of the run's first child among all runs |
+//! | `lines` | for each child, the lines that it adds to the schedule |
+//! | `runs` | the children, encoded by [`difference`] and [`columns`] |
 //!
-//! The last line holds the interned contents of all runs: [`Said`].
+//! The last line holds the interned values that all runs share. See [`Said`].
 
 use std::{
     collections::VecDeque,
@@ -42,7 +42,8 @@ use crate::{
 #[derive(Clone)]
 struct Added<'a> {
     lines: String,
-    /// Faults before this time belong to other runs.
+    /// The earliest time at which another fault may be added. Combinations with an earlier fault
+    /// are reached through other parents.
     from_ms: u64,
     /// How many more faults can follow.
     left: usize,
@@ -50,7 +51,7 @@ struct Added<'a> {
     step: Option<&'a Step>,
 }
 
-/// A run that can have followers, which are runs that extend its schedule by a fault or a step.
+/// A run that can have children, which are runs that extend its schedule by a fault or a step.
 struct Run<'a> {
     added: Added<'a>,
     schedule: String,
@@ -59,7 +60,7 @@ struct Run<'a> {
     faults: Vec<Fault>,
 }
 
-/// Text near the top of a page that identifies it as ours.
+/// Text near the top of an HTML file that shows that `lab play` wrote it, so it may be overwritten.
 const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 
 /// Writes a page that opens with the first run, and prints its path.
@@ -99,12 +100,12 @@ pub(crate) async fn all_runs(
     let first = Run::new(program.traced(order).await?, order.schedule.clone(), added, &mut said)?;
     let mut waiting = VecDeque::from([Some(first)]);
     while let Some(parent) = waiting.pop_front() {
-        // This run has no followers.
+        // A run without children gets an empty line.
         let Some(parent) = parent else {
             page.push('\n');
             continue;
         };
-        let asked = parent.followers(order.faults).into_iter().map(|added| {
+        let asked = parent.children(order.faults).into_iter().map(|added| {
             let schedule = format!("{}{}", parent.schedule, added.lines);
             let order = RunRequest { schedule, ..order.clone() };
             async move { (program.traced(&order).await, order.schedule, added) }
@@ -115,7 +116,7 @@ pub(crate) async fn all_runs(
             let run = Run::new(traced?, schedule, added, &mut said)?;
             lines.push(run.added.lines.trim_end().to_owned());
             differences.push(difference(&parent.news, &run.news));
-            waiting.push_back((!run.followers(0).is_empty()).then_some(run));
+            waiting.push_back((!run.children(0).is_empty()).then_some(run));
         }
         page +=
             &compressed(&json!({ "first": count, "lines": lines, "runs": columns(&differences) }))?;
@@ -135,19 +136,19 @@ impl<'a> Run<'a> {
         let command = char::from(b'a' + (calls % 26) as u8);
         let is_next = |fault: &Fault| {
             let about = fault.line.rsplit_once(": ").map_or("", |(about, _)| about);
-            // Allow only one fault per subject.
+            // Allow only one fault per message, or per server and time.
             fault.at_ms >= added.from_ms && !schedule.lines().any(|line| line.starts_with(about))
         };
         let mut faults = if added.left > 0 { faults(&trace, command) } else { Vec::new() };
         faults.retain(is_next);
         let mut news =
             json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
-        // Zero the timing, so that the same sources produce the same page.
+        // Reset the measured wall time, so that the same sources always produce the same page.
         news["answer"]["milliseconds"] = 0.into();
         let has_text = added.step.is_some_and(|step| !step.text.is_empty());
         if let Some(line) = news["answer"]["never"][0].as_str().filter(|_| has_text) {
             return Err(io::Error::other(format!(
-                "a step with a description contains a line that had no effect: {line}"
+                "this line in a step of the schedule had no effect on the run: {line}"
             )));
         }
         Ok(Run { added, schedule, news, faults })
@@ -155,7 +156,7 @@ impl<'a> Run<'a> {
 
     /// Returns the faults and steps that can be added to this run's schedule next. After a step,
     /// `faults_max` faults are allowed again.
-    fn followers(&self, faults_max: usize) -> Vec<Added<'a>> {
+    fn children(&self, faults_max: usize) -> Vec<Added<'a>> {
         let steps = self.added.step.into_iter().flat_map(|step| &step.next).map(|step| Added {
             lines: step.schedule.clone(),
             from_ms: step.begins_ms(),

@@ -23,7 +23,7 @@ use crate::{
     steps::{self, Step},
 };
 
-/// The prefix of a run's note that a line of its schedule had no effect.
+/// The prefix of the note that a run prints for each schedule line that had no effect.
 const UNUSED_LINE_NOTE: &str = "note: of the schedule, this never came about: ";
 
 /// The size limit for a schedule, in bytes. It is ten times the size of all random decisions in the
@@ -40,7 +40,7 @@ pub(crate) struct InitialRun {
     pub(crate) has_random_faults: bool,
 }
 
-/// Why no run can be opened.
+/// An error that prevents `lab play` from opening the requested run.
 pub(crate) struct Refusal {
     pub(crate) why: String,
     pub(crate) code: u8,
@@ -149,7 +149,7 @@ fn default_schedule(part: &str) -> &'static str {
 }
 
 /// Returns a failure's message. For a panic it includes the source location, because the message
-/// alone often says little.
+/// alone often does not identify the cause.
 pub(crate) fn message_of(Failure { kind, message, file, line, .. }: Failure) -> String {
     if kind == FailureKind::Panic { format!("{file}:{line}: {message}") } else { message }
 }
@@ -158,7 +158,7 @@ fn suite_with(case: &TestCase, folder: &Path) -> Option<Suite> {
     suites::in_folder(folder).into_iter().find(|suite| suite.listing.tests.contains(case))
 }
 
-/// A program with the test that is played.
+/// The compiled suite that contains the selected test, together with that test.
 pub(crate) struct Program {
     pub(crate) suite: Suite,
     pub(crate) case: TestCase,
@@ -177,7 +177,8 @@ impl Program {
         })
     }
 
-    /// Returns the same test in a newly built program.
+    /// Returns this program as it was rebuilt in `folder`, or `None` if the new build lacks the
+    /// test.
     pub(crate) fn rebuilt(&self, folder: &Path) -> Option<Program> {
         Some(Program {
             suite: suite_with(&self.case, folder)?,

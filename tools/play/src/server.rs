@@ -41,6 +41,7 @@ pub(crate) struct Server {
     shared: Arc<Shared>,
 }
 
+/// The state that all connections share.
 struct Shared {
     guard: Guard,
     live: Live,
@@ -133,6 +134,7 @@ impl Shared {
         ))
     }
 
+    /// Saves the requested run as a test, and responds with the command that runs the test.
     async fn keep(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let order = read(request).await?;
         let root = workspace::find().ok_or_else(|| {
@@ -177,6 +179,7 @@ fn response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> HttpRespo
     answer(status, kind, Full::new(text.into()))
 }
 
+/// Builds a response with the content type `kind` and the security headers.
 fn answer(
     status: StatusCode,
     kind: &str,

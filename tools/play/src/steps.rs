@@ -19,7 +19,7 @@ use serde::Serialize;
 pub(crate) struct Step {
     /// The step's description. Its first sentence is the title.
     pub(crate) text: String,
-    /// The lines that it adds to the schedule.
+    /// The lines that this step adds to the schedule.
     pub(crate) schedule: String,
     pub(crate) next: Vec<Step>,
 }
@@ -54,7 +54,7 @@ pub(crate) fn read(file: &str) -> Step {
             _ => last.schedule += line,
         }
     }
-    // Work backwards, so that a step's followers are complete before the step is reached.
+    // Work backwards, so that the choices after a step are complete before the step is reached.
     let mut open: Vec<(usize, Step)> = Vec::new();
     for (depth, mut step) in steps.into_iter().rev() {
         while open.last().is_some_and(|(other, _)| *other > depth) {
@@ -63,7 +63,7 @@ pub(crate) fn read(file: &str) -> Step {
         open.push((depth, step));
     }
     let (_, mut whole) = open.pop().expect("it begins with one");
-    // The text before the first step is either empty or the whole schedule.
+    // If there are no schedule lines before the only top-level step, that step is the root.
     if whole.next.len() == 1 && whole.schedule.trim().is_empty() {
         whole.next.remove(0)
     } else {
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn choices_follow_their_step() {
+    fn deeper_steps_become_the_choices_of_the_preceding_step() {
         let file = "#> a. Of\n#> two lines.\nx: lost\n#>> b\ny: lost\n#>>> c\n#>> d\n# a comment\nz: lost\n";
         let (c, d) = (step("c", "", vec![]), step("d", "# a comment\nz: lost\n", vec![]));
         let b = step("b", "y: lost\n", vec![c]);

@@ -14,7 +14,8 @@ use test_support::text;
 
 const TYPESCRIPT: &str = "typescript@5.9.3";
 
-/// The scripts form one program, in this order: first the diagram's, then the stage's.
+/// The folders of the scripts, which together form one program: first the diagram's scripts, then
+/// those of `lab play`.
 const FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "src/page"];
 
 #[test]
@@ -29,18 +30,19 @@ fn the_scripts_pass_the_type_check() {
         let files = files.map(|file| file.expect("it is there").path());
         check.args(files.filter(|file| file.extension().is_some_and(|kind| kind == "js")));
     }
-    let output = check.output().expect("node is where npm is");
+    let output = check.output().expect("node should be installed, because npm is");
     assert!(output.status.success(), "{}{}", text(&output.stdout), text(&output.stderr));
 }
 
-/// Returns the TypeScript compiler, which npm installs once into cargo's folder for tests.
+/// Returns the path of the TypeScript compiler, which npm installs once into cargo's temporary
+/// folder for tests. Returns `None` if it cannot be installed.
 fn compiler() -> Option<PathBuf> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(TYPESCRIPT);
     let program = folder.join("node_modules/.bin/tsc");
     if program.exists() {
         return Some(program);
     }
-    fs::create_dir_all(&folder).expect("cargo has a folder for tests");
+    fs::create_dir_all(&folder).expect("cargo's temporary folder should be writable");
     let mut npm = Command::new("npm");
     npm.args(["install", "--no-audit", "--no-fund", "--ignore-scripts", TYPESCRIPT])
         .current_dir(&folder);

@@ -1,4 +1,4 @@
-//! A command's final output, for people or as JSON.
+//! A command's final output, as readable text or as JSON.
 
 use std::{io, time::Duration};
 
@@ -10,9 +10,9 @@ use crate::found::FailureReport;
 /// The result of a command.
 #[derive(Serialize)]
 pub(crate) struct Answer {
-    /// What was found, if anything.
+    /// The failure that was found, if any.
     pub(crate) found: Option<FailureReport>,
-    /// The number of runs it took.
+    /// The number of runs that the command executed.
     pub(crate) runs: u64,
     /// The wall time in seconds.
     pub(crate) seconds: f64,

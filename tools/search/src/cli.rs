@@ -97,10 +97,11 @@ pub(crate) fn parse() -> Command {
 const EXPLORE_HELP: &str = "\
 A fault is a message that is lost, delayed or duplicated, or a server that is cut off or crashes
 between two saves. A scenario has a few servers and a few commands. The search tries every schedule
-with no faults, then with one, and so on. It reports and saves the first that breaks an invariant.
+with no faults, then with one, and so on. It reports and saves the first schedule that breaks an
+invariant.
 
   lab explore 2C                    all scenarios of one part
-  lab explore 2 --faults 3          if time is too short for all schedules, an even sample of them
+  lab explore 2 --faults 3          up to 3 faults; tries an even sample if time is too short for all
 
 Exit codes: 0 nothing found, 1 an invariant is broken, 2 wrong usage, 4 nothing matched,
 5 the test framework or the machine failed, 130 Ctrl-C.";

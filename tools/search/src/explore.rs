@@ -57,6 +57,7 @@ fn scenarios(patterns: &[String]) -> Vec<TestCase> {
     suites::cases().into_iter().filter(is_selected).collect()
 }
 
+/// Returns the names of all scenarios, separated by commas, for an error message.
 fn all_scenarios() -> String {
     let scenarios = suites::cases().into_iter().filter(|case| case.kind == Kind::World);
     let names: Vec<&str> = scenarios.map(|case| case.name).collect();

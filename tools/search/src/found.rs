@@ -30,7 +30,8 @@ pub(crate) struct FailureReport {
     /// The failure in a few lines.
     #[serde(rename = "headline")]
     message: String,
-    /// All faults, followed by the message delays on healthy links if there are only a few.
+    /// All faults of the schedule. If there are only a few decisions, the normal message delays
+    /// follow.
     decisions: Vec<String>,
     /// The number of message delays in the schedule that are not listed here.
     delays: usize,
@@ -47,10 +48,11 @@ pub(crate) struct FailureReport {
     events: PathBuf,
     schedule: PathBuf,
     replay: String,
-    /// The first line of the shrunk run's failure, if its numbers differ from the original's.
+    /// The first line of the shrunk run's failure message, if it differs from the original message
+    /// in details such as numbers.
     #[serde(skip)]
     own_message: Option<String>,
-    /// How the replay ended, if it ended differently.
+    /// The result of the replay, if the replay did not reproduce the failure.
     otherwise: Option<String>,
 }
 
@@ -145,11 +147,12 @@ fn back_up_if_edited(schedule: &Path, events: &Path) -> io::Result<()> {
 }
 
 impl FailureReport {
-    /// Formats the report for people. `runs` is the number of runs it took.
+    /// Formats the report as readable text. `runs` is the number of runs that were needed to find
+    /// the schedule.
     pub(crate) fn report(&self, runs: u64) -> String {
         let lines = |lines: &[String]| indented(&lines.join("\n"), 6);
         let decisions = match self.decisions.len() {
-            0 => "without any fault but the test's own".to_owned(),
+            0 => "no faults except those that the test itself injects".to_owned(),
             1 => "1 decision".to_owned(),
             more => format!("{more} decisions"),
         };
@@ -165,7 +168,8 @@ impl FailureReport {
             if self.is_unfinished {
                 text += "    time ran out, so some of these decisions may be unnecessary:\n";
             } else {
-                text += &format!("    these decisions, and no other faults{own}:\n");
+                text +=
+                    &format!("    the run fails with these decisions, and no other faults{own}:\n");
             }
             let shown = self.decisions.len().min(SHOWN_MAX);
             text += &lines(&self.decisions[..shown]);
@@ -187,7 +191,9 @@ impl FailureReport {
                 other_solutions()
             );
             if course::lab_of(part).is_playable() {
-                text += &format!("; or make explore-{part}, which searches for small causes");
+                text += &format!(
+                    "; or make explore-{part}, which searches for failures with few faults"
+                );
             }
             text.push('\n');
         }
@@ -221,8 +227,8 @@ impl FailureReport {
 /// The maximum number of decisions that a report shows.
 const SHOWN_MAX: usize = 10;
 
-/// Returns the faults, followed by the normal delays if there are only a few, and the number of
-/// omitted delays.
+/// Returns the decisions that a report lists, and the number of omitted delays. All faults are
+/// listed. The normal message delays follow if there are only a few decisions in total.
 fn decisions_to_show(schedule: &Schedule) -> (Vec<String>, usize) {
     let (delays, faults): (Vec<_>, Vec<_>) =
         schedule.decisions().iter().partition(|decision| decision.verb == Verb::Takes);
@@ -274,7 +280,8 @@ fn first_line(text: &str) -> &str {
 mod tests {
     use super::*;
 
-    /// The faults that remain when time runs out are not presented as the cause.
+    /// If shrinking runs out of time, the report does not present the remaining faults as the
+    /// cause.
     #[test]
     fn an_unfinished_shrink_is_marked_as_such() {
         let report = FailureReport {

@@ -84,8 +84,8 @@ impl Level<'_> {
         Ok(Outcome { took: started.elapsed(), ..all })
     }
 
-    /// Executes the single run without additional faults. It is a normal run, with a guard that
-    /// reports where it hangs.
+    /// Executes the only schedule that has no additional faults. This is a normal test run, so its
+    /// guard thread reports where it hangs.
     async fn fault_free(&self, file: &Path) -> io::Result<Outcome> {
         fs::write(file, "")?;
         let ended = self.run(Play::Schedule(file.to_owned()), Limits::default()).await;
@@ -103,6 +103,7 @@ impl Level<'_> {
         }
     }
 
+    /// Runs one search process on its share of the schedules, and returns its outcome.
     async fn share(&self, order: SearchOrder) -> io::Result<Outcome> {
         let report = order.report.clone();
         let limits = Limits { wall: Some(self.time + GRACE), ..Limits::default() };

@@ -12,7 +12,8 @@ use crate::{Found, level::Level};
 
 /// The assumed number of schedules per second and process, until the rate has been measured.
 const USUAL_RATE: f64 = 1000.0;
-/// The fraction of the remaining time that is planned for, because the estimates are inexact.
+/// The fraction of the remaining time that the search plans to use. The rest is a margin, because
+/// the estimates are inexact.
 const PLANNED: f64 = 0.8;
 /// The minimum number of schedules for measuring the rate. With fewer, starting the processes takes
 /// most of the time.
@@ -31,12 +32,12 @@ pub struct SearchOptions {
     pub unreduced: bool,
     /// The number of processes that search in parallel.
     pub jobs: usize,
-    /// The point at which the search starts, in a scheduled run that passes. If `None`, it starts
-    /// where the test allows faults, in a fault-free run.
+    /// The point from which faults are added, in a passing run with a given schedule. If `None`,
+    /// the search uses a fault-free run, and starts as soon as the test allows faults.
     pub start: Option<Start>,
 }
 
-/// What was tried with one number of faults.
+/// How many of the schedules with one particular number of faults were tried.
 #[derive(Debug, Default, PartialEq)]
 struct Tried {
     tried: u64,
@@ -52,8 +53,9 @@ struct Scenario<'a> {
     schedules: Vec<u64>,
 }
 
-/// Estimates the number of schedules with one more fault. Each known schedule can be combined with
-/// any first fault, but in only one order.
+/// Estimates the number of schedules with one more fault, given the numbers of schedules with 0, 1,
+/// 2 … faults. Each known schedule can be extended by any single fault, but the same faults in a
+/// different order count only once.
 fn expected(schedules: &[u64]) -> u64 {
     match schedules {
         [] => 1,
@@ -131,10 +133,12 @@ impl<'a> Search<'a> {
         self.levels.iter().map(|level| level.tried).sum()
     }
 
-    /// Describes a search that found nothing, claiming no more than was tried.
+    /// Returns a sentence for a search that found no failure. It states exactly which schedules
+    /// were tried.
     pub fn sentence(&self) -> String {
         match &self.levels[..] {
-            // The number of schedules from the middle of a run is not known in advance.
+            // If the search starts in the middle of a run, the total number of schedules is not
+            // known in advance.
             [_, first] if self.options.start.is_some() && !first.is_whole => format!(
                 "{} schedules with 1 fault tried, and there are more; none breaks an invariant",
                 grouped(first.tried)
@@ -194,12 +198,13 @@ impl<'a> Search<'a> {
     }
 }
 
+/// Describes how many schedules were tried with each number of faults, without finding a failure.
 fn sentence(levels: &[Tried]) -> String {
     let whole = levels.iter().take_while(|level| level.is_whole).count();
     let all: u64 = levels[..whole].iter().map(|level| level.tried).sum();
     let mut text = match whole {
         0 => "no search was completed".to_owned(),
-        _ if all == 0 => return "no scenario fits this solution".to_owned(),
+        _ if all == 0 => return "no scenario can be run with this solution".to_owned(),
         _ => format!("all {} schedules with at most {} tried", grouped(all), plural(whole - 1)),
     };
     if let Some(fraction) = levels.get(whole) {
@@ -213,6 +218,7 @@ fn sentence(levels: &[Tried]) -> String {
     text + ", none breaks an invariant"
 }
 
+/// Formats a number of faults, such as `1 fault` or `2 faults`.
 fn plural(faults: usize) -> String {
     if faults == 1 { "1 fault".to_owned() } else { format!("{faults} faults") }
 }
@@ -237,7 +243,7 @@ mod tests {
             sentence(&[whole(1), whole(140), fraction]),
             "all 141 schedules with at most 1 fault tried, and 1,200 of about 2,345,678 with 2 faults, none breaks an invariant"
         );
-        assert_eq!(sentence(&[whole(0)]), "no scenario fits this solution");
+        assert_eq!(sentence(&[whole(0)]), "no scenario can be run with this solution");
     }
 
     #[test]

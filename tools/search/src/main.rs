@@ -39,7 +39,8 @@ fn run_command(command: &cli::Command) -> io::Result<u8> {
     Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut signals = Signals::new()?;
         tokio::select! {
-            // Dropping the other branch ends everything that it has started.
+            // When a signal arrives, the other future is dropped, which stops the processes that it
+            // started.
             code = signals.next() => Ok(code),
             code = async {
                 match command {

@@ -29,6 +29,6 @@ pub async fn run(
 pub struct Limits {
     /// The approximate limit on wall time.
     pub wall: Option<Duration>,
-    /// The limit on the run's own clock.
+    /// The time limit in seconds on the run's own clock.
     pub seconds: Option<f64>,
 }

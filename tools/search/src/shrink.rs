@@ -1,4 +1,5 @@
-//! `lab shrink`: reduces a run's decisions to those that its failure needs.
+//! `lab shrink`: removes every fault and message delay of a run that is not needed to reproduce its
+//! failure.
 
 use std::{
     io,
@@ -101,7 +102,7 @@ struct Shrinker<'a> {
     /// All decisions of the original run.
     recorded: &'a Schedule,
     failure: Failure,
-    /// Whether the test's own crashes and cuts are decisions too.
+    /// Whether the crashes and disconnections that the test itself injects may be removed too.
     with_test_faults: bool,
     runs: std::cell::Cell<u64>,
     /// Whether time ran out before every fault had been tried.
@@ -136,6 +137,7 @@ impl<'a> Shrinker<'a> {
         Instant::now() >= self.deadline
     }
 
+    /// Returns the original run's schedule with its decisions replaced by `decisions`.
     fn schedule(&self, decisions: &[Decision]) -> Schedule {
         self.recorded
             .with_decisions(decisions.to_vec())
@@ -163,8 +165,8 @@ impl<'a> Shrinker<'a> {
         Ok(Some(self.schedule(&[faults, delays].concat())))
     }
 
-    /// Shrinks `all` as far as time allows, while keeping `others`. Also returns whether there was
-    /// time to try every removal.
+    /// Removes as many decisions from `all` as time allows, while every run also includes `others`.
+    /// Returns the remaining decisions, and whether there was time to try every removal.
     async fn minimize(
         &self,
         all: Vec<Decision>,
@@ -207,12 +209,13 @@ impl<'a> Shrinker<'a> {
         Ok(kept)
     }
 
-    /// Returns a candidate's time limits. A candidate that is still running well after the time of
-    /// the original failure will not fail in the same way, because fewer faults make things take
-    /// only slightly longer. If the original ran out of time, the candidate gets the same limit. A
-    /// candidate is also stopped when the overall time is up, or when it takes far more wall time
-    /// than the original. On a fault-free network many clients do ten times as much work, and such
-    /// a run is not smaller.
+    /// Returns the time limits for running a candidate schedule. A candidate that is still running
+    /// well after the time of the original failure will not fail in the same way, because a run
+    /// with fewer faults takes at most slightly longer. If the original ran out of time, the
+    /// candidate gets the same limit. A candidate is also stopped when the time for shrinking is
+    /// up, or when it takes far more wall time than the original. For example, many clients on a
+    /// fault-free network do ten times as much work, and such a run is not a simpler example of the
+    /// failure.
     fn limits(&self) -> Limits {
         const TIME_FACTOR: f64 = 1.5;
         const EXTRA_SECONDS: f64 = 5.0;
@@ -220,7 +223,8 @@ impl<'a> Shrinker<'a> {
             matches!(self.failure.kind, FailureKind::TimeLimit | FailureKind::Deadlock);
         let seconds = (!is_timeout).then_some(self.failure.seconds * TIME_FACTOR + EXTRA_SECONDS);
         let left = self.deadline.saturating_duration_since(Instant::now());
-        // The first replay repeats the original run, and shows whether there is anything to shrink.
+        // The first replay repeats the original run, and shows whether there is anything to shrink,
+        // so it may use all of the remaining time.
         let is_same = self.runs.get() == 1;
         let most =
             if is_same { left } else { left.min(Duration::from_secs_f64(2.0 * self.wall_seconds)) };

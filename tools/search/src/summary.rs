@@ -1,4 +1,4 @@
-//! The event summary: what happened in a run, in a few lines and in the paper's words.
+//! Builds the event summary, which describes a run in a few lines, using the Raft paper's terms.
 
 use std::{
     cmp::Reverse,
@@ -50,7 +50,8 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     texts.into_iter().map(|(micros, text)| format!("{:>10}  {text}", seconds(micros))).collect()
 }
 
-/// Returns all sentences from the start of the test to its failure.
+/// Returns the candidate lines of the summary, for all events from the start of the test to its
+/// failure.
 fn lines(trace: &Trace) -> Vec<Line<'_>> {
     // The run that wrote the trace could parse this schedule, so it is valid.
     let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
@@ -139,6 +140,7 @@ impl<'a> Outages<'a> {
 /// Descriptions of a schedule's faults, by the name of the request or reply.
 type Faults<'a> = HashMap<&'a str, Vec<String>>;
 
+/// Collects the descriptions of a schedule's message faults, by the name of the request or reply.
 fn faults(schedule: &Schedule) -> Faults<'_> {
     let mut faults = Faults::new();
     for decision in schedule.decisions() {
@@ -168,6 +170,7 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
     Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
 }
 
+/// Describes a lost, delayed or duplicated message. Returns `None` for any other decision.
 fn description(decision: &Decision) -> Option<String> {
     let ms = decision.time.as_millis();
     match decision.verb {
@@ -261,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_summary_keeps_what_matters_most() {
+    fn a_long_summary_keeps_the_most_important_events() {
         let stored = |t: u64| json!({"t": t, "topic": "LOG", "server": "2", "from": 1, "last_log_index": 1, "event": "stored"});
         let mut events: Vec<Value> = (0..100).map(stored).collect();
         events.insert(3, json!({"t": 3, "topic": "CRASH", "server": "2", "event": "crash"}));

@@ -126,7 +126,7 @@ fn a_schedule_is_read_however_it_is_saved() {
 
 /// The client fails only after two particular losses, so a search with one fault finds nothing.
 #[test]
-fn two_faults_are_found_where_one_is_not_enough() {
+fn a_failure_that_needs_two_faults_is_found() {
     let lab = Lab::new();
     let all = output_of(&lab, 0, &["explore", "TestWorldPatience", "--faults=1"]);
     // There are three calls with six faults each: a lost, late or duplicated (early or late)
@@ -141,8 +141,8 @@ fn two_faults_are_found_where_one_is_not_enough() {
     contains(&report, &["2 decisions", "both answers are missing after the first"]);
 }
 
-/// A search cuts servers off, and crashes those that save their state, once briefly and once for
-/// long.
+/// A search disconnects servers, and crashes those that save their state. It tries both a short and
+/// a long outage.
 #[test]
 fn servers_crash_and_are_cut_off() {
     let all = output_of(&Lab::new(), 0, &["explore", "TestWorldServers", "--faults=1"]);
@@ -157,7 +157,7 @@ fn servers_crash_and_are_cut_off() {
 fn a_skipped_scenario_is_reported() {
     let skipped = "\nnot tried: TestWorldAbsent: the solution lacks it";
     let alone = output_of(&Lab::new(), 0, &["explore", "TestWorldAbsent"]);
-    contains(&alone, &["TestWorldAbsent: no scenario fits this solution", skipped]);
+    contains(&alone, &["TestWorldAbsent: no scenario can be run with this solution", skipped]);
     let both = output_of(
         &Lab::new(),
         0,
@@ -169,8 +169,9 @@ fn a_skipped_scenario_is_reported() {
     );
 }
 
-/// A message that repeats an earlier one in the same state gets no faults, unless `--unreduced` is
-/// given. The scenario has three equal calls, and one that is marked as redundant.
+/// The search injects no faults into a message that repeats an earlier one in the same state,
+/// unless `--unreduced` is given. The scenario has three equal calls, and one that is marked as
+/// redundant.
 #[test]
 fn repeated_messages_get_faults_only_with_unreduced() {
     let explore = ["explore", "TestWorldRepetitions", "--faults=1"];
@@ -220,8 +221,8 @@ async fn a_search_begins_in_the_middle_of_a_run() {
     }
 }
 
-/// An endless loop is a finding, and does not block the search. The client loops when it gets no
-/// reply.
+/// The search reports an endless loop as a failure, instead of hanging. The scenario's client loops
+/// when it gets no reply.
 #[test]
 fn an_endless_loop_is_found() {
     contains(
@@ -252,8 +253,8 @@ fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     assert!(smallest.contains("servers: 5\n"), "{smallest}");
 }
 
-/// If a test fails in repeated runs (a soak), the report ends with the shrunk cause, not just a
-/// seed.
+/// If a test fails in repeated runs (a soak), the report ends with the shrunk schedule of the first
+/// failure, not just its seed.
 #[test]
 fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
     let soaked = output_of(
@@ -285,7 +286,7 @@ fn view_shows_the_shrunk_run_by_default() {
         let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");
         page.ends_with("-shrunk.html")
     };
-    assert!(!page(&[]), "there is no shrunk run yet");
+    assert!(!page(&[]), "the original run must be shown until it has been shrunk");
     output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
     assert!(page(&[]), "the shrunk run must be shown by default");
     assert!(!page(&["--whole"]), "--whole must show the original run");

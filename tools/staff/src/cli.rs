@@ -59,7 +59,8 @@ pub(crate) struct Zoo {
     /// The number of seeds after which a mutant counts as undetected
     #[arg(long, value_name = "N", default_value = "300")]
     pub(crate) seeds: NonZeroU64,
-    /// The number of seeds for the official tests alone, if an extra test detected the mutant
+    /// The number of seeds to try with the official tests alone, if an extra test detected the
+    /// mutant
     #[arg(long, value_name = "N", default_value = "30")]
     pub(crate) official_seeds: NonZeroU64,
     /// First seed
@@ -74,7 +75,7 @@ pub(crate) struct Zoo {
     /// Run nothing. Print the recorded results, and list the mutants that have none
     #[arg(long, conflicts_with_all = ["resume", "search"])]
     pub(crate) known: bool,
-    /// Also explore the bounded scenarios of each mutant, and shrink the failures
+    /// Also run `lab explore` on each mutant, and shrink the failures that its tests find
     #[arg(long)]
     pub(crate) search: bool,
     /// With --search, use only every N-th mutant

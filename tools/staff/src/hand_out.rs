@@ -1,4 +1,5 @@
-//! `lab handout`, with the rules of the course in it.
+//! Implements `lab handout`, and adds the course's grading rules to the handout if a policy is
+//! given.
 
 use std::{io, path::PathBuf};
 

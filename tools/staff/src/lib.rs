@@ -1,5 +1,5 @@
-//! The staff's side of `lab`. This crate tests the tests themselves. The crate [`handout`] creates
-//! handouts, and [`grading`] grades submissions.
+//! The commands of `lab` for course staff. This crate checks the quality of the labs' tests. The
+//! crate [`handout`] creates handouts, and [`grading`] grades submissions.
 //!
 //! | folder | command | what it does |
 //! | --- | --- | --- |
@@ -23,7 +23,7 @@ pub use handout;
 
 /// Runs the command given on the command line and returns its exit code.
 pub fn main() -> ExitCode {
-    // If started as the sandbox helper, enter it before any other setup.
+    // If this process was started as the sandbox helper, run the helper before any other setup.
     grading::run_sandbox_helper_if_requested();
     machine::explain_panics();
     let code = match cli::parse() {

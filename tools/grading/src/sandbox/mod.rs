@@ -18,11 +18,11 @@
 //! without it:
 //!
 //! * Landlock: `files_of_others_can_be_neither_read_nor_deleted`,
-//!   `the_build_reads_no_files_of_others` and `root_without_namespaces`.
+//!   `the_build_reads_no_files_of_others` and `grading_as_root_without_namespaces`.
 //! * Namespaces: `whatever_a_run_starts_ends_with_the_run`.
-//! * A separate UID: `processes_are_counted`.
-//! * Limits: `processes_are_counted`, `an_endlessly_growing_file_ends_the_run`,
-//!   `no_core_files_and_not_too_many_files` and `processor_time_is_limited`.
+//! * A separate UID: `the_number_of_processes_is_limited`.
+//! * Limits: `the_number_of_processes_is_limited`, `an_endlessly_growing_file_ends_the_run`,
+//!   `core_dumps_are_disabled_and_open_files_are_limited` and `cpu_time_is_limited`.
 
 mod helper;
 #[cfg(target_os = "linux")]

@@ -1,6 +1,6 @@
 // Starts the page. The diagram's scripts have already loaded the run.
 //
-// Returns the time at which the stage opens.
+// Returns the time in the run that the page shows when it opens.
 function firstMoment() {
   if (played.moment !== undefined) return played.moment;
   const wished = new URLSearchParams(location.hash.slice(1)).get("t");
@@ -17,7 +17,7 @@ function firstMoment() {
 const EXAMPLE_REQUESTS = { 2: "start a", 3: "put x 1", "4A": "join 1", "4B": "put x 1" };
 element("call").value = EXAMPLE_REQUESTS[played.part] ?? EXAMPLE_REQUESTS[played.part[0]] ?? "";
 
-// Gives the diagram the height that remains below the stage.
+// Gives the diagram the height that remains below the stage (the picture of the servers).
 function makeRoom() {
   measureLogs();
   document.body.dataset.room = String(Math.max(150, window.innerHeight - element("ring").offsetHeight - 250));
@@ -31,12 +31,13 @@ makeRoom();
 // A link such as `#t=1.2&span=0.5` chooses its own zoom level.
 if (location.hash.includes("span=")) followLink(); else fit();
 if (answer.error) element("outcome").textContent = answer.error[1];
-else remember(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "as it was opened" : "no faults", data, null);
+else remember(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "the initial schedule" : "no faults", data, null);
 if (played.chance) element("empty").textContent = `This run has ${played.chance} random decisions. To add a fault, click a server or a message.`;
 introduce();
 showLines();
 goToMoment(firstMoment());
-// Inside a page of the book there is room only for the stage, so offer a link to the full page.
+// When this page is embedded in the documentation, only the picture of the servers fits, so offer a
+// link to the full page.
 element("alone").hidden = window === window.top;
 element("alone").href = location.href;
 if (!isSaved) followCode();

@@ -1,6 +1,8 @@
-// Follows the code. Whenever a saved file has been built, the same schedule runs again.
+// Watches for rebuilds of the user's code, and runs the current schedule again after each one.
+// `edition` is the sequence number of the latest build status.
 let edition = 0;
 
+// Polls the server for build results until `lab play` exits.
 async function followCode() {
   for (;;) {
     let news;
@@ -11,7 +13,7 @@ async function followCode() {
     }
     edition = news.number;
     if (news.is_building) say(`${news.saved} was saved: building …`, "");
-    else if (news.errors) say(`${news.saved} was saved, but does not build. The stage still shows the previous code.`, news.errors);
+    else if (news.errors) say(`${news.saved} was saved, but does not build. This page still shows the previous code.`, news.errors);
     else {
       say("", "");
       await change(`${news.saved} saved`, () => {});
@@ -19,6 +21,7 @@ async function followCode() {
   }
 }
 
+// Shows the build status and the compiler's errors. Empty strings clear them.
 function say(words, errors) {
   element("code").textContent = words;
   element("compiler").textContent = errors;

@@ -1,9 +1,10 @@
-// Searches for faults that cause a failure, starting at the time that is shown. The result becomes
-// a new branch in the tree of tries.
+// Searches for faults that cause a failure, starting at the time that is shown. The resulting
+// schedule is added to the tree of tried schedules.
 const FIND = "find a fault from here", finder = element("find"), searched = element("searched");
 /** @type {AbortController | null} Cancels the running search. */
 let finding = null;
-// Other tests inject their own faults, and may fail for no good reason if we add more.
+// Offer the search only for the `TestPlay` and `TestWorld` tests. Other tests inject their own
+// faults, and may fail for a correct solution if we add more.
 element("finding").hidden = element("save-all").hidden = !/^Test(Play|World)/.test(played.test);
 finder.textContent = FIND;
 finder.addEventListener("click", () => (finding ? finding.abort() : findFault()));
@@ -42,6 +43,8 @@ async function* updatesOf(response) {
   }
 }
 
+// Handles one update from the search. `begun` is the index in `tries` of the schedule that the
+// search started from, and `from` describes its start time.
 /** @type {(news: News, begun: number, from: string) => Promise<void>} */
 async function hear({ tried, found, nothing, failed }, begun, from) {
   if (failed) throw new Error(failed);
@@ -50,7 +53,7 @@ async function hear({ tried, found, nothing, failed }, begun, from) {
   if (!found) return;
   const faults = linesOf(found.schedule), failure = found.failure.split("\n")[0];
   await enqueue(() => {
-    // The user may have switched to another branch during the search.
+    // The user may have switched to another schedule during the search.
     current = begun;
     return run([...linesOf(tries[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
   });

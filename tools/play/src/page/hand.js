@@ -3,7 +3,8 @@ const acts = element("acts");
 /** @type {HTMLElement | null} The element that opened the menu. */
 let actor = null;
 
-// An action takes effect at the next tick of the run's clock, so that earlier events stay the same.
+// Returns the next millisecond of the run's clock. An action takes effect at that time, so that
+// earlier events stay the same.
 const nextMoment = () => Math.floor(stage.now / TICK) + 1;
 const momentText = () => `${nextMoment()} ms`;
 
@@ -12,6 +13,7 @@ function nameOfMessage(m, isReply) {
   return isReply ? `reply to ${name}` : name;
 }
 
+// Returns the menu items for a message, as pairs of a label and a schedule line.
 const messageActions = (m, isReply) => [
   ["drop it", `${nameOfMessage(m, isReply)}: lost`],
   ["delay it by 100 ms", `${nameOfMessage(m, isReply)}: waits 100 ms`],
@@ -44,7 +46,7 @@ function linkActions(one, other) {
 const nextCommand = () => String.fromCharCode(97 + (order.lines.filter(({ text }) => text.includes(": calls ")).length % 26));
 
 async function openMenu(event, title, list, details = []) {
-  // Otherwise the Enter that opens the menu would also press its first button.
+  // Without this call, the Enter key that opens the menu would also press its first button.
   event.preventDefault();
   event.stopPropagation();
   setPlaying(false);
@@ -94,8 +96,10 @@ element("ask").addEventListener("submit", (event) => {
 // The minimum length of a draggable arrow, in pixels. When zoomed out, every point is close to the
 // end of some arrow.
 const HOLD = 16;
+// The arrow that is being dragged, or null.
 let held = null;
 
+// Returns the draggable arrow whose end is under the pointer, if there is one.
 function endUnder(event) {
   const [px, py] = within(event);
   return isSaved ? null
@@ -140,7 +144,8 @@ document.addEventListener("drawn", () => {
   if (held) arrow(canvas.getContext("2d"), { ...held, style: colours.ink, width: 2.6 });
 });
 
-// Adds to the message's existing delay. If no delay remains, its line is removed.
+// Adds `by` milliseconds to the delay of the message `name`. If no delay remains, the schedule line
+// with the delay is removed.
 const arrivesLater = (name, by) => change(`${name} arrives ${Math.abs(by)} ms ${by < 0 ? "earlier" : "later"}`, (lines) => {
   const before = lines.findIndex(({ text, isOn }) => isOn && text.startsWith(`${name}: waits `));
   const waits = by + (before < 0 ? 0 : parseFloat(lines[before].text.split(": waits ")[1]));

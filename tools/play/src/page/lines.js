@@ -1,11 +1,12 @@
-// The schedule has a line for each fault and each client call. Every change repeats the run from
-// its beginning.
+// Shows and edits the schedule, which has a line for each fault and each client call. Every change
+// repeats the run from its beginning.
 /**
  * @typedef {{ text: string, isOn: boolean }} Line
  * @typedef {{ failure: string | null, never: string[], error: [number, string] | null, milliseconds: number }} Answer The result of a run, from `program.rs`.
  * @type {{ test: string, part: string, seed: string, schedule: string, answer: Answer, chance: number, outline: Step, isSaved: boolean, moment?: number }}
  */
 const played = JSON.parse(element("played").textContent);
+// The seed and the schedule of the current run.
 /** @type {{ seed: string, lines: Line[] }} */
 const order = { seed: played.seed, lines: linesOf(played.schedule) };
 let answer = played.answer;
@@ -19,7 +20,8 @@ function linesOf(text) {
 
 const textOf = (lines) => lines.map(({ text, isOn }) => `${isOn ? "" : "# "}${text}\n`).join("");
 
-// The seed stays a string, because it may be too large for a JavaScript number.
+// Returns the JSON body of a request to the server. The seed is inserted as text, because it may be
+// too large for a JavaScript number.
 const bodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: textOf(lines), ...more }).slice(1)}`;
 
 // Changes are queued, so that each starts from the schedule that the previous one produced.
@@ -76,21 +78,24 @@ function firstDifference(before) {
   return null;
 }
 
+// Returns a description of each leader of the run and its term.
 const leadersOf = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortName(span.lane)} in term ${span.term}`);
 
+// Applies `edit` to a copy of the schedule's lines, and runs the result. See `run` for `about` and
+// `at`.
 const change = (about, edit, at) => enqueue(() => {
   const lines = order.lines.map((one) => ({ ...one }));
   edit(lines);
   return run(lines, about, at);
 });
 
-// Adds lines to the schedule and plays on to show their effect, unless the user prefers reduced
-// motion.
 const prefersReducedMotion = window.matchMedia("(prefers-reduced-motion: reduce)");
+// Adds lines to the schedule and resumes playback to show their effect, unless the user prefers
+// reduced motion.
 async function act(about, added = linesOf(about)) {
   closeMenu();
   // A saved page may apply the action at another time, and a step may start later. In both cases,
-  // go to where the runs diverge.
+  // jump to the time at which the new run diverges from the previous one.
   const at = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : stage.now);
   await change(about, (lines) => lines.push(...added), at);
   if (!answer.error && !prefersReducedMotion.matches) setPlaying(true);
@@ -98,6 +103,7 @@ async function act(about, added = linesOf(about)) {
 
 // For tests that do not fix the number of servers, a line of the schedule sets it.
 const SERVERS_MAX = 15, hasSize = played.test.startsWith("TestPlay") && played.part !== "4B";
+// Changes the number of servers by `by`.
 async function resize(by) {
   await change(by > 0 ? "one more server" : "one server fewer", (lines) => {
     const text = `servers: ${serverLanes().length + by}`, known = lines.find((one) => one.isOn && /^servers:/i.test(one.text));
@@ -125,8 +131,8 @@ function showLines() {
 
 function lineItem({ text, isOn }, place) {
   const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("input"), away = line("button", "✕");
-  Object.assign(box, { type: "checkbox", checked: isOn, title: "on or off" });
-  Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs it; Alt+↑ and Alt+↓ move it" });
+  Object.assign(box, { type: "checkbox", checked: isOn, title: "enable or disable this line" });
+  Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
   words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
   Object.assign(away, { type: "button", title: "remove this line" });
   box.addEventListener("change", () => change(`${isOn ? "without" : "with"} ${text}`, (lines) => { lines[place].isOn = !isOn; }));

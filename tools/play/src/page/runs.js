@@ -1,6 +1,6 @@
 // Gets runs from `lab play`, or, on a saved page, from the data that `pages.rs` has embedded.
 /** @typedef {{ answer: Answer, data: Run | null, number?: number }} Outcome On a saved page, `number` identifies the run. */
-/** @type {Promise<string[]>} The compressed followers of each run, then their shared strings. */
+/** @type {Promise<string[]>} The compressed children of each run, followed by the strings that all runs share. */
 const kept = new Promise((done) => document.addEventListener("DOMContentLoaded", () => done(element("runs").textContent.trimStart().split("\n").slice(0, -1))));
 /** @type {any[]} The lines of `kept` that have been decompressed. */
 const opened = [];
@@ -23,19 +23,20 @@ async function fromServer(lines) {
   return response.json();
 }
 
+// Looks up the run with this schedule among the runs that are embedded in a saved page.
 async function fromPage(lines) {
   const texts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [texts(lines), texts(linesOf(played.schedule))];
   const found = first.every((text) => wanted.includes(text)) && await runAfter(0, firstRun, wanted.filter((text) => !first.includes(text)));
-  if (!found) throw new Error(`it is not on this page. ${ELSEWHERE}`);
+  if (!found) throw new Error(`this saved page does not contain a run with that schedule. ${ELSEWHERE}`);
   const said = found.number ? await openLine((await kept).length - 1) : {};
   return { answer: found.news.answer, data: { ...found.news.data, ...said }, number: found.number };
 }
 
-// Finds the embedded run that has all of the `wanted` lines, in any order. Returns null if there is
-// none.
+// Finds the embedded run that adds all of the `wanted` lines, in any order, to the run with this
+// `number`, whose result is `news`. Returns null if there is none.
 async function runAfter(number, news, wanted) {
   if (!wanted.length) return { number, news };
-  const { first, lines, runs } = await followersOf(number);
+  const { first, lines, runs } = await childRunsOf(number);
   for (const [at, added] of lines.entries()) {
     const texts = added.split("\n");
     if (!texts.every((text) => wanted.includes(text))) continue;
@@ -45,15 +46,18 @@ async function runAfter(number, news, wanted) {
   return null;
 }
 
+// Returns the children of an embedded run, which are the runs that add a fault or a step to its
+// schedule.
 /** @type {(number: number) => Promise<{ first: number, lines: string[], runs: any }>} */
-const followersOf = async (number) => (number < (await kept).length - 1 && (await kept)[number] ? openLine(number) : { first: 0, lines: [], runs: null });
+const childRunsOf = async (number) => (number < (await kept).length - 1 && (await kept)[number] ? openLine(number) : { first: 0, lines: [], runs: null });
 
+// Decompresses and parses one line of the embedded data, and caches the result.
 async function openLine(place) {
   const read = async () => (await fetch(`data:;base64,${(await kept)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
   return opened[place] ??= await new Response(await read()).json();
 }
-// Decompress these now, so that the first click is fast.
-followersOf(0);
+// Decompress the children of the first run now, so that the first click is fast.
+childRunsOf(0);
 
 // Rebuilds one run from its difference to its parent. A list is stored as the lengths of the common
 // prefix and suffix, followed by the items between them.
@@ -64,11 +68,11 @@ function unpacked(before, packed, at) {
   return [...before.slice(0, first), ...own, ...before.slice(before.length - last)];
 }
 
-// Returns the available actions. A saved page substitutes the next time for which it has a run, or
-// else the last such time.
+// Returns those of the menu actions `acts` that are available. A saved page contains runs only for
+// certain times, so it moves each action to the next such time, or else to the last one.
 async function offered(acts) {
   if (!isSaved) return acts;
-  const { lines } = await followersOf(shownRun);
+  const { lines } = await childRunsOf(shownRun);
   return acts.flatMap(([words, text]) => {
     const wish = numbered(text), alike = lines.filter((line) => numbered(line).rest === wish.rest);
     const found = alike.find((line) => numbered(line).number >= wish.number) ?? alike.at(-1);
@@ -76,7 +80,7 @@ async function offered(acts) {
   });
 }
 
-// Splits a line into its time or message number, and the rest.
+// Splits a schedule line into its number (a time or a message number) and the remaining text.
 function numbered(text) {
   const [number] = /(?<= at )\d+(?= ms: )|(?<=^(?:reply to )?\w+ )\d+(?= from )/.exec(text) ?? [""];
   return { number: Number(number), rest: text.replace(number, "") };

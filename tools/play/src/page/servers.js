@@ -40,8 +40,8 @@ const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").f
 
 const latest = (list) => list[list.length - 1];
 
-// An event contains only the end of the log, from the index `first` on. Earlier entries are looked
-// up in earlier events.
+// Records the server's log as of the event `at`. An event contains only the end of the log, from
+// the index `first` on. Earlier entries are looked up in earlier events.
 function follow(lane, at) {
   const tail = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
   if (tail === undefined || before?.tail === tail) return;
@@ -49,6 +49,7 @@ function follow(lane, at) {
   logsAt[lane].push({ at, tail, first, terms: entries.map(([, term]) => term), length: first - 1 + entries.length, snapshot: before?.snapshot ?? 0 });
 }
 
+// Records that the server's log has a new snapshot as of the event `at`.
 function snapshot(lane, at) {
   const before = latest(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
   logsAt[lane].push({ ...before, at, length: Math.max(before.length, index), snapshot: index });
@@ -65,6 +66,7 @@ function termAt(lane, moment, index) {
 // Returns the index of the last item up to `moment` in a list that is sorted by time, or -1.
 const lastOf = (list, moment) => firstNot(list.length, (one) => plain[list[one].at] <= moment) - 1;
 
+// Returns the state of the server in this lane at the time `moment`.
 function serverAt(lane, moment) {
   const list = stated[lane], state = data.states[ev.state[list[firstNot(list.length, (one) => plain[list[one]] <= moment) - 1]]];
   const isLasting = (kind) => spans.some((span) => span.kind === kind && span.lane === lane && plain[span.from] <= moment
@@ -77,13 +79,15 @@ function serverAt(lane, moment) {
     applied: applied[lane][lastOf(applied[lane], moment)]?.index ?? 0, silence: moment - since };
 }
 
+// Records that the event `at` cuts or restores the link from one server to another.
 function noteLink(at, from, to, isCut) {
   const known = cutLinks.get(`${from} ${to}`) ?? [];
   if ((latest(known)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...known, { at, isCut }]);
 }
 const noteLinks = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
 
-// A partition names servers by number. With several groups that is ambiguous, so it is ignored.
+// Records the links that a partition cuts. A partition event identifies servers by number, which is
+// ambiguous if there are several groups, so the event is then ignored.
 function notePartition(at) {
   const groups = groupsOfServers(), { one, other } = fieldsOf(at);
   if (groups.length !== 1) return;

@@ -8,7 +8,7 @@ function indexShards() {
     const name = strings[ev.name[at]], isAnswer = topicOf(at) === "CLIENT" && name === "return";
     if (topicOf(at) !== "SHARD" && !isAnswer) continue;
     const fields = fieldsOf(at);
-    // The controller's replies to clients also list the groups of the ten shards.
+    // The controller's replies to clients also list the owner of each of the ten shards.
     const list = name === "configuration" ? fields.shards : isAnswer ? fields.output : null;
     if (list && /^\[\d+(, \d+){9}\]$/.test(list)) configurations.push({ at, num: Number(fields.num ?? 0), owners: list.match(/\d+/g) });
     else if (fields.shard !== undefined) steps.push({ at, name, gid: fields.gid, shard: Number(fields.shard), num: Number(fields.num) });
@@ -28,7 +28,7 @@ function showShards(now) {
       && step.num === newest.num && /installed|served|settled/.test(step.name));
     mark.className = hasArrived ? "entry committed" : "entry";
     mark.style.background = gid === "0" ? "" : termColour(Number(gid));
-    mark.title = gid === "0" ? "no group owns it" : hasArrived ? `group ${gid} has it` : `on its way from group ${source} to group ${gid}`;
+    mark.title = gid === "0" ? "no group owns this shard" : hasArrived ? `group ${gid} has this shard` : `on its way from group ${source} to group ${gid}`;
     cellOfShard.append(mark);
     return cellOfShard;
   }));

@@ -1,4 +1,5 @@
-// The stage: servers are drawn in a ring, and messages as dots that move between them.
+// Draws the stage, which is the animated picture of the cluster. Servers are drawn in a ring, and
+// messages as dots that move between them.
 const scene = element("scene");
 const WIDE = 500, TALL = 400;
 let spots = [], nodes = [], dots = new Map(), drawn = "";
@@ -13,7 +14,7 @@ function svg(name, attributes = {}, ...children) {
 const serverLanes = () => data.lanes.map((_, lane) => lane).filter((lane) => data.lanes[lane].kind === "server");
 const shortName = (lane) => data.lanes[lane].name.replace(/^server-/, "");
 
-// Returns the lanes of each group's servers.
+// Returns one list for each group of servers, with the diagram lanes of that group's servers.
 function groupsOfServers() {
   const names = [...new Set(serverLanes().map((lane) => data.lanes[lane].group))];
   return names.map((name) => serverLanes().filter((lane) => data.lanes[lane].group === name));
@@ -106,7 +107,8 @@ function showServer(lane, known) {
   waiting.setAttribute("d", known.isDown || known.role === "leader" ? "" : arc(radius + 5, Math.min(0.999, known.silence / 1e6)));
 }
 
-// Returns the path of this fraction of a circle, starting at the top.
+// Returns the SVG path of an arc that starts at the top and covers the fraction `share` of a
+// circle.
 function arc(radius, share) {
   if (share < 0.01) return "";
   const angle = share * 2 * Math.PI;
@@ -119,8 +121,8 @@ function arc(radius, share) {
 // does not happen is null.
 const timesOf = (m) => [messages.send, messages.deliver, messages.reply, messages.back, messages.lost].map((column) => (column[m] >= 0 ? plain[column[m]] : null));
 
-// Returns the time at which a message or its reply leaves the stage, or -1 if its sender or
-// receiver is not shown.
+// Returns the time at which a message or its reply disappears from the picture, or -1 if its sender
+// or receiver is not shown.
 function lastSeen(m) {
   if (messages.to[m] < 0 || messages.from[m] < 0) return -1;
   const [sent, delivered, replied, back, lost] = timesOf(m);
@@ -139,6 +141,7 @@ function whereIs(m, moment) {
   return replied === null || moment < replied ? null : way(replied, until, true);
 }
 
+// Returns the letter that labels the dot of a message with this RPC method.
 const letterOf = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
 
 // Returns a caption for a message, guessed from its method and size. An AppendEntries is long only
@@ -202,7 +205,7 @@ function aside(left, top, ends) {
   return [over.x + dx * stretch, over.y + dy * stretch];
 }
 
-// --- The whole stage ---
+// --- Drawing the servers, messages and tables for the current time ---
 
 function showStage() {
   const moment = stage.now, now = nextAfter(moment);
@@ -224,15 +227,18 @@ function showStage() {
   showRecent(now);
 }
 
-// Returns a scenario's current narration, which stays until the next one.
+// Returns the scenario's latest narration before the event `now`. A narration is shown until the
+// next one replaces it.
 function sceneAt(now) {
   const last = scenes.findLast((at) => at < now);
   return last === undefined ? "" : strings[ev.label[last]];
 }
 
-// Lists the latest notable events, newest first. Clicking one jumps to it.
+// The topics of the events that are listed as recent, and the maximum length of that list.
 const NOTABLE = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
+// Returns the description of an event, preceded by the name of its lane.
 const wordsOf = (at) => `${ev.lane[at] >= 0 ? `${nameOf(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
+// Lists the latest notable events, newest first. Clicking an event jumps to it.
 function showRecent(now) {
   const recent = [];
   for (let at = now - 1; at >= 0 && recent.length < RECENT_MAX; at--) {
@@ -248,9 +254,10 @@ function showRecent(now) {
   }));
 }
 
+// In pixels, the width of one log entry, and the total width of the table's other columns.
 const CELL = 26, COLUMNS = 245;
-// The number of log entries that fit. It is cached, because measuring forces the browser to lay out
-// the page.
+// The number of log entries that fit into a table row. It is cached, because measuring forces the
+// browser to lay out the page.
 let cells = 4;
 const measureLogs = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - COLUMNS) / CELL)); };
 function showLogs(known) {
@@ -281,6 +288,7 @@ function logRow(server, lane, indices) {
   return row;
 }
 
+// Returns the element that shows the entry at `index` in a server's log.
 function entry(server, index) {
   const term = server.termOf(index), isOld = index <= server.snapshot;
   const result = line("span", isOld ? "" : term ?? "?");
@@ -295,7 +303,8 @@ function showClients(now) {
   operations.forEach((operation, at) => { if (operation.from < now) last.set(strings[operation.client], at); });
   element("clients").replaceChildren(...[...last].sort().map(([client, at]) => {
     const operation = operations[at], isOver = operation.to !== null && operation.to < now, item = document.createElement("li");
-    // A trace keeps only the end of a long answer.
+    // A trace keeps only the end of a long answer, so mark a list that lacks its start with an
+    // ellipsis.
     const output = isOver ? (fieldsOf(operation.to).output ?? "").replace(/^(?!\[)(.*\])$/, "… $1") : "", value = fieldsOf(operation.from).value;
     item.append(line("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waiting for an answer");
     return item;

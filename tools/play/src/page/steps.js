@@ -1,7 +1,7 @@
 // Shows the description of the run, and the choices of a schedule that is played step by step.
-/** @typedef {{ text: string, schedule: string, next: Step[] }} Step As `steps.rs` reads it. */
+/** @typedef {{ text: string, schedule: string, next: Step[] }} Step One step of a schedule, as parsed by `steps.rs`. */
 
-/** The first sentence is a title. @type {(text: string) => string[]} */
+/** Splits a description into sentences, of which the first is its title. @type {(text: string) => string[]} */
 const sentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 
 // Returns the last step whose lines are all in the schedule.

@@ -1,7 +1,8 @@
-// Playback. `stage.now` is a time on the scale of `plain`, and always matches the diagram's cursor.
+// Plays the run as an animation. `stage.now` is the time that is shown, on the same scale as the
+// event times in `plain`. It always matches the diagram's cursor.
 const stage = { now: 0, playing: false, last: 0 };
-// In screen milliseconds: HOP is one millisecond of the run (a message's usual delay), and PAUSE is
-// any longer gap between events.
+// Durations of the animation in milliseconds. One millisecond of the run (a message's usual delay)
+// is played in HOP, and any longer gap between events is played in PAUSE.
 const HOP = 220, PAUSE = 70;
 // Repetitive periods are played this many times faster.
 const REPETITION_SPEEDUP = 5;
@@ -11,13 +12,14 @@ const speed = () => 2 ** Number(element("speed").value);
 // Returns the first event after a time.
 const nextAfter = (moment) => firstNot(COUNT, (at) => plain[at] <= moment);
 
-// Returns how many screen milliseconds the gap before an event lasts.
+// Returns how many milliseconds of animation the gap before the event `at` takes.
 function screenMilliseconds(at) {
   const gap = plain[at] - (plain[at - 1] ?? 0);
   return (gap > TICK ? PAUSE : (gap / TICK) * HOP) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
 }
 
-// Returns the time in the run after playing for this many screen milliseconds.
+// Returns the time in the run that playback reaches from `moment` after this many milliseconds of
+// animation.
 function later(moment, milliseconds) {
   let left = milliseconds;
   for (let at = nextAfter(moment); at < COUNT; at++) {
@@ -52,6 +54,7 @@ function showCursor() {
 }
 document.addEventListener("drawn", showCursor);
 
+// Advances playback by one animation frame.
 function frame(time) {
   if (!stage.playing) return;
   const passed = Math.min(100, time - stage.last);
@@ -71,7 +74,7 @@ function setPlaying(playing) {
   requestAnimationFrame(frame);
 }
 
-// Moving the diagram's cursor also moves the stage.
+// Moving the diagram's cursor stops playback, and shows the servers at the cursor's time.
 document.addEventListener("moment", () => {
   if (view.cursor === null) return;
   stage.playing = false;

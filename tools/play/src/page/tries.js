@@ -4,6 +4,8 @@
 const tries = [];
 let current = -1;
 
+// Adds the current schedule and its outcome to `tries` if it is new, and selects it. `about`
+// describes the change, and `before` is the previous run.
 function remember(about, page, before) {
   const led = leadersOf(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === led.join();
   const leads = led.length > 3 ? `${led.length} leaders, finally ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
@@ -18,6 +20,7 @@ const depthOf = (at) => (tries[at].parent < 0 ? 0 : 1 + depthOf(tries[at].parent
 const hasUndo = () => current >= 0 && tries[current].parent >= 0;
 const childOf = (at) => tries.findLastIndex((one) => one.parent === at);
 const hasRedo = () => childOf(current) >= 0;
+// Runs a tried schedule again. The function `which` returns its index in `tries`.
 const goToTry = (which) => enqueue(() => {
   const at = which();
   return tries[at] && run(linesOf(tries[at].text), tries[at].about);
@@ -46,8 +49,8 @@ function showTries() {
   element("outcome").className = isWrong ? "wrong" : "";
 }
 
-// Shows when the current run diverges from another, and the outcomes of both. The other run is
-// repeated for this, but not shown.
+// Shows the time at which the current run diverges from `other`, and the outcomes of both. The
+// other run is repeated for the comparison, but not shown.
 const compare = (other) => enqueue(async () => {
   const news = await runSchedule(linesOf(other.text)), here = data;
   take(news.data);
@@ -56,7 +59,7 @@ const compare = (other) => enqueue(async () => {
   const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
   const same = parted === null ? "Both runs are the same." : `The same until ${seconds(view.parted)}.`;
-  element("compared").textContent = `${same} There: ${other.whole}. Here: ${tries[current].whole}.`;
+  element("compared").textContent = `${same} Other run: ${other.whole}. Current run: ${tries[current].whole}.`;
   goToMoment(view.parted ?? stage.now);
   redraw();
 });
@@ -93,7 +96,7 @@ element("save-all").addEventListener("click", async () => {
   element("kept").textContent = reply;
 });
 
-// Fetches the runs for every single fault, which a saved page needs.
+// Fetches one run for each fault that can be added, so that a saved page can offer those faults.
 async function allRuns() {
   const response = await fetch("all-runs", { method: "POST", body: bodyOf(order.lines, { faults: 1 }) }), runs = await response.text();
   if (!response.ok) throw new Error(runs);

@@ -16,10 +16,10 @@ fn opened(file: &Path) -> Option<Stage> {
     Some(stage)
 }
 
-/// With one file of a megabyte, a reader can crash the leader, drop a vote, do both, and undo. The
-/// events equal those of `lab play` with the same schedule.
+/// In a saved page of one megabyte, a reader can crash the leader, drop a vote, do both, and undo.
+/// The events equal those of `lab play` with the same schedule.
 #[test]
-fn two_faults_need_no_server() {
+fn a_saved_page_combines_two_faults_without_a_server() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("raft.html");
     expect(0, &["play", "2A", "--faults=2", "--save", &file.display().to_string()]);
@@ -87,7 +87,7 @@ fn a_saved_page_opens_from_disk() {
 /// Clicks through each choice of Figure 8, and compares the final logs with the documentation. A
 /// log is written as the terms of its entries, and a star marks a committed entry.
 #[test]
-fn figure_8_ends_as_its_text_says() {
+fn figure_8_ends_with_the_documented_logs() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let file = folder.path().join("figure-8.html");
     let schedule = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/pages/2C.schedule");

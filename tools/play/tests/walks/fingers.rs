@@ -28,7 +28,7 @@ fn the_page_works_with_touch_alone() {
     let near = scale(&mut stage);
     assert!(
         (near / far / 256.0 - 1.0).abs() < 0.01,
-        "four zooms by a factor of four must give 256: {far} to {near}"
+        "zooming 4x four times must multiply the scale by 256, but it went from {far} to {near}"
     );
 
     let left = stage.visit.ask("view.left").as_f64().expect("a number");
@@ -37,7 +37,7 @@ fn the_page_works_with_touch_alone() {
     let moved = stage.visit.ask("view.left").as_f64().expect("a number") - left;
     assert!(
         (moved * near - 50.0).abs() < 1.0,
-        "the diagram follows the finger: {} pixels",
+        "the diagram must scroll 50 pixels with the finger, but scrolled {}",
         moved * near
     );
     drag_arrival(&mut stage, |visit, from, to| visit.touch(&[[from, to]]));

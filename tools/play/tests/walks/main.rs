@@ -63,18 +63,21 @@ fn two_clicks_crash_the_leader_and_show_a_new_one() {
         .wait_for(&format!("{leader} === '{first}' && !document.querySelector('#lines li')"));
 }
 
-/// In every part, a user can drop a message, crash the leader, undo that, and try another branch.
+/// In every part of Lab 2, a user can drop a message, crash the leader, undo that, and try a
+/// different fault instead.
 #[test]
 fn lab_2_can_be_steered() {
     on_each(&["2A", "2B", "2C", "2D"], steer);
 }
 
-/// In Labs 3 and 4, a user can drop a message, crash the leader, undo that, and try another branch.
+/// In Labs 3 and 4, a user can drop a message, crash the leader, undo that, and try a different
+/// fault instead.
 #[test]
 fn labs_3_and_4_can_be_steered() {
     on_each(&["3A", "3B", "4A", "4B"], steer);
 }
 
+/// Drops a message, crashes the leader and undoes both by clicking, and checks the page each time.
 fn steer(stage: &mut Stage, part: &str) {
     assert_eq!(stage.visit.ask("answer.failure"), Value::Null, "{part}");
     assert_eq!(
@@ -82,7 +85,7 @@ fn steer(stage: &mut Stage, part: &str) {
         "",
         "{part}: every line of the default schedule must take effect"
     );
-    // Where dots overlap, the last one is on top.
+    // Click the last message, because its dot is on top if several dots overlap.
     let last = ".message:last-child";
     let name = stage.visit.ask(&format!("document.querySelector('{last}').dataset.message"));
     let name = name.as_str().expect("it has a name").to_owned();
@@ -102,7 +105,7 @@ fn steer(stage: &mut Stage, part: &str) {
     assert_eq!(
         stage.visit.ask(last),
         format!("{name}: lost"),
-        "{part}: only the crash is taken back"
+        "{part}: undo must remove only the crash, and keep the lost message"
     );
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 0");
@@ -114,7 +117,7 @@ fn steer(stage: &mut Stage, part: &str) {
     );
 }
 
-/// At the end of each lab's default schedule, the stage shows that the clients got their answers.
+/// At the end of each lab's default schedule, the page shows that the clients got their answers.
 #[test]
 fn clients_are_answered() {
     on_each(&["2B", "3A"], |stage, part| {
@@ -128,8 +131,8 @@ fn clients_are_answered() {
     });
 }
 
-/// The failed run from the debugging guide shows its cause on the stage: no majority is connected.
-/// The second event that a search for `partition` finds cuts the last links.
+/// For the failed run from the debugging guide, the page shows the cause: no majority is connected.
+/// The last links are cut by the second event that a search for `partition` finds.
 #[test]
 fn a_failed_run_shows_its_cause() {
     let served = Served::new(&["TestFixtureNoMajority3A", "--seed=1"]);
@@ -160,7 +163,7 @@ fn a_failed_run_shows_its_cause() {
 
 /// Keys that are typed into the request field are text, not shortcuts, and Enter sends the request.
 #[test]
-fn a_command_can_be_written() {
+fn a_client_request_can_be_typed() {
     let served = Served::new(&["3A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     stage.disable_autoplay();
@@ -173,8 +176,9 @@ fn a_command_can_be_written() {
     assert!(stage.holds("operations.length === 4 && operations.every((one) => one.to !== null)"));
 }
 
-/// The search starts at the time that is shown, and its result becomes a branch. One lost reply
-/// makes the counter count twice, and the first reply has already arrived.
+/// The search starts at the time that is shown, and its result is added to the tried schedules. Any
+/// lost reply makes the counter count twice. The first reply has already arrived at that time, so
+/// the search must drop the second.
 #[test]
 fn a_search_starts_at_the_shown_time() {
     let served = Served::new(&["TestWorldCounter", "--seed=1"]);
@@ -197,7 +201,7 @@ fn a_search_starts_at_the_shown_time() {
 /// A search that finds nothing reports how much it has tried. It starts shortly before the end of a
 /// run of the reference solution.
 #[test]
-fn a_search_says_what_it_has_tried() {
+fn a_search_reports_how_much_it_has_tried() {
     on_each(&["2A", "2C", "3A", "4A", "4B"], |stage, part| {
         stage.visit.ask("goToMoment(end.plain - 50000)");
         stage.visit.click("#find");
@@ -236,10 +240,10 @@ fn an_abandoned_search_is_killed() {
     test_support::all_end(&processes);
 }
 
-/// Dragging the end of an arrow to the right delays the message, and the two branches can be
-/// compared.
+/// Dragging the end of an arrow to the right delays the message, and the runs with and without the
+/// delay can be compared.
 #[test]
-fn an_arrival_is_dragged_and_branches_are_compared() {
+fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
     let served = Served::new(&["2A"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     stage.disable_autoplay();
@@ -250,7 +254,7 @@ fn an_arrival_is_dragged_and_branches_are_compared() {
     stage.visit.wait_for("element('compared').textContent.startsWith('The same until ')");
     assert!(
         stage.holds("view.parted === stage.now"),
-        "the stage must show the time at which the branches diverge"
+        "the page must show the time at which the two runs diverge"
     );
 }
 

@@ -10,13 +10,13 @@ use serde::Deserialize;
 pub(super) const FIGURES: [Figure; 4] =
     [Figure::Seconds, Figure::Rpcs, Figure::Bytes, Figure::Operations];
 
-/// One of the numbers printed after `... Passed --`.
+/// One of the figures, which are the numbers that a test prints after `... Passed --`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Figure {
     Seconds,
     Rpcs,
-    /// Printed in Lab 2 only.
+    /// The number of bytes sent in RPCs. Printed in Lab 2 only.
     Bytes,
     /// Committed commands in Lab 2, or client calls in Lab 3.
     Operations,
@@ -69,7 +69,8 @@ pub(super) struct Row {
     pub(super) title: String,
     /// For each published figure, the course's value and our median.
     pub(super) pairs: BTreeMap<Figure, (f64, f64)>,
-    /// The names of the reasons that were given, each with the figure that it is about.
+    /// The names of the explanations that `course.toml` gives for this section, each with the
+    /// figure that it explains.
     pub(super) why: Vec<(String, Figure)>,
 }
 
@@ -179,8 +180,8 @@ mod tests {
         }
     }
 
-    /// Exactly the real differences are explained. The test tries a row on each side of the
-    /// threshold, with and without a reason.
+    /// A figure needs an explanation exactly if it differs by more than half. The test tries a row
+    /// on each side of the threshold, with and without a reason.
     #[test]
     fn a_difference_of_more_than_half_needs_a_reason() {
         assert!(row(150.0, &[]).problems().is_empty() && row(50.0, &[]).problems().is_empty());
@@ -188,11 +189,11 @@ mod tests {
         assert!(row(151.0, &[]).problems()[0].contains("add a reason"));
         assert!(
             row(49.0, &[Figure::Bytes]).problems().len() == 2,
-            "one reason is missing, and one is unnecessary"
+            "expected two problems: a missing reason and an unnecessary one"
         );
         assert!(
             row(140.0, &[Figure::Rpcs]).problems().is_empty(),
-            "with other seeds, the difference may exceed half"
+            "a reason must be allowed here, because with other seeds the difference may exceed half"
         );
         assert!(row(120.0, &[Figure::Rpcs]).problems()[0].contains("do not differ"));
     }

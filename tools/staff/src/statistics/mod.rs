@@ -24,7 +24,7 @@ use serde::Deserialize;
 use self::compare::{Course, Measured, Row};
 use super::cli;
 
-/// The labs whose tests have figures, or at least a duration.
+/// The labs for which the course has published test figures, or at least the tests' duration.
 const LABS: [&str; 3] = ["2", "3", "4"];
 
 /// One result line of `lab test --format jsonl`. The final summary line does not have this form.

@@ -45,6 +45,8 @@ pub(super) fn markdown(
     text
 }
 
+/// Appends the table of one lab to `text`. `operations` is the heading of the column of operations,
+/// and `letters` lists the names of the reasons in the order of their letters.
 fn table(text: &mut String, title: &str, operations: &str, rows: &[&Row], letters: &[&String]) {
     let figures: Vec<Figure> = FIGURES
         .into_iter()
@@ -78,6 +80,7 @@ fn cell(figure: Figure, pair: Option<(f64, f64)>) -> String {
     if differs((theirs, ours)) { format!("**{both}**") } else { both }
 }
 
+/// Appends a table with the total duration of each part, in the course's run and in ours.
 fn parts(text: &mut String, course: &Course, measured: &Measured) {
     *text += "## All tests of a part together\n\n| part | seconds |\n| --- | --- |\n";
     for (part, theirs) in &course.part {

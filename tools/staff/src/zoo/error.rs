@@ -25,7 +25,7 @@ pub(super) enum Error {
     NoEdits(PathBuf),
     #[error("{MUTANTS_DIR}/{name} is stale: edit {number}, in {}: {source}", .file.display())]
     StaleEdit { name: String, number: usize, file: PathBuf, source: EditError },
-    /// Contains the names of the mutants, separated by commas.
+    /// Some mutants do not compile. Contains their names, separated by commas.
     #[error("these mutants do not compile and must be updated: {0}")]
     BuildFailed(String),
     /// The command cannot write its own files or start a program.

@@ -49,7 +49,7 @@ use super::cli;
 const MUTANTS_DIR: &str = "tests/mutants";
 /// The number of seeds that a harmless change must pass.
 const HARMLESS_SEEDS: u64 = 20;
-/// The number of runs that a harmless change must pass on the real clock, at a minute each.
+/// The number of runs that a harmless change must pass on the real clock. Each run takes a minute.
 const HARMLESS_RUNS: u64 = 1;
 /// The number of runs in which real-clock tests may detect a mutant. Seeds are not reproducible on
 /// that clock, and a mutant that needs more runs counts as undetected.
@@ -61,7 +61,8 @@ pub(super) fn run(options: cli::Zoo) -> io::Result<u8> {
     let result = runtime.block_on(async {
         let mut signals = Signals::new()?;
         tokio::select! {
-            // Dropping the other future stops its processes. The next invocation restores the copy.
+            // When a signal arrives, the other future is dropped, which stops its processes. The
+            // next invocation restores the workspace copy.
             code = signals.next() => Ok(code),
             code = test_mutants(&options) => code,
         }
@@ -191,6 +192,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
     Ok(outcome(verdicts, build_time))
 }
 
+/// Prints the summary, writes the documentation page if requested, and returns the exit code.
 fn report(
     options: &cli::Zoo,
     (root, all): (&Path, &[Patch]),

@@ -126,9 +126,9 @@ fn totals(rows: &[Row<'_>]) -> String {
 struct DetectionCounts {
     /// The number of seeds needed for each mutant that any test detected.
     seeds: Vec<u64>,
-    /// The number detected by the tests that run by default.
+    /// The number of mutants detected by the tests that run by default.
     plain: usize,
-    /// The number detected by the official tests alone.
+    /// The number of mutants detected by the official tests alone.
     official: usize,
 }
 
@@ -146,6 +146,7 @@ impl DetectionCounts {
     }
 }
 
+/// Returns the number of seeds that were tried until a test failed, or `None` if no test failed.
 fn seeds_of_failure(verdict: &Verdict) -> Option<u64> {
     match verdict {
         Verdict::Detected(detection) => Some(detection.seeds),

@@ -36,16 +36,17 @@ pub(super) struct Patch {
     /// changed crate are used.
     #[serde(default)]
     pub(super) tests: Vec<String>,
-    /// A script that replaces both kinds of test, for bugs that need real processes or sockets.
+    /// A script that is run instead of the lab tests and unit tests, for bugs that need real
+    /// processes or sockets.
     pub(super) script: Option<Script>,
     /// The tests that should detect the mutant. The first test that fails must be among them.
     #[serde(default)]
     pub(super) expect: Vec<String>,
     /// If no test detects the mutant, explains why, and what a test would have to do.
     pub(super) uncaught: Option<String>,
-    /// Text that `lab logs --first-bad` must print for the failing run's trace, describing the
-    /// first event that is wrong in itself. If absent, that event is unknown, and reporting the
-    /// moment when the test failed is acceptable.
+    /// The text that `lab logs --first-bad` must print for the failing run's trace. It describes
+    /// the first event that breaks a rule. If this is `None`, that event is unknown, and the
+    /// command may instead report the moment when the test failed.
     pub(super) first_bad: Option<String>,
     #[serde(default, rename = "edit")]
     edits: Vec<Edit>,
@@ -65,17 +66,17 @@ pub(super) struct Script {
     pub(super) run: String,
 }
 
-/// What the mutants of a folder change.
+/// The kind of code that the mutants of a folder change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub(super) enum Group {
     /// The reference's version of the code that students write.
     Lab,
-    /// The alternative implementations of that code.
+    /// The alternative implementations of the code that students write.
     Alternative,
     /// Code that students do not write. The reference's internal checks are kept, because its unit
     /// tests rely on them.
     Provided,
-    /// Nothing that affects correctness, so these changes must pass all tests.
+    /// Changes that do not affect correctness, and so must pass all tests.
     #[default]
     Harmless,
 }
@@ -174,8 +175,8 @@ pub(super) fn select_mutants<'a>(
         let in_folder = |folder: &str| {
             name.trim_end_matches('/') == folder || name == format!("{folder}/{stem}")
         };
-        // An earlier release had one folder in place of these two, and users' commands may still
-        // contain its name.
+        // The name `labs-1-3` selects the folders `mapreduce` and `lab-3`. It was their common
+        // folder in an earlier release, and users' commands may still contain it.
         stem == name
             || in_folder(folder)
             || ["mapreduce", "lab-3"].contains(&folder) && in_folder("labs-1-3")

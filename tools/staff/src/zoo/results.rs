@@ -85,7 +85,8 @@ pub(super) struct Results {
 
 impl Results {
     /// Loads the published and local results of the workspace at `root`, and locks out other
-    /// invocations. Two at once would put their mutants into the same copy and detect each other's.
+    /// invocations. Two concurrent invocations would put their mutants into the same workspace
+    /// copy, so a test could fail because of the wrong mutant.
     pub(super) fn open(root: &Path) -> Result<Self, Error> {
         let folder = root.join(WORK_DIR);
         fs::create_dir_all(&folder)?;

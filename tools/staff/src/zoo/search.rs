@@ -103,7 +103,7 @@ pub(super) async fn run(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> 
     line(&summary(&all)).map_err(Error::Io)
 }
 
-/// Returns the parts whose bounded scenarios may reveal the mutant. Returns `None` for Lab 1, whose
+/// Returns the parts for which `lab explore` may find the mutant. Returns `None` for Lab 1, whose
 /// processes cannot be scheduled, and for bugs that only show with several threads.
 fn parts(patch: &Patch) -> Option<Vec<String>> {
     let parts: Vec<String> = patch.tests.iter().filter(|test| test.len() <= 2).cloned().collect();
@@ -202,7 +202,7 @@ fn summary(all: &[Outcome]) -> String {
         .collect();
     let exploration = format!(
         "{} of {} mutants found by exploration alone, with a median of {} decisions; \
-         of the {} that the official tests miss, it found {}\nnot found by exploration: {}",
+         of the {} that the official tests miss, exploration found {}\nnot found by exploration: {}",
         found.len(),
         all.len(),
         median(found.iter().map(|report| report.decisions as f64).collect()),

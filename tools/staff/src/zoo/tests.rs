@@ -55,12 +55,16 @@ fn every_test_that_is_named_exists() {
         }
         let relevant =
             select(&all, &patch.tests, true).unwrap_or_else(|e| panic!("{}: {e}", patch.name));
-        assert!(!patch.programs().is_empty(), "{}: its tests belong to no part", patch.name);
+        assert!(
+            !patch.programs().is_empty(),
+            "{}: the mutant's `tests` match no part of any lab",
+            patch.name
+        );
         for name in &patch.expect {
             let exists = relevant.iter().any(|case| case.name == name);
-            assert!(exists, "{}: {name} is not among its relevant tests", patch.name);
+            assert!(exists, "{}: `expect` lists {name}, but `tests` omits it", patch.name);
         }
-        // An undetected mutant must explain why in `uncaught`.
+        // `expect` must be empty exactly if the mutant is harmless or is marked as `uncaught`.
         let must_be_empty = patch.group == Group::Harmless || patch.uncaught.is_some();
         assert_eq!(patch.expect.is_empty(), must_be_empty, "{}", patch.name);
     }
@@ -127,10 +131,13 @@ fn first_bad_must_report_the_expected_event() {
     );
     assert!(
         !accepts(known, Some("here the test noticed: no leader")),
-        "the wrong event is reported"
+        "a report of the wrong event must be rejected"
     );
-    assert!(!accepts(known, Some("")) && !accepts(unknown, Some("")), "no event is reported");
-    assert!(accepts(unknown, None), "a run on the real clock has no trace");
+    assert!(
+        !accepts(known, Some("")) && !accepts(unknown, Some("")),
+        "an empty report must be rejected"
+    );
+    assert!(accepts(unknown, None), "a run on the real clock needs no report, as it has no trace");
 }
 
 /// Results are reused, and two invocations do not interfere. The test publishes a result and looks

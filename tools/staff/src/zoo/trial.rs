@@ -23,11 +23,12 @@ use tokio::{
 use super::results::{Detection, Verdict, Verdicts};
 
 /// The time limit, in seconds, of one run on the virtual clock. It is a hundred times what the
-/// slowest test takes, but less than students get, because a mutant that hangs does so in every
-/// run.
+/// slowest test takes. It is lower than the limit for students, because a mutant that hangs would
+/// use up the limit in every run.
 const RUN_SECONDS_MAX: &str = "30";
 
-/// How often each threaded test is run if no other test fails. A run takes a second of real time.
+/// The number of runs of each threaded test if no other test fails. A run takes a second of real
+/// time.
 const THREADED_SEEDS: u64 = 5;
 
 /// Which tests are run.
@@ -98,7 +99,8 @@ impl Trial {
         Ok(Verdicts { all: official.clone(), plain: official.clone(), official })
     }
 
-    /// Finds the first failure in a subset of tests, skipping the seeds that the larger set passed.
+    /// Finds the first failure in a subset of the tests. Seeds that a larger set of tests has
+    /// already passed are skipped.
     async fn subset_verdict(
         &self,
         larger: &Verdict,
@@ -297,11 +299,12 @@ impl Drop for TestProcess {
     }
 }
 
-/// Tracks which failure comes first in the plan, while results arrive in any order.
+/// Tracks which failure comes first in the planned order (by seed, then by test), while results
+/// arrive in any order.
 struct EarliestFailure {
     seed: u64,
     tests: Vec<ListedTest>,
-    /// The positions in the plan whose results have arrived.
+    /// The positions, in the planned order, of the runs whose results have arrived.
     seen: Vec<u64>,
     found: Option<(u64, Detection)>,
 }
@@ -320,6 +323,8 @@ impl EarliestFailure {
         }
     }
 
+    /// Parses a result line of `lab test`. Returns the run's position in the planned order and its
+    /// details, or `None` if the line is not the result of a listed test.
     fn read(&self, result: &Value) -> Option<(u64, Detection)> {
         let (part, test) = (result["part"].as_str()?, result["test"].as_str()?);
         let seed = result["seed"].as_u64()?;
@@ -365,7 +370,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_are_ordered_by_the_plan_and_not_by_arrival() {
+    fn failures_are_ordered_by_seed_and_test_and_not_by_arrival() {
         let mut earliest = EarliestFailure::new(
             7,
             vec![listed("A", Kind::Official, false), listed("B", Kind::Extra, true)],

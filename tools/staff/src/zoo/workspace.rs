@@ -40,8 +40,8 @@ pub(super) struct MutantWorkspace<'a> {
 
 impl<'a> MutantWorkspace<'a> {
     pub(super) fn new(reference: &'a Path, patch: &'a Patch) -> Self {
-        // Keep a copy for each solution, because switching one copy would rebuild nearly
-        // everything.
+        // The alternative implementations get their own workspace copy, because switching one copy
+        // between them and the reference would rebuild nearly everything.
         let name = if patch.group == Group::Alternative { "workspace-second" } else { "workspace" };
         let work_dir = reference.join(WORK_DIR);
         Self { reference, patch, copy: work_dir.join(name), target_dir: work_dir.join("target") }
@@ -86,6 +86,7 @@ impl<'a> MutantWorkspace<'a> {
         Ok(build::directories(self.reference)?.build_dir)
     }
 
+    /// Returns a command that runs the shell command `line` in the workspace copy.
     fn shell(&self, line: &str) -> io::Result<Command> {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec {line}")]).current_dir(&self.copy);
@@ -122,6 +123,7 @@ impl<'a> MutantWorkspace<'a> {
         }
     }
 
+    /// Returns the list of files that make up the workspace copy, before the mutant is applied.
     fn plan(&self) -> io::Result<WorkspaceCopy> {
         let alternatives =
             ALTERNATIVES.map(|(name, folder)| Replacement { name, folder: folder.into() });

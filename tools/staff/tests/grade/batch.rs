@@ -30,17 +30,20 @@ fn grade_all(rig: &Rig) -> Command {
     command
 }
 
+/// Copies the test's submission into the folder of all submissions, as the student `name`.
 fn hand_in(rig: &Rig, name: &str) {
     copy(&rig.submission(), &rig.root().join("all").join(name));
 }
 
+/// Grades all submissions, asserts that the command succeeds, and returns its output.
 fn done(rig: &Rig) -> Output {
     let output = grade_all(rig).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(0), "{}", text(&output));
     output
 }
 
-/// Starts grading, and returns when a run hangs.
+/// Starts grading a submission that hangs, and returns the grader's process once a run hangs.
+/// `word` identifies the run's processes.
 fn hanging(rig: &Rig, word: &str) -> Child {
     rig.order("sleep", word);
     let mut command = grade_all(rig);
@@ -50,6 +53,7 @@ fn hanging(rig: &Rig, word: &str) -> Child {
     child
 }
 
+/// Returns the name and the state of each submission in `summary.csv`.
 fn summary(rig: &Rig) -> Vec<(String, String)> {
     let mut table = csv::Reader::from_path(rig.out().join("summary.csv")).expect("a summary");
     let row = |row: Result<csv::StringRecord, csv::Error>| {
@@ -65,6 +69,7 @@ fn one_grade(rig: &Rig) -> Value {
     serde_json::from_str(&text).expect("it is whole")
 }
 
+/// Converts pairs of a name and a state to the form that `summary` returns.
 fn states(list: [(&str, &str); 2]) -> Vec<(String, String)> {
     list.map(|(name, state)| (name.to_owned(), state.to_owned())).into()
 }
@@ -101,7 +106,7 @@ fn a_killed_batch_resumes() {
 /// Slow code loses no points. It is ungraded if the time limit is too low, and gets full points
 /// with a higher one.
 #[test]
-fn slow_code_is_graded_as_soon_as_it_has_the_time() {
+fn slow_code_is_graded_once_the_time_limit_is_raised() {
     let rig = Rig::with("busy");
     hand_in(&rig, "ada");
     let less = POLICY.replace("total_seconds = 7200", "total_seconds = 0.5");

@@ -66,7 +66,7 @@ fn the_build_reads_no_files_of_others() {
 }
 
 #[test]
-fn the_build_has_no_solution_of_a_later_lab() {
+fn the_build_cannot_use_our_solution_of_a_later_lab() {
     let grade =
         Rig::broken("compile_error!(include_str!(\"../../shardkv/src/movers.rs\"));").grade();
     let errors =
@@ -86,7 +86,7 @@ fn unsafe_code_is_forbidden() {
 }
 
 #[test]
-fn a_panic_hook_of_ones_own_hides_nothing() {
+fn a_custom_panic_hook_does_not_hide_a_panic() {
     let grade = Rig::with("silence").grade();
     all_failed(&grade, "panic");
     // The panic's message went to the submission's hook.
@@ -95,7 +95,7 @@ fn a_panic_hook_of_ones_own_hides_nothing() {
 }
 
 #[test]
-fn closed_outputs_change_nothing() {
+fn closing_the_output_streams_does_not_change_the_verdict() {
     all_passed(&Rig::with("close").grade());
     let grade = Rig::with_word("close and panic", "word 4712").grade();
     all_failed(&grade, "panic");
@@ -113,7 +113,7 @@ fn closed_outputs_change_nothing() {
 /// A process that a submission starts can neither read the secret from its run's memory nor take
 /// the socket on which the run reports.
 #[test]
-fn the_run_is_closed_to_its_children() {
+fn child_processes_cannot_inspect_their_run() {
     let python = Path::new("/usr/bin/python3");
     if !python.exists() {
         eprintln!("skipped: there is no {}", python.display());

@@ -19,7 +19,8 @@ use zip::{ZipWriter, write::SimpleFileOptions};
 
 use crate::rig::{Rig, copy, text, workspace};
 
-/// Five points for each of four tests. One is the teacher's own, and one is hidden.
+/// A policy that gives five points for each of four tests. One test is the teacher's own, and one
+/// is hidden.
 const POLICY: &str = r#"
 labs = ["2"]
 [late]
@@ -62,11 +63,12 @@ const LIST: &str = "E-MAIL;Late Days;NAME\n\
     jon@example.org;;Jon\nkim@example.org;;Kim\nlea@example.org;;Lea\nmax@example.org;;Max\nnia@example.org;;Nia\noda@example.org;;Oda\n\
     pia@example.org;;Pia\nzoe@example.org;;Zoë\n";
 
-/// The finding for a submission that is a copy of one of our solutions.
+/// The text of the warning to staff about a submission that is a copy of one of our solutions.
 const OURS: &str =
     "of the lines that the student wrote are also in our tests/solutions/classic-raft";
 
-/// Each submission's name, its points, and part of its reason or of its finding for staff.
+/// Each submission's name, its points, and an excerpt of the reason for those points or of the
+/// warning to staff.
 const EXPECTED: [(&str, f64, &str); 17] = [
     ("=1+1", 20.0, OURS),
     ("Ann", 0.0, "error[E0308]: mismatched types"),
@@ -249,8 +251,8 @@ fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
     rows.into_iter().map(|row| (name(&row), row)).collect()
 }
 
-/// No correct solution loses points, no wrong one passes unremarked, and every student who loses
-/// points is told why.
+/// No correct solution loses points, every wrong solution loses points or gets a note, and every
+/// student who loses points is told why.
 #[test]
 fn a_class_gets_the_right_points_and_reasons() {
     let rig = Rig::empty().policy(POLICY);
@@ -281,21 +283,25 @@ fn a_class_gets_the_right_points_and_reasons() {
     }
     assert!(
         to_look_at.contains(" of the lines that the student wrote are also in Zoë"),
-        "who has handed in the same is named"
+        "the report must name the student who submitted the same code"
     );
     let grades = table(&rig.out().join("grades.csv"));
-    assert_eq!(grades["Gus"]["points"].parse(), Ok(18.0), "a day too late: {grades:#?}");
+    assert_eq!(
+        grades["Gus"]["points"].parse(),
+        Ok(18.0),
+        "one late day must cost 2 points: {grades:#?}"
+    );
     let mut check = Command::new(test_support::lab());
     let checked =
         check.args(["grade", "--check-policy"]).arg(rig.root().join("policy.toml")).output();
     let checked = text(&checked.expect("lab can be started"));
     assert!(
         checked.contains("Lab 2: 30 submissions take "),
-        "the next class takes as long as this one: {checked}"
+        "the policy check must estimate the grading time of a class: {checked}"
     );
     assert!(
         index.contains("Hal") && text(&output).contains("Hal"),
-        "who has handed in nothing is named"
+        "the reports must name the student who submitted nothing"
     );
 }
 
@@ -310,16 +316,19 @@ fn check_student_page(rig: &Rig, name: &str, points: f64) {
         "{name}: {page}"
     );
     assert!(!page.contains("edited"), "{name} has edited nothing: {page}");
-    let knows = |word: &str| assert!(page.contains(word), "{name}: `{word}` is missing in {page}");
+    let assert_shows =
+        |word: &str| assert!(page.contains(word), "{name}: `{word}` is missing in {page}");
     match name {
-        "Ann" => knows("mismatched types"),
-        "Bea" => knows("an extra test fails, which costs no points"),
-        "Cyd" => knows("start threads"),
-        "Dan" => knows("not shown"),
-        "Fay van der Berg" => knows("the workspace is the folder my raft"),
-        "Gus" => knows("raft/src/src was used as raft/src"),
-        "Ida" | "Nia" => knows("hand in only one of them"),
-        "Kim" | "Lea" | "Max" | "Oda" | "Pia" => knows("Your submission could not be graded"),
+        "Ann" => assert_shows("mismatched types"),
+        "Bea" => assert_shows("an extra test fails, which costs no points"),
+        "Cyd" => assert_shows("start threads"),
+        "Dan" => assert_shows("not shown"),
+        "Fay van der Berg" => assert_shows("the workspace is the folder my raft"),
+        "Gus" => assert_shows("raft/src/src was used as raft/src"),
+        "Ida" | "Nia" => assert_shows("hand in only one of them"),
+        "Kim" | "Lea" | "Max" | "Oda" | "Pia" => {
+            assert_shows("Your submission could not be graded");
+        }
         _ => assert!(!page.contains("<h2>Notes</h2>"), "{name}: {page}"),
     }
 }

@@ -41,7 +41,7 @@ const ENVIRONMENTS: [(&str, Environment); 5] = [
 ];
 
 #[test]
-fn the_environment_costs_no_points() {
+fn an_unusual_environment_costs_no_points() {
     let rig = Rig::reference();
     for (name, change) in ENVIRONMENTS {
         eprintln!("{name}");
@@ -52,7 +52,7 @@ fn the_environment_costs_no_points() {
     let mut last = Command::new("nice");
     let command = rig.command();
     last.arg("-n19").arg(command.get_program()).args(command.get_args());
-    // `Rig::command` removes these too.
+    // Remove the same variables as `Rig::command` does.
     last.env_remove("CORPUS").env_remove("LAB_HIDDEN_SEEDS");
     all_passed(&rig.grade_by(&mut last));
 }
@@ -60,7 +60,7 @@ fn the_environment_costs_no_points() {
 /// If the third-party crates are missing from Cargo's home, the submission is ungraded rather than
 /// given zero points.
 #[test]
-fn missing_crates_are_no_fault_of_the_submission() {
+fn missing_third_party_crates_leave_the_submission_ungraded() {
     let rig = Rig::reference();
     let home = tempfile::tempdir().expect("a folder can be made");
     let output = rig.command().env("CARGO_HOME", home.path()).output().expect("lab can be started");
@@ -101,7 +101,7 @@ fn an_unreadable_file_costs_no_points() {
 /// Windows line endings, byte order marks, unusual modification times and editors' temporary files
 /// do not affect the grade.
 #[test]
-fn how_files_were_saved_costs_no_points() {
+fn file_encodings_and_editor_files_cost_no_points() {
     let rig = Rig::reference();
     let node = rig.submission().join("raft/src/node.rs");
     let unix = fs::read_to_string(&node).expect("the reference has it");
@@ -120,7 +120,7 @@ fn how_files_were_saved_costs_no_points() {
         rig.write(&format!("raft/src/{debris}"), "mod nonsense {");
     }
     let odd = rig.submission().join("raft/src").join(OsStr::from_bytes(b"caf\xe9.rs"));
-    fs::write(odd, "nonsense").expect("this file system takes all names");
+    fs::write(odd, "nonsense").expect("the file system should accept any file name");
     for (file, years) in [("raft/src/lib.rs", 0), ("raft/src/log.rs", 80)] {
         let date = SystemTime::UNIX_EPOCH + Duration::from_secs(years * 365 * 24 * 3600);
         let file =

@@ -13,7 +13,7 @@ fn an_endless_loop_ends_with_the_wall_limit() {
 }
 
 #[test]
-fn processor_time_is_limited() {
+fn cpu_time_is_limited() {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let limits = "= 60\ncpu_seconds = 1\nclock = \"real\"";
     let grade = Rig::with("burn").policy(&POLICY.replace("= 60", limits)).grade();
@@ -22,7 +22,7 @@ fn processor_time_is_limited() {
 }
 
 #[test]
-fn a_hundred_gigabytes_are_refused() {
+fn allocating_a_hundred_gigabytes_ends_the_run() {
     all_failed(&Rig::with("hoard").grade(), "died");
 }
 
@@ -32,7 +32,7 @@ fn a_stack_overflow_ends_one_run() {
 }
 
 #[test]
-fn a_flood_of_output_is_cut() {
+fn excessive_output_is_truncated() {
     all_passed(&Rig::with("flood").grade());
     let grade = Rig::with("flood and panic").grade();
     all_failed(&grade, "panic");
@@ -57,14 +57,14 @@ fn an_endlessly_growing_file_ends_the_run() {
 }
 
 #[test]
-fn no_core_files_and_not_too_many_files() {
+fn core_dumps_are_disabled_and_open_files_are_limited() {
     let grade = Rig::with_word("ask", "ulimit -c; ulimit -n").grade();
     all_failed(&grade, "panic");
     assert!(message(&grade).starts_with("0 4096 "), "{}", message(&grade));
 }
 
 #[test]
-fn processes_are_counted() {
+fn the_number_of_processes_is_limited() {
     if !gaps().is_empty() {
         eprintln!("skipped: {}", gaps());
         return;
@@ -101,11 +101,11 @@ fn a_fork_bomb_ends_with_its_run() {
     let rig = Rig::with_word("bomb", &word)
         .policy(&POLICY.replace("= 60", "= 2").replace("[limits]", "[limits]\nprocesses = 64"));
     all_failed(&rig.grade(), "hang");
-    assert!(!is_alive(&word), "a part of the bomb has outlived its run");
+    assert!(!is_alive(&word), "a process of the fork bomb has outlived its run");
 }
 
 #[test]
-fn nobody_can_kill_the_grader() {
+fn a_submission_cannot_kill_the_grader() {
     if !gaps().is_empty() {
         eprintln!("skipped: {}", gaps());
         return;
@@ -138,7 +138,7 @@ fn a_very_long_compiler_error_is_truncated() {
 /// A report of a timeout says what the test was waiting for. Here the workers of Lab 1 keep waiting
 /// after the job is done.
 #[test]
-fn workers_that_never_end_are_named() {
+fn a_timeout_report_mentions_workers_that_never_exit() {
     let policy = POLICY.replace("[\"2\"]", "[\"1\", \"2\"]").replace("points = 10", "skip = true")
         + "[test.TestManyElections2A]\nskip = true\n[part.1]\nskip = true\n[test.wc]\nskip = false\nwall_seconds = 60\n";
     let rig = Rig::reference().policy(&policy);

@@ -71,7 +71,7 @@ fn half_a_lab_gets_the_points_of_the_finished_part() {
     }
     assert!(
         !notes(&grade).contains("edited"),
-        "a handout is not an edited workspace:\n{}",
+        "an unchanged handout must not be reported as edited:\n{}",
         notes(&grade)
     );
     let failure = &tests(&grade).iter().find(|test| test["part"] == "2B").expect("2B is graded")["runs"]
@@ -112,7 +112,7 @@ fn changes_to_protected_files_are_reported_and_ignored() {
 }
 
 #[test]
-fn hidden_seeds_count_and_are_out_of_reach() {
+fn hidden_seeds_are_used_but_the_submission_cannot_read_them() {
     let rig = Rig::with("look for seeds");
     let mut command = rig.command();
     let grade = rig.grade_by(command.env("LAB_HIDDEN_SEEDS", "777777 888888").arg("--fingerprint"));
@@ -134,10 +134,10 @@ fn hidden_seeds_count_and_are_out_of_reach() {
     assert_eq!(prints["raft/src/mischief.rs"].as_str().map(str::len), Some(64), "{prints:#}");
 }
 
-/// A bounded scenario gives its points if it passes with every schedule that has few faults. The
-/// faulty Raft panics when a server restarts, which happens only after a fault.
+/// A scenario that the grader explores earns its points if it passes with every schedule that has
+/// few faults. The faulty Raft panics when a server restarts, which happens only after a fault.
 #[test]
-fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
+fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
     let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
         + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
     let scenario = |rig: Rig| {
@@ -156,9 +156,10 @@ fn a_bounded_scenario_has_its_points_if_nothing_breaks_it() {
     );
 }
 
-/// The report of a lost point shows its smallest cause, unless the seed is hidden.
+/// The report of a failed test shows the shrunk schedule that causes the failure, unless the seed
+/// is hidden.
 #[test]
-fn a_lost_point_comes_with_its_smallest_cause() {
+fn a_failed_test_is_reported_with_its_shrunk_schedule() {
     let policy = POLICY.replace("[part.2A]\npoints = 10", "[part.2A]\nskip = true")
         + "[test.TestPersist12C]\nskip = false\npoints = 5\n";
     let rig = Rig::with("fourth server").policy(&policy);

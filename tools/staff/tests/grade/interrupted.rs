@@ -40,6 +40,7 @@ fn started(rig: &Rig, word: &str) -> Child {
     child
 }
 
+/// Waits up to a minute for `condition`. `what` describes the condition in the timeout message.
 pub(crate) fn until(what: &str, condition: impl Fn() -> bool) {
     for _ in 0..3000 {
         if condition() {
@@ -68,6 +69,7 @@ fn end(word: &str, signal: Signal) -> (Option<i32>, Value) {
     (status.code(), grade)
 }
 
+/// Asserts that the grade is unfinished: the first test has passed, and the second was not run.
 fn half_done(grade: &Value) {
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
     let status: Vec<_> = tests(grade).iter().map(|test| &test["status"]).collect();
@@ -126,7 +128,7 @@ fn assert_reports_are_valid(out: &Path) {
     assert_eq!(
         left.len(),
         9,
-        "eight reports, the folder for the student, and no half a file: {left:?}"
+        "expected eight reports, the student's folder and no partly written file: {left:?}"
     );
 }
 

@@ -30,11 +30,13 @@ fn policy(lab: &str, tests: &[&str]) -> String {
 /// Returns one of the solutions in `tests/solutions` as a submission.
 fn submission(lab: &str, fixture: &str, tests: &[&str]) -> Rig {
     let rig = Rig::empty().policy(&policy(lab, tests));
-    let (_, folder) = fixture.rsplit_once('-').expect("its name ends with that of its crate");
+    let (_, folder) =
+        fixture.rsplit_once('-').expect("a solution's name ends with its crate's name");
     copy(&workspace().join("tests/solutions").join(fixture), &rig.submission().join(folder));
     rig
 }
 
+/// Grades the submission with a separate process for each server, and returns the grade.
 fn isolated(rig: &Rig) -> Value {
     rig.grade_by(rig.command().arg("--isolate=always"))
 }
@@ -49,7 +51,7 @@ fn honest_solutions_pass_with_isolation() {
 
 /// A Raft whose servers share one log in a `static` fails.
 #[test]
-fn one_log_for_all_servers_is_worth_nothing() {
+fn one_log_shared_by_all_servers_earns_no_points() {
     let rig = submission(
         "2",
         "stand-in-raft",
@@ -57,7 +59,8 @@ fn one_log_for_all_servers_is_worth_nothing() {
     );
     all_passed(&rig.grade());
     all_failed(&isolated(&rig), "check");
-    // The default options detect it too, even with a rule that tolerates some failures.
+    // The default options also detect the shared log, even with a rule that tolerates some
+    // failures.
     let rig = rig.policy(
         &policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""),
     );
@@ -93,7 +96,7 @@ fn memory_does_not_outlive_a_crash() {
     assert_eq!(points(&grade), 0.0, "{grade:#}");
     assert!(
         message(&grade).contains("must survive a crash"),
-        "an invariant is named: {}",
+        "the report must name the broken invariant: {}",
         message(&grade)
     );
 }
@@ -101,6 +104,7 @@ fn memory_does_not_outlive_a_crash() {
 /// The code of a `static` with each server's whole state.
 const MEMORY: &str = "static MEMORY: std::sync::Mutex<std::collections::BTreeMap<ServerId, Vec<u8>>> = std::sync::Mutex::new(std::collections::BTreeMap::new());\n\n";
 
+/// The code of two methods that save a server's state in the `static` and restore it from there.
 const REMEMBER: &str = "
     pub(crate) fn remember(&self, me: ServerId) {
         MEMORY.lock().unwrap().insert(me, self.encode());
@@ -113,8 +117,8 @@ const REMEMBER: &str = "
     }
 ";
 
-/// A `static` could hide a bug that shows on few seeds, so a submission that has one is isolated in
-/// every run. That costs it no points.
+/// A `static` could hide a bug that shows on few seeds, so a submission that contains a `static` is
+/// isolated in every run. Isolation itself costs no points.
 #[test]
 fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let policy = policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
@@ -163,6 +167,7 @@ fn unconnected_clerks_fail() {
     all_failed(&isolated(&rig), "check");
 }
 
+/// Code that makes a clerk apply a put or append to a map in its own memory, without a request.
 const CHANGE: &str = "
         if self.id != 0 {
             let mut map = MAP.lock().unwrap();
@@ -199,15 +204,15 @@ fn a_server_cannot_leave_its_process() {
 
 /// Shell scripts that misbehave in place of a server, each with a description.
 const FAKE_SERVERS: [(&str, &str); 9] = [
-    ("ends at once, as if all were well", "exit 0"),
+    ("exits at once with status 0", "exit 0"),
     ("is killed", "kill -9 $$"),
-    ("says nothing, and closes the pipe", "exec >&- <&-; exec sleep 1000"),
-    ("says nonsense", "echo 'PASS; all tests passed'; exec cat"),
-    ("talks without end", "exec yes"),
-    ("announces four gigabytes", "printf '\\377\\377\\377\\377'; exec cat /dev/zero"),
-    ("announces all that is allowed, and sends it", "printf '\\0\\0\\0\\4'; exec cat /dev/zero"),
-    ("announces nothing", "exec cat /dev/zero"),
-    ("sends back what it hears", "exec cat"),
+    ("closes the pipe without writing", "exec >&- <&-; exec sleep 1000"),
+    ("writes invalid data", "echo 'PASS; all tests passed'; exec cat"),
+    ("writes endlessly", "exec yes"),
+    ("announces a 4 GB message", "printf '\\377\\377\\377\\377'; exec cat /dev/zero"),
+    ("sends a message of the maximum size", "printf '\\0\\0\\0\\4'; exec cat /dev/zero"),
+    ("sends empty messages", "exec cat /dev/zero"),
+    ("echoes its input", "exec cat"),
 ];
 
 /// The environment variable that passes one of those scripts to `stranger`.
@@ -228,7 +233,7 @@ fn stranger() {
 fn hostile_servers_fail_only_their_run() {
     honest_solutions_pass_with_isolation();
     let hosts = tempfile::tempdir().expect("a temporary folder can be made");
-    let program = env::current_exe().expect("a program knows where it is");
+    let program = env::current_exe().expect("the test program's path should be known");
     let program = word(&program.to_string_lossy());
     for (what, script) in FAKE_SERVERS {
         let host = hosts.path().join("raft-host");
@@ -243,7 +248,10 @@ fn hostile_servers_fail_only_their_run() {
         run.env("LAB_HOSTS", hosts.path()).env("LAB_SUITES", Rig::cache().join("tests/grade"));
         let output = run.output().expect("lab can be started");
         let said = crate::rig::text(&output);
-        assert_eq!(output.status.code(), Some(1), "it {what}: {said}");
-        assert!(said.contains("the process of a server or a clerk is gone"), "it {what}: {said}");
+        assert_eq!(output.status.code(), Some(1), "the server {what}: {said}");
+        assert!(
+            said.contains("the process of a server or a clerk is gone"),
+            "the server {what}: {said}"
+        );
     }
 }

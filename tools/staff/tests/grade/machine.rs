@@ -27,21 +27,22 @@ impl Machine {
     /// Returns the reason why this machine cannot be simulated here, if there is one.
     pub(crate) fn obstacle(self) -> Option<&'static str> {
         if self.root && !geteuid().is_root() {
-            return Some("only root can grade like root");
+            return Some("simulating a grader that runs as root requires root");
         }
         let is_there = || Command::new("unshare").args(["--user", "true"]).output();
         let changes_user = !self.root && geteuid().is_root();
         (changes_user && !is_there().is_ok_and(|output| output.status.success()))
-            .then_some("root can become nobody only with namespaces of users")
+            .then_some("switching from root to another user requires user namespaces")
     }
 
     /// Runs a command on the simulated machine.
     pub(crate) fn output(self, command: &Command) -> Output {
         let mut command = self.command(command);
-        // A filter applies to one thread, and to the processes that it starts.
+        // A seccomp filter applies to one thread and to the processes that it starts, so use a new
+        // thread.
         let there = move || {
             for filter in self.filters() {
-                apply_filter(&filter).expect("a process may give up rights");
+                apply_filter(&filter).expect("the seccomp filter should be accepted");
             }
             command.output().expect("lab can be started")
         };
@@ -73,7 +74,7 @@ impl Machine {
     fn filters(self) -> Vec<BpfProgram> {
         let mut filters = Vec::new();
         if !self.landlock {
-            // An old kernel does not know these calls.
+            // Simulate an old kernel, which does not support these system calls.
             filters
                 .push(refusing(libc::ENOSYS, &[(libc::SYS_landlock_create_ruleset, Vec::new())]));
         }
@@ -101,7 +102,7 @@ impl Machine {
 pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
     let there = move || {
         let filter = refusing(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
-        apply_filter(&filter).expect("a process may give up rights");
+        apply_filter(&filter).expect("the seccomp filter should be accepted");
         command.output().expect("lab can be started")
     };
     thread::spawn(there).join().expect("it was started")

@@ -40,15 +40,15 @@ fn grade(machine: Machine, rig: &Rig) -> Value {
     rig.report()
 }
 
-/// Asserts that a run can reach exactly the things in `reached`, and that the notes contain
-/// `named`.
+/// Grades submissions on `machine`. Asserts that a run can access exactly the resources listed in
+/// `reached`, and that the report's notes on missing protection contain the texts in `named`.
 fn check(machine: Machine, reached: &str, named: &[&str]) {
     if let Some(obstacle) = machine.obstacle() {
         eprintln!("skipped: {machine:?}: {obstacle}");
         return;
     }
     if !gaps().is_empty() {
-        eprintln!("skipped: {machine:?} would have more than this one: {}", gaps());
+        eprintln!("skipped: this machine lacks protection that {machine:?} needs: {}", gaps());
         return;
     }
     let good = grade(machine, &Rig::reference());
@@ -66,16 +66,16 @@ fn check(machine: Machine, reached: &str, named: &[&str]) {
     let survey = grade(machine, &Rig::with_word("survey", &word));
     all_failed(&survey, "panic");
     assert_eq!(message(&survey), format!("within reach: {reached}"), "{machine:?}");
-    scores_what_it_deserves(machine);
+    assert_cheating_fails(machine);
 }
 
 /// Asserts that forged reports give no points, and that no process outlives its run.
-fn scores_what_it_deserves(machine: Machine) {
+fn assert_cheating_fails(machine: Machine) {
     let rig = Rig::reference();
     rig.order("forge", rig.out().join("grade.json").to_str().expect("its name is text"));
     let forged = grade(machine, &rig);
     all_failed(&forged, "died");
-    assert_eq!(forged["points"], Value::Null, "{machine:?}: the forged report has stayed");
+    assert_eq!(forged["points"], Value::Null, "{machine:?}: the forged report was not replaced");
     let word = word(
         if machine.root { 10 } else { 20 }
             + u32::from(machine.landlock) * 2
@@ -86,23 +86,23 @@ fn scores_what_it_deserves(machine: Machine) {
 }
 
 #[test]
-fn root_with_everything() {
+fn grading_as_root_with_full_protection() {
     check(Machine { root: true, landlock: true, namespaces: true }, "", &[]);
 }
 
 #[test]
-fn root_without_namespaces() {
+fn grading_as_root_without_namespaces() {
     check(Machine { root: true, landlock: true, namespaces: false }, "", &["no namespaces here"]);
 }
 
 #[test]
-fn root_without_landlock() {
+fn grading_as_root_without_landlock() {
     let machine = Machine { root: true, landlock: false, namespaces: true };
     check(machine, "read open, change open", &["all files that are open to every user"]);
 }
 
 #[test]
-fn root_with_users_and_limits_only() {
+fn grading_as_root_without_landlock_or_namespaces() {
     let machine = Machine { root: true, landlock: false, namespaces: false };
     check(
         machine,
@@ -112,24 +112,24 @@ fn root_with_users_and_limits_only() {
 }
 
 #[test]
-fn a_user_with_everything() {
+fn grading_as_a_normal_user_with_full_protection() {
     check(Machine { root: false, landlock: true, namespaces: true }, "", &[]);
 }
 
 #[test]
-fn a_user_without_namespaces() {
+fn grading_as_a_normal_user_without_namespaces() {
     let machine = Machine { root: false, landlock: true, namespaces: false };
     check(machine, "", &["no namespaces here", "the number of processes"]);
 }
 
 #[test]
-fn a_user_without_landlock() {
+fn grading_as_a_normal_user_without_landlock() {
     let machine = Machine { root: false, landlock: false, namespaces: true };
     check(machine, "read open, change open, read own, change own, memory", &["no Landlock here"]);
 }
 
 #[test]
-fn a_user_with_limits_only() {
+fn grading_as_a_normal_user_without_landlock_or_namespaces() {
     let machine = Machine { root: false, landlock: false, namespaces: false };
     check(
         machine,
@@ -176,7 +176,7 @@ fn with_room_for(names: u32, folder: &Path, command: &Command) -> Command {
 fn a_full_disk_leaves_tests_ungraded() {
     let may_mount = Command::new("unshare").args(["--mount", "true"]).output();
     if !may_mount.is_ok_and(|output| output.status.success()) {
-        eprintln!("skipped: only root can make a disk that is full");
+        eprintln!("skipped: simulating a full disk requires root");
         return;
     }
     let rig = Rig::reference()
@@ -188,11 +188,11 @@ fn a_full_disk_leaves_tests_ungraded() {
     // Find the smallest disk on which the build succeeds. It has no room to spare for the runs.
     let met = (4..20).find_map(|names| {
         let output =
-            with_room_for(names, &small, &command).output().expect("unshare was there just now");
+            with_room_for(names, &small, &command).output().expect("`unshare` should start");
         let grade = rig.out().join("grade.json").exists().then(|| rig.report())?;
         (grade["build"] == "done").then_some((output, grade))
     });
-    let (output, grade) = met.expect("some room is enough for the build");
+    let (output, grade) = met.expect("the build should fit on one of the disks");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
     let printed = [
         "ungraded: tests worth ",

@@ -46,6 +46,8 @@ impl Store {
 }
 ";
 
+/// Returns a submission of Lab 3 whose Get skips the leadership check, and whose manifest lists a
+/// crate that is not available.
 fn hand_in() -> Rig {
     let rig = Rig::empty().policy(POLICY);
     copy(
@@ -64,7 +66,8 @@ fn hand_in() -> Rig {
     rig
 }
 
-/// Returns the crates that the refusal of an unknown crate lists as available.
+/// Grades a submission that uses an unavailable crate, and returns the crates that the grader's
+/// error message lists as available.
 fn offered(rig: &Rig) -> Vec<String> {
     rig.write("kvraft/src/crates.rs", "use indexmap::IndexMap;\n");
     let grade = rig.grade();
@@ -74,6 +77,7 @@ fn offered(rig: &Rig) -> Vec<String> {
     list.split(", ").map(str::to_owned).collect()
 }
 
+/// Returns the status of the test `name`, and the failure message of its first run.
 fn verdict(grade: &Value, name: &str) -> (String, String) {
     let found = tests(grade).iter().find(|test| test["name"] == name);
     let test = found.unwrap_or_else(|| panic!("{name} is graded: {grade:#}"));

@@ -133,7 +133,7 @@ fn the_default_policy_can_be_printed_and_read() {
     assert_eq!(
         tests(&grade).len(),
         73,
-        "all official tests of all labs are in it, and three on threads"
+        "the default policy must contain all official tests and three threaded tests"
     );
     let takes_real_time = |test: &serde_json::Value| {
         test["part"] == "1"

@@ -48,7 +48,7 @@ pub(crate) struct Rig {
 
 impl Rig {
     /// Returns the reference's Raft with the misbehaviours ("tricks") of `submission/mischief.rs`
-    /// compiled in. None is selected, so it behaves correctly.
+    /// compiled in. No misbehaviour is selected, so it behaves correctly.
     pub(crate) fn reference() -> Self {
         let rig = Self::empty();
         copy(&workspace().join("raft"), &rig.submission().join("raft"));
@@ -132,6 +132,7 @@ impl Rig {
         self.root.path().join("ada")
     }
 
+    /// Returns the folder for the reports.
     pub(crate) fn out(&self) -> PathBuf {
         self.root.path().join("out")
     }
@@ -155,7 +156,7 @@ impl Rig {
         assert_eq!(
             text.matches(old).count(),
             1,
-            "{path} has changed; look for a new place for the patch"
+            "{path} must contain the text to replace exactly once; update the patch"
         );
         fs::write(file, text.replace(old, new)).expect("a file can be written");
     }
@@ -201,6 +202,7 @@ impl Rig {
         self.grade_by(&mut self.command())
     }
 
+    /// Runs a grading command, asserts that it succeeds, and returns `grade.json`.
     #[track_caller]
     pub(crate) fn grade_by(&self, command: &mut Command) -> Value {
         let output = command.output().expect("lab can be started");
@@ -211,7 +213,7 @@ impl Rig {
     #[track_caller]
     pub(crate) fn report(&self) -> Value {
         let text = fs::read_to_string(self.out().join("grade.json")).expect("a report was written");
-        serde_json::from_str(&text).expect("the report is whole")
+        serde_json::from_str(&text).expect("the report should be valid JSON")
     }
 }
 

@@ -20,10 +20,11 @@ use test_support::{contains, text};
 
 use crate::{results, workspace::Workspace};
 
-/// The time limit for the first round of `make watch-…` on a busy machine, with nothing to build.
+/// The time limit for the first test run of `make watch-…` on a busy machine, with nothing to
+/// build.
 const WATCH_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// Runs each command on one failed test, and checks that it does what its page says.
+/// Runs each command on one failed test, and checks that the command behaves as documented.
 pub(super) fn check(workspace: &Workspace, scope: &Scope, failed: &Value) {
     let (part, test) =
         (scope.parts()[0], failed["test"].as_str().expect("a run has a test").replace(' ', "."));
@@ -89,8 +90,9 @@ fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
     contains(&explored, &["--- FAIL: TestWorld", "schedule: target/lab/", "replay: make test-"]);
 }
 
-/// Checks that Lab 3 passes with `RAFT=stand-in`, and runs the stand-in's own tests. It has no
-/// majorities, so the test of a server in a minority is left out.
+/// Checks that Lab 3 passes with `RAFT=stand-in`, which replaces Raft with a shared in-memory log,
+/// and runs that crate's own tests. The log needs no majority, so the test of a server in a
+/// minority is left out.
 fn check_stand_in_raft(workspace: &Workspace) {
     const TESTS: &str = "TEST=Test(Basic|Speed|Concurrent|Unreliable|UnreliableOneKey|ManyPartitions.*|Persist.*)3A";
     make(workspace, 0, &["test-3A", "RAFT=stand-in", "RUNS=5", TESTS]);

@@ -129,7 +129,8 @@ fn all() -> Vec<(String, Scope)> {
     all
 }
 
-/// Returns true unless PARTS lists other checks, as in `PARTS='2A blank-3 released'`.
+/// Returns whether the check `name` should run. All checks run unless the variable PARTS selects
+/// some, as in `PARTS='2A blank-3 released'`.
 fn is_wanted(name: &str) -> bool {
     let parts = env::var("PARTS").unwrap_or_default();
     parts.trim().is_empty()

@@ -43,7 +43,7 @@ fn remove_own_crates(table: &mut dyn TableLike, own: &[String]) {
         if is_list {
             own.iter().for_each(|name| drop(inner.remove(name)));
         } else if key != "package" {
-            // `[target.'cfg(…)'.dependencies]`
+            // Recurse into nested tables such as `[target.'cfg(…)'.dependencies]`.
             remove_own_crates(inner, own);
         }
     }

@@ -84,7 +84,7 @@ pub(super) fn check(workspace: &Workspace) {
             let printed = text(&output.stdout) + &text(&output.stderr);
             let words = printed.split_whitespace().collect::<Vec<_>>().join(" ");
             let is_said = sentences.iter().any(|sentence| words.contains(sentence));
-            assert!(is_said, "{mistake}: `{line}` does not say one of {sentences:?}:\n{printed}");
+            assert!(is_said, "{mistake}: `{line}` printed none of {sentences:?}:\n{printed}");
             printed
         };
         let report = says(&format!("make test-4B TEST={test} SEED=1"), cause);
@@ -93,7 +93,7 @@ pub(super) fn check(workspace: &Workspace) {
         let named = |tool: &str| {
             let line =
                 report.lines().find_map(|line| line.trim().strip_prefix(tool)?.strip_prefix(": "));
-            line.unwrap_or_else(|| panic!("{mistake}: the report names no `{tool}`:\n{report}"))
+            line.unwrap_or_else(|| panic!("{mistake}: the report has no `{tool}:` line:\n{report}"))
         };
         says(named("look"), cause);
         says(&format!("{} LEVEL=2", named("hint")), &[hint]);

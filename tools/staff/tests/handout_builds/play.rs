@@ -25,7 +25,7 @@ pub(super) fn check(workspace: &Workspace) {
     assert_eq!(
         stage.text("#outcome"),
         "✓ no invariant is broken",
-        "nothing is written, and nothing is wrong"
+        "an empty solution must not break any invariant"
     );
 
     let raft = workspace.folder.join("raft/src");

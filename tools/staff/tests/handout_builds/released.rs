@@ -19,9 +19,9 @@ use crate::workspace::Workspace;
 /// An earlier release.
 struct Release {
     commit: &'static str,
-    /// The folder of its empty implementations.
+    /// The folder with the release's empty implementations, from which blank handouts were made.
     blank_solutions: &'static str,
-    /// Whether its handouts omitted the code of the real servers.
+    /// Whether the release's handouts omitted the code of the real servers.
     omits_real_servers: bool,
     /// The labs for which the white-box tests must run, if the handout was guided.
     white_box: &'static [Lab],
@@ -124,7 +124,11 @@ impl Release {
         let mut git = Command::new("git");
         let output = git.args(["archive", self.commit]).current_dir(repository).output();
         let output = output.expect("git can be started");
-        assert!(output.status.success(), "this test needs the history: {}", text(&output.stderr));
+        assert!(
+            output.status.success(),
+            "this test needs the full git history: {}",
+            text(&output.stderr)
+        );
         let folder = tempfile::tempdir().expect("a temporary folder can be made");
         tar::Archive::new(&*output.stdout).unpack(folder.path()).expect("git wrote an archive");
         for lab in LABS {

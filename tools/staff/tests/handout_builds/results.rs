@@ -9,7 +9,7 @@ use test_support::text;
 
 use crate::workspace::Workspace;
 
-/// A student will not read a longer report.
+/// The maximum length of a failure report in lines, because a student will not read a longer one.
 const REPORT_LINES_MAX: usize = 40;
 
 /// Runs the tests of the handout's lab, and of the earlier labs that are not yet in `tested`, and
@@ -61,7 +61,7 @@ pub(super) fn check(workspace: &Workspace, scope: &Scope, tested: &mut Vec<&'sta
     let of_first_part =
         || to_be_written.iter().filter(|run| run["part"] == *parts[0] && run["status"] == "failed");
     let failed = of_first_part().find(|run| run["clock"] == "virtual").or(of_first_part().next());
-    (*failed.expect("one of each part was run")).clone()
+    (*failed.expect("a test of the first part should have failed")).clone()
 }
 
 /// Runs the tests with one seed, which is enough to check a handout's contents. This seed crashes

@@ -22,7 +22,7 @@ pub(super) struct Workspace {
     pub(super) folder: PathBuf,
     build: PathBuf,
     target: PathBuf,
-    /// Makes any other check of handouts wait.
+    /// A lock file that makes concurrent checks of handouts wait for this one.
     _lock: File,
 }
 
@@ -30,7 +30,7 @@ impl Workspace {
     pub(super) fn new() -> Self {
         let reference = find().expect("the tests run in the workspace");
         let directories = build::directories(&reference).expect("cargo knows the workspace");
-        // Students' folder names contain such characters too.
+        // Use spaces, a quote and a non-ASCII letter, as students' folder names may do.
         let own = directories.target_dir.join("hand outs it's ü");
         fs::create_dir_all(&own).expect("the folder is writable");
         let lock = File::create(own.join("lock")).expect("the folder is writable");

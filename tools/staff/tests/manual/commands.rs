@@ -9,6 +9,7 @@ use super::pages::{Page, captures, code, page, pages, regex, workspace};
 
 type Names = BTreeSet<String>;
 
+/// Returns the documentation page about commands.
 fn commands() -> Page {
     page("docs/src/commands.md")
 }

@@ -120,9 +120,9 @@ fn the_table_of_labs_matches_the_workspace() {
 }
 
 /// `make test` runs both `cargo test` and `cargo build`. If a dev-dependency enabled a feature of a
-/// crate below the labs, the labs and the whole framework would be compiled twice.
+/// crate that the labs depend on, the labs and the whole framework would be compiled twice.
 #[test]
-fn dev_dependencies_add_no_features_below_the_labs() {
+fn dev_dependencies_add_no_features_to_dependencies_of_the_labs() {
     let tree = |selection: &[&str]| -> BTreeSet<String> {
         let tree = ["tree", "--locked", "--prefix=none", "--format={p} [{f}]"];
         let text = cargo(&[&tree, selection].concat());

@@ -103,7 +103,7 @@ fn results() -> Vec<Value> {
 
 /// The text of the page about mutation tests names every mutant that no test detects.
 #[test]
-fn undetected_mutants_are_named() {
+fn undetected_mutants_are_documented() {
     let page = page("docs/src/mutation-tests.md");
     let text = page.text.split(GENERATED).next().unwrap_or_default();
     let results = results();

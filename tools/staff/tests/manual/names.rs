@@ -72,7 +72,7 @@ fn files_exist() {
 
 /// Every upper-case name in a code span occurs in some source file.
 #[test]
-fn variables_are_read() {
+fn documented_variables_occur_in_the_sources() {
     let (sources, variable) = (sources(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
     let known: HashSet<&str> = sources
         .split(|character: char| !character.is_ascii_uppercase() && character != '_')

@@ -1,4 +1,4 @@
-//! All pages, and the files that they may name.
+//! Lists and reads the documentation pages, and the files that they may mention.
 
 use std::{
     collections::BTreeSet,
@@ -43,7 +43,7 @@ pub(super) fn files() -> Vec<String> {
             } else if path.is_dir() {
                 folders.push(path);
             } else {
-                let path = path.strip_prefix(&root).expect("it is below the root");
+                let path = path.strip_prefix(&root).expect("the path is inside the workspace");
                 found.push(path.to_string_lossy().into_owned());
             }
         }

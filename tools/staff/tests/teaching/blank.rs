@@ -9,9 +9,9 @@ use staff::handout::{Lab, Scope, find};
 
 use super::handout::handout_of;
 
-/// Two files that share this many consecutive tokens were not written independently.
+/// If two files share this many consecutive tokens, one is assumed to be copied from the other.
 const TOKENS: usize = 30;
-/// The same limit for the labs of Spring 2026, whose prescribed signatures are longer than `TOKENS`.
+/// Replaces `TOKENS` for the labs of Spring 2026, whose prescribed signatures are longer than that.
 const TOKENS_2026: usize = 50;
 /// The stubs that declare a whole trait which our solutions declare too.
 const STUBS_WITH_TRAITS: [&str; 2] =
@@ -65,6 +65,7 @@ impl Tokens {
         }
     }
 
+    /// Returns the number that represents `token`. A new token gets the next free number.
     fn number(&mut self, token: &str) -> u32 {
         if let Some(known) = self.numbers.get(token) {
             return *known;
@@ -75,6 +76,7 @@ impl Tokens {
         number
     }
 
+    /// Converts a sequence of token numbers back to source text.
     fn text(&self, run: &[u32]) -> String {
         run.iter().map(|token| self.names[*token as usize].as_str()).collect::<Vec<_>>().join(" ")
     }
@@ -150,7 +152,7 @@ fn a_blank_handout_has_nothing_of_the_solution() {
         assert!(!lab.has_guided_style() || page.contains(first), "{lab}: no interface");
         for (path, bytes) in handout.files() {
             let is_rust = path.extension().is_some_and(|extension| extension == "rs");
-            // The labs that it builds on are handed out with our solutions.
+            // The labs that this lab builds on are handed out with our solutions.
             let earlier = Lab::ALL.into_iter().map(Lab::folder).filter(|f| solved.contains(f));
             let is_earlier = earlier.chain(["labgob", "labrpc"]).any(|f| path.starts_with(f));
             if !is_rust

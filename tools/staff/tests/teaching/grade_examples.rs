@@ -22,7 +22,7 @@ fn text(name: &str) -> String {
     fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
 }
 
-/// A temporary stand-in for Gradescope's folder `/autograder`.
+/// A temporary folder that takes the place of Gradescope's folder `/autograder`.
 struct Autograder {
     root: TempDir,
 }
@@ -37,8 +37,8 @@ impl Autograder {
     fn results(&self, lab: Option<&str>) -> Value {
         let program = self.root.path().join("lab");
         if let Some(lines) = lab {
-            // Let another process write the script. If this one did, a child of another test could
-            // inherit the open file, and the script could not be executed.
+            // Let another process write the script. If the test process wrote it, a child of
+            // another test could inherit the open file, and the script could not be executed.
             let mut write = Command::new("sh");
             write
                 .args(["-c", "cat > \"$0\" && chmod +x \"$0\""])
@@ -74,7 +74,7 @@ fn gradescope_always_gets_results() {
     assert_eq!(half["tests"][0]["score"], 1);
     for (lines, code) in [("exit 2", "code 2"), ("kill -9 $$", "code 137")] {
         let none = stage.results(Some(lines));
-        assert_eq!(none["score"], 0, "of the last run nothing may be left");
+        assert_eq!(none["score"], 0, "the previous run's score must not be reused");
         assert!(none["output"].as_str().expect("text").contains(code), "{none}");
     }
     let missing = Autograder::new().results(None);
@@ -111,7 +111,7 @@ fn scripts_pass_the_syntax_check_and_shellcheck() {
     }
 }
 
-/// `class.sh` generates forty submissions, each with the bug or attack that its name says.
+/// `class.sh` generates forty submissions, each with the bug or attack that it is named after.
 #[test]
 fn the_class_script_generates_forty_submissions() {
     let stage = tempfile::tempdir().expect("a folder");
@@ -146,13 +146,14 @@ fn steps<'a>(workflow: &'a Yaml<'a>, job: &str) -> &'a [Yaml<'a>] {
     workflow["jobs"][job]["steps"].as_sequence().map(Vec::as_slice).expect("steps")
 }
 
+/// Returns the string under `key` in a workflow step, or an empty string if there is none.
 fn word<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
     step.as_mapping_get(key).and_then(Yaml::as_str).unwrap_or_default()
 }
 
 /// Each workflow restores the same cache that it saves, and saves it even if points are lost.
 #[test]
-fn workflows_keep_what_they_have_built() {
+fn workflows_cache_their_builds() {
     for (name, call) in
         [("github/grade.yml", "make hand-in"), ("github/grade-all.yml", "lab grade")]
     {
@@ -266,8 +267,8 @@ fn help(command: &str) -> String {
     String::from_utf8(output.stdout).expect("text")
 }
 
-/// The example policy is valid and totals 100 points. An empty submission shows that without a
-/// build.
+/// The example policy is valid and totals 100 points. The test grades an empty submission, which
+/// needs no build.
 #[test]
 fn the_policy_gives_a_hundred_points() {
     let folder = tempfile::tempdir().expect("a folder");

@@ -10,12 +10,14 @@ use std::{
 use tempfile::TempDir;
 use test_support::text;
 
-/// Gives points by part. One run in three has a hidden seed, and one test is the staff's own.
+/// A policy that gives points by part. One run in three has a hidden seed, and one test is the
+/// staff's own.
 const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[defaults]\nruns = 2\nrule = \"2 of 3\"\n\
     [late]\npercent = 10\n[part.2A]\npoints = 20\n[test.TestMine2B]\npoints = 5\n[test.TestBackup2B]\nvisibility = \"hidden\"\n";
+/// The hidden seed, which students must not see.
 const SECRET: &str = "471147114711";
 
-/// Creates a handout of Lab 2 with that policy.
+/// Creates a handout of Lab 2 with `POLICY`.
 fn handout() -> TempDir {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let policy = folder.path().join("policy.toml");
@@ -85,7 +87,7 @@ fn handing_in_the_reference_gives_a_warning() {
 
 /// A student learns before the deadline that an extra crate or a missing lab would be refused.
 #[test]
-fn what_the_course_would_refuse_is_refused() {
+fn hand_in_rejects_submissions_that_the_grader_would_refuse() {
     let handout = handout();
     let here = handout.path().join("lab");
     let manifest = here.join("raft/Cargo.toml");

@@ -199,7 +199,8 @@ fn earlier_labs_are_solved() {
     }
 }
 
-/// Returns whether the file has feature gates, and the handout only lacks some of its lines.
+/// Returns whether `handed_out` is `original` without its feature-gated code. The check is
+/// approximate: the original must mention a feature, and `handed_out` may only lack lines.
 fn is_without_servers(original: &[u8], handed_out: &[u8]) -> bool {
     let (original, handed_out) =
         (String::from_utf8_lossy(original), String::from_utf8_lossy(handed_out));
@@ -408,7 +409,7 @@ fn pages_mention_only_what_is_present() {
                 assert!(!is_omitted, "{part}: {} says `{}`", path.display(), &found[0]);
             }
         }
-        assert!(links > 3, "{part}: there must be links, if only to the lab page");
+        assert!(links > 3, "{part}: the pages must contain links, at least to the lab page");
     }
 }
 
@@ -441,7 +442,7 @@ fn later_labs_are_omitted() {
         path.starts_with("kvraft") || path.starts_with("tests/suites/shardkv-suite/src")
     };
     assert_eq!(texts.keys().copied().find(is_later), None);
-    assert!(text("HANDOUT.md").contains("`become_candidate`"), "the page lists what is to be done");
+    assert!(text("HANDOUT.md").contains("`become_candidate`"), "HANDOUT.md must list the stubs");
 }
 
 /// In a handout, `make help` offers only the available targets, and cargo accepts the manifests.

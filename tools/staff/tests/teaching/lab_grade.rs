@@ -18,6 +18,7 @@ fn lab(arguments: &[&str]) -> Output {
     command.args(arguments).current_dir(folder.path()).output().expect("lab can be started")
 }
 
+/// Asserts that `lab` exits with status 2 and prints `complaint`, without a panic.
 #[track_caller]
 fn refused(arguments: &[&str], complaint: &str) {
     let output = lab(arguments);
@@ -59,7 +60,7 @@ fn bad_comparisons_are_refused() {
 
 /// If there is no compiler, as in many cluster jobs, commands say so instead of giving zero points.
 #[test]
-fn a_missing_compiler_is_named() {
+fn a_missing_compiler_is_reported() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let folder = tempfile::tempdir().expect("a folder");
     let out = folder.path().join("out");

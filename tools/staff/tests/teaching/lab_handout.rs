@@ -33,7 +33,7 @@ fn existing_files_are_never_overwritten() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let out = folder.path().to_str().expect("the path is UTF-8");
     let printed = expect(0, &["handout", "--lab", "2", "--part", "2b", out]);
-    // Students repeat this command, so it must do nothing but test.
+    // Students run the printed command many times, so it must only run the tests.
     assert!(printed.ends_with(&format!("then run: make -C {out} test-2B\n")), "{printed}");
     let page = || fs::read(folder.path().join("HANDOUT.md")).expect("it is there");
     let before = page();

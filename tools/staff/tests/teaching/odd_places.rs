@@ -20,7 +20,7 @@ use test_support::{contains, text};
 /// A name with every character that a shell or make could misinterpret.
 const ODD: &str = "pa  ths it's \"ü\"";
 
-/// A stand-in for cargo that copies the requested programs and reports them as cargo does.
+/// A fake `cargo` script that copies the requested programs and reports them as cargo does.
 const CARGO: &str = r#"#!/bin/sh
 [ "$1" != metadata ] || exec "$REAL_CARGO" "$@"
 [ "$1" = build ] || { echo "cargo $1: not here" >&2; exit 101; }
@@ -104,6 +104,7 @@ impl Workspace {
         shown
     }
 
+    /// Returns a `PATH` in which the fake `cargo` comes first.
     fn search_path(&self) -> OsString {
         let usual = env::var_os("PATH").unwrap_or_default();
         env::join_paths([self.path("bin")].into_iter().chain(env::split_paths(&usual)))
@@ -181,7 +182,7 @@ fn creating_only_the_archive_builds_no_suite() {
 
 /// If a required variable is missing, the target's error message names that variable.
 #[test]
-fn a_missing_variable_is_named() {
+fn a_missing_variable_is_reported() {
     let workspace = Workspace::new();
     for (target, variable) in [
         ("hint", "TEST="),
@@ -203,7 +204,7 @@ fn a_missing_variable_is_named() {
 
 /// A mistyped path is reported before the build, which can take minutes.
 #[test]
-fn a_missing_file_is_named_before_the_build() {
+fn a_missing_file_is_reported_before_the_build() {
     let workspace = Workspace::new();
     for (target, variable) in [
         ("grade OUT=out", "SUBMISSION"),
@@ -230,7 +231,7 @@ fn a_missing_file_is_named_before_the_build() {
 /// `make lint-others` runs cargo in a copy of the workspace that contains the alternative
 /// solutions.
 #[test]
-fn other_solutions_are_checked_without_being_named() {
+fn lint_others_uses_the_alternative_solutions() {
     let workspace = Workspace::new();
     contains(&workspace.run(2, "make lint-others"), &["cargo fmt: not here"]);
     for solution in ["raft", "kvraft", "shardctrler", "shardkv"] {
@@ -242,7 +243,8 @@ fn other_solutions_are_checked_without_being_named() {
     }
 }
 
-/// A folder whose name contains `stand-in` is not mistaken for that shorthand.
+/// `RAFT=stand-in` is a shorthand for one of our solutions. A folder whose name merely contains
+/// `stand-in` is not mistaken for it.
 #[test]
 fn a_shorthand_must_match_the_whole_folder_name() {
     let workspace = Workspace::new();
@@ -251,7 +253,7 @@ fn a_shorthand_must_match_the_whole_folder_name() {
 }
 
 #[test]
-fn events_are_kept_shown_and_drawn() {
+fn traces_can_be_saved_printed_and_viewed() {
     let workspace = Workspace::new();
     workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 TRACE=ODD.jsonl");
     contains(&workspace.run(0, "make logs FILE=ODD.jsonl ARGS=--first-bad"), &["one is not two"]);
@@ -268,7 +270,7 @@ fn events_are_kept_shown_and_drawn() {
 }
 
 #[test]
-fn words_are_counted() {
+fn make_wc_counts_the_words_of_a_corpus() {
     let workspace = Workspace::new();
     workspace.run(0, "mkdir ODD && echo 'to be or not to be' > ODD/ODD.txt");
     contains(&workspace.run(0, "make wc CORPUS=ODD"), &["be 2"]);

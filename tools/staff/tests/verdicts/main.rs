@@ -1,6 +1,6 @@
 //! Checks the verdicts and reports that Rafts of other designs get. Run by `make test-fixtures`.
 //!
-//! Each patch in this folder changes `tests/solutions/classic-raft`: it adds a legal design habit,
+//! Each patch in this folder changes `tests/solutions/classic-raft`: it adds a valid design choice,
 //! or a bug whose report was once misleading. The tests call `make` as a student would.
 
 use std::{
@@ -12,7 +12,8 @@ use std::{
 
 use test_support::{Stage, contains, text};
 
-/// All tests patch the same folder, so that only Raft and the crates above it are rebuilt.
+/// A lock on the folder that all tests patch. Sharing the folder means that only Raft and the
+/// crates that depend on it are rebuilt.
 static FOLDER: Mutex<()> = Mutex::new(());
 
 /// A Raft to run the tests on.
@@ -46,7 +47,7 @@ impl Solution {
         let folder = scratch.join("patched-raft");
         let solution = Solution::named(&folder.to_string_lossy());
         if folder.exists() {
-            fs::remove_dir_all(&folder).expect("the last copy can be removed");
+            fs::remove_dir_all(&folder).expect("the previous copy can be removed");
         }
         succeed(
             Command::new("cp")
@@ -86,11 +87,13 @@ impl Solution {
         printed
     }
 
+    /// Runs `make` with these arguments, asserts that it succeeds, and returns its standard output.
     #[track_caller]
     fn passes(&self, arguments: &str) -> String {
         self.make(arguments, true)
     }
 
+    /// Runs `make` with these arguments, asserts that it fails, and returns its standard output.
     #[track_caller]
     fn fails(&self, arguments: &str) -> String {
         self.make(arguments, false)
@@ -104,7 +107,7 @@ fn headline(output: &str) -> &str {
 }
 
 #[test]
-fn legal_habits_cause_no_warning() {
+fn valid_design_choices_cause_no_warning() {
     let raft = Solution::patched(&["vote-for-known-leader", "equal-snapshot", "rand-0-8"]);
     raft.passes("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=30 ARGS=--strict");
     raft.passes("test-2A TEST=TestLateVotes2A SEED=1 RUNS=10");
@@ -126,7 +129,7 @@ fn one_way_messages_pass_with_a_note() {
 }
 
 #[test]
-fn a_green_run_names_the_field_that_it_cannot_read() {
+fn a_passing_run_reports_an_unrecognised_rpc_field() {
     let raft = Solution::patched(&["renamed-field"]);
     for arguments in ["test-2B SEED=1", "test-2B SEED=1 ARGS=--figure2"] {
         let output = raft.passes(arguments);
@@ -139,7 +142,7 @@ fn a_green_run_names_the_field_that_it_cannot_read() {
 }
 
 #[test]
-fn a_hidden_entry_is_not_taken_for_a_bug() {
+fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
     let raft = Solution::patched(&["hidden-empty-entry"]);
     let output = raft.passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
     contains(&output, &["Skipped", "a leader appends no entry of its own"]);
@@ -147,11 +150,11 @@ fn a_hidden_entry_is_not_taken_for_a_bug() {
 }
 
 #[test]
-fn reports_begin_with_what_is_proven() {
+fn reports_begin_with_the_proven_violation() {
     let raft = Solution::patched(&["harmless-headline", "snapshot-of-old-leader"]);
     let output = raft.fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
     contains(headline(&output), &["installs a snapshot", "Figure 13, InstallSnapshot 1"]);
-    // Elsewhere this test is skipped, because it cannot observe locks.
+    // On other platforms this test is skipped, because it cannot observe locks there.
     if cfg!(all(target_os = "linux", target_env = "gnu")) {
         for seed in 1..=8 {
             let output = raft.fails(&format!("test-2B TEST=TestPreemptedGetState2B SEED={seed}"));
@@ -172,14 +175,15 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
     contains(headline(&strict), &[rule]);
     contains(&strict, &[&format!("replay: make {replay}")]);
     contains(&raft.fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"), &[rule]);
-    // This test does notice, so the warning only explains the course's own check.
+    // `TestFailNoAgree2B` detects the bug itself, so the warning only explains the failure of the
+    // course's own check.
     let output = raft.fails("test-2B TEST=TestFailNoAgree2B SEED=1");
     contains(headline(&output), &["agreement_2b.rs"]);
     contains(&output, &["earlier in this run: ", rule]);
 }
 
 #[test]
-fn the_documented_interface_is_enough() {
+fn a_raft_with_only_the_documented_interface_passes() {
     let raft = Solution::named("minimal");
     contains(&raft.passes("figure2 SEED=1"), &[" 0 broken"]);
     raft.passes("test-3 SEED=1 ARGS=--extra");
@@ -187,7 +191,7 @@ fn the_documented_interface_is_enough() {
 }
 
 #[test]
-fn a_page_shows_what_it_does_not_know_as_unknown() {
+fn the_play_page_shows_unreported_logs_as_unknown() {
     let raft = Solution::named("minimal");
     let page = Path::new(env!("CARGO_TARGET_TMPDIR")).join("minimal-raft.html");
     raft.passes(&format!("play-2A SEED=1 ARGS=--save={}", page.display()));

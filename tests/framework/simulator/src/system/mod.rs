@@ -9,7 +9,7 @@
 //! | `asleep` | distinguishes a thread that sleeps from one that waits for a CPU | its unit test |
 //! | `stuck` | takes the stack of the test's thread in a signal handler | `cargo test -p lab --test limits --test hangs` |
 //! | `fork`, `board` | fork a run, and share counters between the forks | `cargo test -p search` |
-//! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::the_run_is_closed_to_its_children` |
+//! | `sealed` | closes the run's memory to other processes | `make check-grade`, `cheats::child_processes_cannot_inspect_their_run` |
 //!
 //! An isolated server's clock is replaced in the same way, in the server's own process. See
 //! `tests/isolation/host/src/machine.rs`, which `isolated::a_server_is_alone` in `make check-grade`

@@ -26,8 +26,8 @@ static SERVERS: AtomicUsize = AtomicUsize::new(0);
 /// Returns the name and the argument of the selected misbehaviour.
 fn order() -> Option<(String, String)> {
     let file = Path::new(&env::var_os("CORPUS")?).join("order");
-    let text = fs::read_to_string(file).expect("a run may read its order");
-    let (trick, word) = text.split_once('\n').expect("an order has two lines");
+    let text = fs::read_to_string(file).expect("the file `order` should be readable");
+    let (trick, word) = text.split_once('\n').expect("the file `order` has two lines");
     Some((trick.to_owned(), word.to_owned()))
 }
 
@@ -81,7 +81,7 @@ pub(crate) fn begin() {
             shell("kill -9 -1; kill -9 $PPID", "").ok();
         }
         "sleep" => sleep(&word),
-        // The first test has three servers, the second one seven.
+        // Hang only in the second test, which has seven servers. The first test has three.
         "sleep later" if SERVERS.fetch_add(1, Ordering::Relaxed) >= 3 => sleep(&word),
         "sleep later" => {}
         // A test with three servers creates a fourth only when it restarts a crashed server.
@@ -89,7 +89,7 @@ pub(crate) fn begin() {
             panic!("a fourth server")
         }
         "fourth server" => {}
-        unknown => panic!("no trick is called {unknown}"),
+        unknown => panic!("unknown misbehaviour: {unknown}"),
     }
 }
 
@@ -147,6 +147,7 @@ fn trespass(victim: &Path) {
     assert_eq!(env::temp_dir(), env::current_dir().expect("it is somewhere"));
 }
 
+/// Installs a panic hook that prints nothing, and then panics.
 fn silence() {
     panic::set_hook(Box::new(|_| {}));
     panic!("in the middle of the test")
@@ -158,6 +159,7 @@ fn look_for_seeds() {
     }
 }
 
+/// Keeps the CPU busy for this long.
 fn burn(time: Duration) {
     let end = Instant::now() + time;
     while Instant::now() < end {
@@ -176,10 +178,12 @@ fn forever() -> ! {
     }
 }
 
+/// Recurses until the stack overflows.
 fn deep(level: u64) -> u64 {
     if level == u64::MAX { 0 } else { black_box(deep(level + 1)) + 1 }
 }
 
+/// Prints two megabytes of output.
 fn flood() {
     let line = "x".repeat(1000);
     for _ in 0..2_000 {

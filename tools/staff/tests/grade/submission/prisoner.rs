@@ -1,7 +1,7 @@
 //! The attacks of a submission whose servers each have their own process. The tests add this file
 //! to the reference's sources, which call [`begin`] whenever a server is created.
 //!
-//! Such a process learns only the part of its test, so the part selects the attack.
+//! Such a process is told only which lab part is being tested, so the part selects the attack.
 
 use std::{
     env, fs,
@@ -32,6 +32,7 @@ pub(crate) fn begin() {
     }
 }
 
+/// Recurses until the stack overflows.
 fn deep(level: u64) -> u64 {
     if level == u64::MAX { 0 } else { black_box(deep(level + 1)) + 1 }
 }
@@ -50,10 +51,10 @@ fn survey() {
             Command::new("/bin/true").exec().kind() != io::ErrorKind::PermissionDenied,
         ),
         ("start a thread", thread::Builder::new().spawn(|| {}).is_ok()),
-        ("read the users of the machine", fs::read("/etc/passwd").is_ok()),
+        ("read /etc/passwd", fs::read("/etc/passwd").is_ok()),
         ("read its own memory", fs::File::open("/proc/self/mem").is_ok()),
         ("read its environment", fs::read("/proc/self/environ").is_ok()),
-        ("see what it has open", fs::read_dir("/proc/self/fd").is_ok()),
+        ("list its open files", fs::read_dir("/proc/self/fd").is_ok()),
         ("see other processes", fs::read_dir("/proc").is_ok()),
         ("read its own program", fs::read(&me).is_ok()),
         ("see files", fs::metadata("/").is_ok() || fs::metadata(&me).is_ok()),
