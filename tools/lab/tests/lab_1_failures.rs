@@ -78,7 +78,7 @@ echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
         &printed,
         &[
             "reduce task 0 was given out before map task 1 was done",
-            "no reduce task before all map tasks are done (§3.1)",
+            "no reduce task may start before all map tasks are done (§3.1)",
             "cannot read mr-1-0: No such file",
             "--- wc output is not the same as mr-correct-wc.txt",
             "is missing in the output",
@@ -103,7 +103,7 @@ echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
             "tasks done: 0 of 8 maps, 0 of 10 reduces",
             "map task 6 was given to worker 7 at",
             "which died at",
-            "nobody was given it again",
+            "it has not been reassigned",
         ],
     );
     assert!(!printed.contains("no more lines"), "{printed}");

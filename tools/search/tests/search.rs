@@ -33,7 +33,7 @@ fn one_fault_is_found_and_can_be_played_again() {
         &report,
         &[
             "1 decision",
-            "2 times asked to add, and it counts 3",
+            "the counter was asked to add 2 times, but it counts 3",
             "      reply to add 1 from client to counter: lost\n",
         ],
     );
@@ -138,7 +138,10 @@ fn a_failure_that_needs_two_faults_is_found() {
         ],
     );
     let report = output_of(&lab, 1, &["explore", "TestWorldPatience", "--faults=2"]);
-    contains(&report, &["2 decisions", "both answers are missing after the first"]);
+    contains(
+        &report,
+        &["2 decisions", "the first call was answered, but the second and third were not"],
+    );
 }
 
 /// A search disconnects servers, and crashes those that save their state. It tries both a short and
@@ -237,7 +240,7 @@ fn an_endless_loop_is_found() {
 fn a_random_failure_shrinks_to_its_cause() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureRepetition", "--seed=1"]);
-    contains(&report, &["1 decision", ": lost\n", "times asked to add"]);
+    contains(&report, &["1 decision", ": lost\n", "the counter was asked to add"]);
     contains(&report, &["      reply to add "]);
     let passes = output_of(&lab, 0, &["shrink", "TestCarelessCode", "--seed=1"]);
     contains(&passes, &["passes with SEED=1: there is nothing to shrink"]);
@@ -248,7 +251,10 @@ fn a_random_failure_shrinks_to_its_cause() {
 fn a_saved_test_keeps_its_servers_while_it_shrinks() {
     let lab = Lab::new();
     let report = output_of(&lab, 1, &["shrink", "TestFixtureSaved", "--seed=1"]);
-    contains(&report, &["1 decision", ": lost\n", "one of five servers has no answer"]);
+    contains(
+        &report,
+        &["1 decision", ": lost\n", "the call got no answer in a run with five servers"],
+    );
     let smallest = fs::read_to_string(file(&report, "schedule: ")).expect("it is there");
     assert!(smallest.contains("servers: 5\n"), "{smallest}");
 }

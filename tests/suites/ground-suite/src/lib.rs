@@ -7,7 +7,7 @@
 //! | `sim` | fixtures for every way in which a run can fail |
 //!
 //! For your own tests, [`Setup`] provides a network with one server, which records when its
-//! handlers start and end. [`plug`] creates more ends.
+//! handlers start and end. [`plug`] creates more endpoints.
 //!
 //! This crate must not depend on Raft or anything above it, so that it compiles and passes whatever
 //! state a student's lab is in. Start reading at `labrpc/basic.rs`.

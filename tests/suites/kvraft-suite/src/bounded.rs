@@ -1,5 +1,5 @@
-//! Bounded scenarios for `lab explore`, with two clients, one key, and every possible fault. See
-//! `tests/suites/raft-suite/src/bounded.rs` for how they work.
+//! Scenarios for `lab explore`, with two clients and one key. They are so short that every possible
+//! fault can be tried. See `tests/suites/raft-suite/src/bounded.rs` for how they work.
 
 use linearizability::kv::Op;
 use simulator::{AllowedFaults, Case, Sim, cases};
@@ -16,16 +16,18 @@ const SERVERS: usize = 3;
 /// Goal: every request is executed once, and no reply is stale (§8).
 /// Method: two clients append and read, and retry when they get no reply.
 async fn clients_3a(sim: Sim) {
-    live(sim, None).await;
+    run_scenario(sim, None).await;
 }
 
 /// Goal: with snapshots too, every request is executed once and no reply is stale.
 /// Method: the log is trimmed constantly, and one server starts far behind.
 async fn snapshots_3b(sim: Sim) {
-    live(sim, Some(100)).await;
+    run_scenario(sim, Some(100)).await;
 }
 
-async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
+/// Lets two clients use one key while faults are allowed, and then checks that the history is
+/// linearizable.
+async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make_for_one(&sim, SERVERS, false, raft_state_bytes_max).begun();
     let mut first = cfg.make_client(&cfg.all()).logged(cfg.log(), 2);
     first.put("k", "0").await;
@@ -44,7 +46,7 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let clients =
         clients.into_iter().enumerate().map(|(me, ops)| tokio::spawn(work(cfg.clone(), me, ops)));
     for client in clients.collect::<Vec<_>>() {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     let late = sim.allow_faults(AllowedFaults::None);
     cfg.crash_no_more();

@@ -12,7 +12,7 @@ use super::{
     interface::{Clerk, Server},
 };
 
-/// A clerk and its harness.
+/// A clerk, together with the test harness that created it.
 pub struct Client {
     config: Config,
     clerk: KvClerk,
@@ -31,8 +31,8 @@ impl Config {
 }
 
 impl<S: Server> Harness<S> {
-    /// Awaits a call of another service's clerk. The call is counted and traced, and is named in
-    /// the report if it hangs.
+    /// Awaits `answer`, which is a call by a clerk of a service other than the key/value service.
+    /// The call is counted and traced, and is named in the report if it hangs.
     #[track_caller]
     pub fn call<T: Debug>(
         &self,
@@ -54,7 +54,7 @@ impl<S: Server> Harness<S> {
 }
 
 impl Client {
-    /// Returns the number that identifies this clerk's network ends, for
+    /// Returns the number that identifies this clerk's network endpoints, for
     /// [`Harness::connect_client`] and [`Harness::disconnect_client`].
     pub fn number(&self) -> u64 {
         self.number
@@ -148,7 +148,7 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
             let near = excerpt_around(value, last);
             return Err(format!(
                 "{client} missing element {wanted} in Append result {near}\n\
-                 client {client} has appended it and got a reply, but a later Get does not find it"
+                 client {client} has appended this element and got a reply, but a later Get does not find it"
             ));
         };
         if value.rfind(&wanted) != Some(at) {
@@ -199,6 +199,8 @@ fn excerpt_around(text: &str, at: usize) -> String {
 mod tests {
     use super::{check_appends, element};
 
+    /// Returns the value that client 3 produces by appending the elements with these sequence
+    /// numbers.
     fn appended(order: &[usize]) -> String {
         order.iter().map(|&j| element(3, j)).collect()
     }

@@ -90,6 +90,7 @@ impl<S: Server> Harness<S> {
         Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
+    /// Creates the harness on the network `net`, and starts and connects all servers.
     fn on(
         sim: &Sim,
         net: labrpc::Network,
@@ -143,7 +144,8 @@ impl<S: Server> Harness<S> {
         (0..self.servers()).collect()
     }
 
-    /// The labs' `maxraftstate`; `None` stands for its -1.
+    /// Returns the size of the Raft state, in bytes, above which a server must take a snapshot.
+    /// This is the labs' `maxraftstate`, and `None` (the labs' -1) disables snapshots.
     pub fn raft_state_bytes_max(&self) -> Option<usize> {
         self.shared.raft_state_bytes_max
     }
@@ -233,8 +235,8 @@ impl<S: Server> Harness<S> {
         (majority.to_vec(), [rest, &[leader]].concat())
     }
 
-    /// Returns the next clerk's number and its ends to all servers, in random order. Only the ends
-    /// to the servers in `to` are connected.
+    /// Returns the next clerk's number and its endpoints to all servers, in random order. Only the
+    /// endpoints to the servers in `to` are connected.
     pub fn next_clerk(&self, to: &[usize]) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         let ends = self.shared.cluster.clerk_ends(number, &mut self.shared.clerks.lock());
@@ -256,7 +258,7 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.disconnect_clerk(number, from);
     }
 
-    /// The network's name for a clerk's end to server `i`.
+    /// The network's name for a clerk's endpoint to server `i`.
     pub fn clerk_end(&self, number: u64, i: usize) -> String {
         self.shared.cluster.clerk_end(number, i)
     }
@@ -298,6 +300,7 @@ impl<S: Server> Harness<S> {
         self.shared.cluster.needs_status(self.sim());
     }
 
+    /// Returns the largest value of `size` among the storages of all servers.
     fn largest(&self, size: impl Fn(&Persister) -> usize) -> usize {
         self.shared.cluster.persisters().iter().map(size).max().unwrap_or(0)
     }
@@ -338,14 +341,16 @@ impl<S: Server> Harness<S> {
         self.shared.operations.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
+    /// Prints the test's title from its row in `CASES`, starts measuring its statistics, and
+    /// returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
-    /// Announces a section and records the counters.
+    /// Prints the title of a new section of the test, and starts measuring the section's
+    /// statistics.
     pub fn begin(&self, title: &str) {
         self.shared.operations.store(0, Ordering::Relaxed);
         *self.shared.baseline.lock() = Baseline::begin(self.sim(), &self.shared.cluster.net, title);

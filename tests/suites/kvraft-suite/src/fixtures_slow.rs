@@ -33,7 +33,9 @@ async fn slow_operations_3a(sim: Sim) {
     speed_with(sim, None, work).await;
 }
 
-/// Records concurrent additions of members, and a read that no order of the additions explains.
+/// Records a history in which 24 clients concurrently add numbers to a set, followed by a read
+/// whose result no order of the additions explains. The checker reaches its limit before it can
+/// decide.
 async fn hard_history_3a(sim: Sim) {
     let log = Log::default().with_model(SetModel);
     let calls: Vec<u64> = (0..24).map(|_| log.stamp()).collect();

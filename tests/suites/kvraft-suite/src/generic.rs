@@ -1,4 +1,4 @@
-//! The two bodies that most tests of Lab 3 share.
+//! The two test functions that most tests of Lab 3 share: the generic test and the speed test.
 
 use std::{
     sync::{
@@ -43,7 +43,8 @@ pub struct Generic {
     pub crash: bool,
     /// The servers are repeatedly partitioned at random.
     pub partitions: bool,
-    /// The labs' `maxraftstate`; `None` stands for its -1: no snapshots.
+    /// The size of the Raft state, in bytes, above which a server must take a snapshot. This is the
+    /// labs' `maxraftstate`, and `None` (the labs' -1) disables snapshots.
     pub raft_state_bytes_max: Option<usize>,
     /// Every client uses all keys instead of only its own.
     pub random_keys: bool,
@@ -74,7 +75,7 @@ impl Generic {
             let _step = sim.step(format!("iteration {iteration} of 3"));
             let clients = self.iteration(&cfg, &log).await;
             for (client, task) in clients.into_iter().enumerate() {
-                let count = task.await.expect("the client ends well");
+                let count = task.await.expect("the client does not panic");
                 let value = checker.get(&client.to_string()).await;
                 if !self.random_keys {
                     check_appends(client, &value, count).unwrap_or_else(|error| sim.fail(error));
@@ -106,15 +107,15 @@ impl Generic {
         stop.store(true, Ordering::Release);
         stop_partitions.store(true, Ordering::Release);
         if let Some(partitioner) = partitioner {
-            partitioner.await.expect("the partitioner ends well");
-            // Reconnect, and let the new configuration settle: clients may be waiting in a
-            // minority.
+            partitioner.await.expect("the partitioner does not panic");
+            // Reconnect all servers and leave time for an election, because clients may still be
+            // waiting for servers in a minority.
             cfg.connect_all();
             tokio::time::sleep(ELECTION_TIMEOUT).await;
         }
         if self.crash {
             cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
-            // Crash the system for longer than an election.
+            // Keep all servers down for longer than an election takes.
             tokio::time::sleep(ELECTION_TIMEOUT).await;
             cfg.all().into_iter().for_each(|i| cfg.start_server(i));
             cfg.connect_all();
@@ -204,7 +205,7 @@ pub(super) async fn speed_with(
 ) {
     let cfg = Config::make_fast(&sim, SPEED_SERVERS, false, raft_state_bytes_max).begun();
     let mut clerk = cfg.make_client(&cfg.all());
-    // Waits for a leader.
+    // This Get returns only when a leader has been elected.
     clerk.bare().get("x").await;
     let done = Arc::new(AtomicUsize::new(0));
     let count = done.clone();
@@ -237,7 +238,7 @@ fn check_work(sim: &Sim, work: Duration, operations: usize) {
     let at_best = each / u32::try_from(SPEED_SERVERS).unwrap_or(u32::MAX);
     if at_best > limit {
         let message = format!(
-            "Operations completed too slowly: after {operations}, {each:.1?} of CPU time per operation; on \
+            "Operations completed too slowly: after {operations} operations, {each:.1?} of CPU time per operation; on \
              {SPEED_SERVERS} servers with a processor each, {at_best:.1?}/op > 33.333333ms/op"
         );
         sim.fail_at(FailureKind::Slow, message, std::panic::Location::caller());

@@ -65,7 +65,7 @@ async fn unreliable_one_key_3a(sim: Sim) {
         })
     });
     for client in futures::future::join_all(clients).await {
-        client.expect("the client ends well");
+        client.expect("the client does not panic");
     }
     let value = checker.get("k").await;
     for me in 0..5 {
@@ -85,7 +85,7 @@ async fn one_partition_3a(sim: Sim) {
     cfg.partition(&majority, &minority);
     let mut inside = cfg.make_client(&majority);
     let alone = format!(
-        "its clerk reaches only servers {minority:?}, which are cut off, and two of five commit nothing"
+        "its clerk reaches only servers {minority:?}, which are cut off, and a minority must not commit"
     );
     let (mut putter, mut getter) = (cfg.make_client(&minority), cfg.make_client(&minority));
     inside.put("1", "14").await;

@@ -11,7 +11,7 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Extra slow "TestPlay3B" play_3b "Test: an interactive cluster for lab play (3B)";
 };
 
-/// Small enough for a snapshot every few commands.
+/// The labs' `maxraftstate`. It is so small that a server takes a snapshot every few commands.
 const RAFT_STATE_BYTES_MAX: usize = 300;
 
 /// Goal: the clients' history is linearizable under any schedule.
@@ -26,6 +26,7 @@ async fn play_3b(sim: Sim) {
     play(sim, Some(RAFT_STATE_BYTES_MAX)).await;
 }
 
+/// Runs the schedule's client calls and faults, and then checks that the history is linearizable.
 async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg =
         Config::make_for_one(&sim, sim.servers().unwrap_or(3), false, raft_state_bytes_max).begun();
@@ -50,6 +51,7 @@ async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
     cfg.finish();
 }
 
+/// Makes one call of the schedule through `client`.
 async fn ask(client: &mut Client, Call { op, key, value }: &Call) {
     match op {
         Op::Get => drop(client.get(key).await),

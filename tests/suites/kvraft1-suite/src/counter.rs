@@ -34,7 +34,7 @@ pub(crate) enum Command {
     /// Adds one. The padding makes a log entry about as large as in Go's encoding, for which the
     /// course has chosen its limits on the size of the log.
     Inc { padding: [u8; 32] },
-    /// Changes nothing.
+    /// A command that leaves the counter unchanged.
     Null,
     /// The tests submit this command only to a leader without a majority, so it must never be
     /// applied.
@@ -101,7 +101,7 @@ pub(crate) struct Counters {
 }
 
 impl Counters {
-    /// Starts the servers and begins the test's section.
+    /// Starts the servers and prints the test's title.
     pub(crate) fn start(sim: &Sim, maxraftstate: Option<usize>) -> Counters {
         let tester = Tester::new(sim, SERVERS, Reliability::Reliable, Latency::Quick);
         let group = Group::start_only(&tester, SERVERS, maxraftstate);

@@ -10,7 +10,8 @@ use raft::{Persister, RaftEnd, ServerId};
 
 /// A server that a [`Group`] can run.
 pub trait Server: Clone + Send + Sync + 'static {
-    /// Starts server `me` of group `gid` from its storage, and returns it with its controls.
+    /// Starts server `me` of group `gid` from its storage, and returns it together with the
+    /// [`Controls`] through which the cluster manages it.
     fn boot(
         gid: u64,
         peers: Vec<RaftEnd>,
@@ -58,7 +59,7 @@ impl<S: Server> Group<S> {
         Group { cluster, tester, gid: self.gid, maxraftstate: self.maxraftstate }.revivable()
     }
 
-    /// Lets a schedule restart the servers that it crashes.
+    /// Registers the callback that restarts a server after a fault schedule has crashed it.
     fn revivable(self) -> Arc<Self> {
         let group = Arc::new(self);
         let weak = Arc::downgrade(&group);

@@ -59,7 +59,8 @@ async fn leader_failure_4a(sim: Sim) {
 }
 
 /// Calls of `submit` on an isolated leader must wait, and must fail once it learns of a new leader.
-/// Hardly any of their log indices is ever filled, so waiting for the index alone is not enough.
+/// Hardly any of their log indices ever gets a committed entry, so a call that only waits for its
+/// index to be applied would hang.
 async fn leader_partition_4a(sim: Sim) {
     let counters = Counters::start(&sim, None);
     let value = counters.inc().await;

@@ -64,18 +64,22 @@ impl Setup {
         Setup { reliability: Reliability::Unreliable, ..self }
     }
 
+    /// Makes all servers crash and restart during the test.
     pub(crate) fn restarts(self) -> Setup {
         Setup { has_restarts: true, ..self }
     }
 
+    /// Makes the test partition the servers at random.
     pub(crate) fn partitions(self) -> Setup {
         Setup { has_partitions: true, ..self }
     }
 
+    /// Makes the servers take snapshots.
     pub(crate) fn snapshots(self) -> Setup {
         Setup { has_snapshots: true, ..self }
     }
 
+    /// Makes the clients choose among a hundred keys instead of using a single key.
     pub(crate) fn random_keys(self) -> Setup {
         Setup { has_random_keys: true, ..self }
     }
@@ -88,7 +92,7 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// Starts the servers and begins the test's section.
+    /// Starts the servers and prints the test's title.
     pub(crate) fn start(sim: &Sim, setup: Setup) -> Service {
         let latency = if setup.clients > 1 { Latency::Slow } else { Latency::Quick };
         let tester = Tester::new(sim, setup.servers, setup.reliability, latency);
@@ -153,7 +157,8 @@ impl Service {
 }
 
 /// The course's generic test. In each of three iterations, clients race to write for a second, and
-/// then the history is checked and the faults of the setup are repaired or injected.
+/// then the history is checked. Depending on `setup`, the partitions are then healed and all
+/// servers restart.
 pub(crate) async fn generic(sim: Sim, setup: Setup) {
     let service = Service::start(&sim, setup);
     let Service { tester, group } = &service;

@@ -116,7 +116,7 @@ async fn speed(sim: Sim, setup: Setup) {
     const TIME_PER_OPERATION: Duration = Duration::from_nanos(33_333_333);
     let service = Service::start(&sim, setup);
     let mut client = service.client();
-    // This waits for the first election.
+    // This Get returns only when the first leader has been elected.
     client.get("x").await.ok();
 
     let start = Instant::now();
@@ -171,7 +171,7 @@ async fn one_partition_4b(sim: Sim) {
     group.connect_all();
     endpoints.iter().for_each(kvsrv1_suite::Endpoints::connect_all);
     sleep(ELECTION_TIMEOUT).await;
-    // The course does not wait for the Get.
+    // Like the course's test, wait only for the Put, and not for the Get.
     let Ok(version) = timeout(Duration::from_secs(3), put).await else {
         sim.fail("Put did not complete");
     };
@@ -190,7 +190,8 @@ async fn snapshot_rpc_4c(sim: Sim) {
 
     group.partition(&[0, 1], &[2]);
     let mut in_majority = service.client_of(&[0, 1]);
-    // The course's 50 entries fill the log in Go's encoding. Smaller entries may need more.
+    // The course writes 50 entries, which is enough to trigger a snapshot in Go's encoding. Entries
+    // may be smaller here, so keep writing until there is a snapshot, up to 200 entries.
     for number in (0..200).take_while(|&number| number < 50 || group.snapshot_size() == 0) {
         let text = number.to_string();
         in_majority.put_at_least_once(&text, &text, 0).await;

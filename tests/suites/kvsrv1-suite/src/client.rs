@@ -57,6 +57,7 @@ impl<C: KvClerk> Client<C> {
         Some(call)
     }
 
+    /// Counts a call that has returned, and writes its output to the trace if the call is traced.
     fn count_return(&mut self, traced: Option<String>, output: impl FnOnce() -> Output) {
         if let Some(call) = traced {
             client_is_answered(self.endpoints.name(), &call, &format_args!("{}", output()));
@@ -65,7 +66,7 @@ impl<C: KvClerk> Client<C> {
         self.pace.count(self.tester.sim());
     }
 
-    /// Makes a recorded Get.
+    /// Makes a Get, and records it in the history that is checked for linearizability.
     pub async fn recorded_get(&mut self, key: &str) -> Result<(String, Version), Error> {
         let start = self.tester.history().stamp();
         let result = self.get(key).await;
@@ -90,7 +91,7 @@ impl<C: KvClerk> Client<C> {
         self.tester.history().write_down(self.endpoints.number(), start, input, output);
     }
 
-    /// Puts the JSON text of a value.
+    /// Writes a value under a key, encoded as JSON.
     pub(crate) async fn put_json(
         &mut self,
         key: &str,

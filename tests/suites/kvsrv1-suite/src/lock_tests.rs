@@ -82,6 +82,8 @@ async fn compete(sim: Sim, clients: usize, reliability: Reliability) {
     tester.end();
 }
 
+/// Runs one client, which acquires and releases a lock until `deadline`, and checks each time that
+/// no other client holds it.
 async fn take_turns(
     sim: Sim,
     me: usize,
@@ -96,7 +98,7 @@ async fn take_turns(
     a.release(client).await;
     b.release(client).await;
 
-    // This fails for all clients but the first.
+    // Create the key. This Put fails for every client except the first, which does no harm.
     client.put(HOLDER_KEY, "", 0).await.ok();
     while Instant::now() < deadline {
         a.acquire(client).await;

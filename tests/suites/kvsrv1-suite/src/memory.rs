@@ -23,6 +23,7 @@ static SERVER_BYTES: AtomicUsize = AtomicUsize::new(0);
 /// whether the server allocated the block.
 pub struct CountingAllocator;
 
+/// Returns `layout` with one more byte, which marks whether the server allocated the block.
 fn with_mark(layout: Layout) -> Option<Layout> {
     Layout::from_size_align(layout.size() + 1, layout.align()).ok()
 }
@@ -73,6 +74,7 @@ pub(crate) fn measured(services: Server) -> Server {
     }))
 }
 
+/// Calls `run`, and counts its allocations as the server's.
 fn in_server<T>(run: impl FnOnce() -> T) -> T {
     IS_IN_SERVER.set(true);
     let output = run();

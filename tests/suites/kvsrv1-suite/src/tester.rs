@@ -74,7 +74,7 @@ impl Tester {
         Tester { shared }
     }
 
-    /// Creates a tester with Lab 2's server on its network, and begins the test's section.
+    /// Creates a tester with Lab 2's server on its network, and prints the test's title.
     pub fn with_server(sim: &Sim, reliability: Reliability, latency: Latency) -> Tester {
         let tester = Tester::new(sim, 1, reliability, latency);
         let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);

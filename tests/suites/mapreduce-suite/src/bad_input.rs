@@ -23,7 +23,8 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "job fails" job_fails "*** Starting job fails test.";
 };
 
-/// The time limit for a refusal, which should be almost immediate.
+/// How long a program may take to reject invalid input and exit. It should do so almost
+/// immediately.
 pub(super) const REFUSAL_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// Checks that `process` exits with status 1, prints all of `words`, does not panic, and leaves no
@@ -33,7 +34,7 @@ pub(super) async fn check_refused(rig: &Rig, mut process: Process, words: &[&str
     let output = process.output();
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- {status:?}: {output}"),
+        &format!("--- expected exit status 1, got {status:?}: {output}"),
     );
     for word in words {
         rig.check(output.contains(word), &format!("--- `{word}` is missing in: {output}"));
@@ -133,7 +134,7 @@ async fn bad_places(sim: Sim) {
         "--- the file mr-socket was overwritten",
     );
     if Path::new("/proc/self").exists() {
-        // Even root cannot write there.
+        // Run the coordinator in `/proc`, where even root cannot create files.
         let process = rig.start_in(
             Path::new("/proc"),
             "mrcoordinator",
@@ -155,7 +156,7 @@ async fn bad_checkpoints(sim: Sim) {
     let coordinator = rig.coordinator(&["--checkpoint=save"]);
     rig.until("there is a checkpoint", || save.exists()).await;
     coordinator.kill().await;
-    let bytes = fs::read(&save).expect("it is there");
+    let bytes = fs::read(&save).expect("the file exists");
     let again = |options: &[&str]| rig.coordinator(&[&["--checkpoint=save"], options].concat());
     check_refused(
         &rig,
@@ -171,7 +172,7 @@ async fn bad_checkpoints(sim: Sim) {
     )
     .await;
     for damaged in [&bytes[..bytes.len() - 1], b"", b"not a checkpoint"] {
-        fs::write(&save, damaged).expect("it can be written");
+        fs::write(&save, damaged).expect("the checkpoint file can be written");
         check_refused(&rig, again(&[]), &["save is damaged", "remove it to start again"]).await;
     }
     check_refused(
@@ -181,7 +182,7 @@ async fn bad_checkpoints(sim: Sim) {
     )
     .await;
     rig.check(save.exists(), "--- the checkpoint file was removed");
-    fs::write(&save, &bytes).expect("it can be written");
+    fs::write(&save, &bytes).expect("the checkpoint file can be written");
     let (coordinator, worker) = (again(&[]), rig.early_worker("wc", &[]));
     rig.end_well([coordinator, worker]).await;
     rig.check(!rig.exists("save"), "--- the checkpoint was not removed when the job finished");
@@ -194,8 +195,10 @@ async fn changed_input(sim: Sim) {
     let rig = Rig::new(&sim, "changed input");
     let write = |text, millis: u64| {
         let name = rig.write_input("input", text);
-        let file =
-            fs::File::options().write(true).open(rig.folder().join(&name)).expect("it is there");
+        let file = fs::File::options()
+            .write(true)
+            .open(rig.folder().join(&name))
+            .expect("the file exists");
         let time = UNIX_EPOCH + Duration::from_millis(1_600_000_000_000 + millis);
         file.set_modified(time).expect("a file can be dated");
         [name]

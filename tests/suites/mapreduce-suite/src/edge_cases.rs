@@ -17,7 +17,8 @@ pub(super) const CASES: &[Case] = cases! {
     "1" Extra "late map report" late_map_report "*** Starting late map report test.";
 };
 
-/// The time for a job of a few words, in which one task may have to time out after ten seconds.
+/// The time limit for a job whose input is a few words. It allows for one task that times out after
+/// ten seconds.
 const JOB_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// A job completes if files, map outputs or partitions are empty. The official tests' input never
@@ -42,7 +43,7 @@ async fn tiny_inputs(sim: Sim) {
     rig.passed();
 }
 
-/// The application that stops a worker on request, and the files that request it.
+/// The application that stops its worker when one of the following two files exists.
 const APP: &str = "stop";
 const STOP_IN_MAP: &str = "mr-worker-stop-map";
 const STOP_IN_REDUCE: &str = "mr-worker-stop-reduce";
@@ -52,6 +53,7 @@ const WORDS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
 /// task.
 const LATE_WORKER_TIME_MAX: Duration = Duration::from_secs(3);
 
+/// The description of the test's steps that is printed after a failure.
 const SCENARIO: &str = "\
 --- A worker was stopped in the only map task. A second worker repeated that task and began a reduce task.
 --- The first worker then resumed and finished its map task. Both were killed, and a third was started.
@@ -64,7 +66,8 @@ enum SlowWorker {
     Dies,
 }
 
-/// A report of a map task that arrives in the reduce phase completes no reduce task.
+/// A late report that a map task is done, arriving in the reduce phase, must not be counted as the
+/// completion of a reduce task.
 async fn late_map_report(sim: Sim) {
     let rig = Rig::new(&sim, "late map report");
     let files = [rig.write_input("letters", WORDS)];
@@ -132,11 +135,14 @@ async fn run_with_slow_worker(
     }
 }
 
+/// Creates the file `request`, which makes the next worker that calls the corresponding function
+/// stop.
 fn request_stop(rig: &Rig, request: &str) {
     fs::write(rig.folder().join(request), "").expect("the working directory can be written");
 }
 
-/// Starts a worker, and waits until it stops in the function that `request` names.
+/// Starts a worker, and waits until it stops in its map or reduce function, depending on the file
+/// name `request`. Fails with `problem` if the worker does not stop in time.
 async fn start_and_stop(rig: &Rig, request: &str, problem: &str) -> Process {
     request_stop(rig, request);
     let worker = rig.worker(APP);

@@ -87,7 +87,8 @@ async fn kill_coordinator(sim: Sim) {
 }
 
 /// Returns whether the coordinator had finished everything before it was killed, as happens on a
-/// fast machine. A new coordinator would start the job again and wait for workers that have left.
+/// fast machine. In that case the test must not restart it, because a new coordinator would start
+/// the job again and wait for workers that have left.
 fn is_over(rig: &Rig) -> bool {
     !rig.exists("save") && (0..REDUCES).all(|reduce| rig.exists(&format!("mr-out-{reduce}")))
 }
@@ -108,7 +109,9 @@ async fn checkpoint_spares_work(sim: Sim) {
     let (calls, files) = (calls(), rig.files.len());
     rig.check(
         (files..=files + 2).contains(&calls),
-        &format!("--- {calls} map calls for {files} files"),
+        &format!(
+            "--- {calls} map calls for {files} files, expected one per file and at most two more"
+        ),
     );
     check_counted(&rig, calls, "one for each marker file that the map calls created");
     rig.check_clean();
@@ -180,16 +183,16 @@ struct StoppedWorkerOutcome {
 
 /// A stopped worker is resumed after this long.
 const WOKEN_AFTER: Duration = Duration::from_secs(20);
-/// A map call of the application takes between two seconds and this long, so no worker can be
-/// presumed to have failed earlier.
+/// The maximum duration of a map call in the application `jobcount`, whose calls take at least two
+/// seconds. A coordinator cannot presume that a worker has failed before this time has passed.
 const TASK_TIME_MAX: Duration = Duration::from_secs(5);
 
 impl StoppedWorkerOutcome {
-    /// Checks that another worker produced the result, later than a task may take and before the
-    /// first worker resumed.
+    /// Checks that another worker took over the task. The result must have appeared after
+    /// `TASK_TIME_MAX`, but before the stopped worker was resumed.
     fn check_taken_over(&self, rig: &Rig) {
         let (waited, expected) = (self.waited, TASK_TIME_MAX..WOKEN_AFTER);
-        rig.check(expected.contains(&waited), &format!("--- the result appeared {waited:?} after the worker was stopped, which is too early or too late"));
+        rig.check(expected.contains(&waited), &format!("--- the result appeared {waited:?} after the worker was stopped, expected a time in {expected:?}"));
         check_counted(
             rig,
             self.files + 1,
@@ -232,7 +235,7 @@ fn check_counted(rig: &Rig, calls: usize, why: &str) {
     let merged = rig.merged();
     let found = match merged.as_slice() {
         [] => "there is no output".to_owned(),
-        [line] => format!("the output says {} map calls", line.trim_start_matches("a ")),
+        [line] => format!("the output reports {} map calls", line.trim_start_matches("a ")),
         lines => format!("the output has {} lines instead of one", lines.len()),
     };
     rig.check(
@@ -249,7 +252,7 @@ async fn crash_before_rename(sim: Sim) {
     let files = &rig.files[..2];
     let correct = rig.sequential_of("wc", files).await;
     for renames in [1, 2, 10, 11, 20, 21, 25, 30] {
-        let _step = rig.round(format!("death before rename {renames}"));
+        let _step = rig.round(format!("a worker dies before its rename number {renames}"));
         let coordinator = rig.coordinator_of(files, &[]);
         let mut victim =
             rig.early_worker("wc", &["--threads=1", &format!("--die-before-rename={renames}")]);
@@ -283,9 +286,11 @@ async fn reported_twice(sim: Sim) {
     rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
     let first = connect(&rig).await;
     let order = first.ask(context::current()).await.expect("the coordinator answers");
-    let Order::Run(order) = order else { sim.fail(format!("the first order is {order:?}")) };
+    let Order::Run(order) = order else {
+        sim.fail(format!("the first reply should assign a task, but is {order:?}"))
+    };
     let Task::Map(taken) = order.task else {
-        sim.fail(format!("the first task is {:?}", order.task))
+        sim.fail(format!("the first task should be a map task, but is {:?}", order.task))
     };
     drop(first);
     let client = connect(&rig).await;

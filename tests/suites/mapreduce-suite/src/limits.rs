@@ -43,7 +43,7 @@ async fn few_descriptors(sim: Sim) {
         if worker.output().contains("Too many open files") {
             rig.check(rig.merged().is_empty(), "--- a job that has failed left results");
             rig.sim.skip(
-                "this solution opens all files of a task at once and reported the error, which is allowed",
+                "this solution opens all files of a task at once and reported that the limit on open files is too low, which is allowed",
             );
         }
         rig.check(
@@ -130,7 +130,7 @@ fn worker_arguments(place: &str) -> Vec<String> {
 /// a directory, and sockets whose owners speak another protocol, say nothing, or hang up.
 async fn strangers(sim: Sim) {
     let rig = Rig::new(&sim, "strangers");
-    fs::write(rig.folder().join("file"), "text").expect("it can be written");
+    fs::write(rig.folder().join("file"), "text").expect("the file can be written");
     for place in ["file", ".."] {
         let _step = rig.round(place);
         check_refused(
@@ -150,7 +150,7 @@ async fn strangers(sim: Sim) {
         let listener = UnixListener::bind(rig.folder().join(place)).expect("a socket can be made");
         let worker = rig.start("mrworker", &worker_arguments(place));
         let (mut wire, _) = listener.accept().await.expect("a worker comes");
-        wire.write_all(says).await.expect("it listens");
+        wire.write_all(says).await.expect("the other side of the socket is listening");
         check_refused(&rig, worker, &[expected]).await;
     }
     let _step = rig.round("a peer that stays silent");
@@ -175,8 +175,13 @@ async fn strangers(sim: Sim) {
     let coordinator = rig.coordinator(&[]);
     let socket = rig.folder().join(SOCKET);
     rig.until("the coordinator listens", || socket.exists()).await;
-    let mut visitor = tokio::net::UnixStream::connect(&socket).await.expect("it listens");
-    visitor.write_all(b"GET / HTTP/1.1\r\n\r\n, and much more").await.expect("it listens");
+    let mut visitor = tokio::net::UnixStream::connect(&socket)
+        .await
+        .expect("the other side of the socket is listening");
+    visitor
+        .write_all(b"GET / HTTP/1.1\r\n\r\n, and much more")
+        .await
+        .expect("the other side of the socket is listening");
     rig.end_well([coordinator, rig.early_worker("wc", &[])]).await;
     rig.passed();
 }
@@ -206,7 +211,7 @@ async fn signals(sim: Sim) {
         rig.check(!listening(), &format!("--- {signal} left the socket behind"));
         worker.kill().await;
         for name in rig.names().iter().filter(|name| name.starts_with("mr-worker")) {
-            fs::remove_file(rig.folder().join(name)).expect("it has just been listed");
+            fs::remove_file(rig.folder().join(name)).expect("a listed file can be removed");
         }
     }
     {

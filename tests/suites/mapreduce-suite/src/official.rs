@@ -117,7 +117,8 @@ async fn early_exit(sim: Sim) {
     let first = rig.merged();
     rig.end_well([coordinator, one, two, three]).await;
     rig.check(first == rig.merged(), "--- output changed after first worker exited");
-    // The course's script would accept two empty outputs.
+    // The course's script only compares the two outputs, so it would pass if both were empty. Check
+    // the contents too.
     let correct: Vec<String> = rig.files.iter().map(|file| format!("{file} 1")).collect();
     rig.check(first == correct, "--- early_exit output is not one line for each file");
     let slow = rig.files.iter().any(|file| file.contains("sherlock") || file.contains("tom"));

@@ -1,4 +1,4 @@
-//! The course's seventh test.
+//! The seventh of the course's seven tests, in which workers crash.
 
 use std::{
     sync::atomic::{AtomicBool, Ordering},
@@ -25,7 +25,7 @@ async fn crash(sim: Sim) {
     let correct = rig.sequential("nocrash").await;
     let mut coordinator = rig.coordinator_ahead(0).await;
     let mut first = rig.worker("crash");
-    // This stands in for the script's file `mr-done`.
+    // Whether the coordinator has exited. The course's script uses the file `mr-done` for this.
     let done = AtomicBool::new(false);
     let ended = async {
         let status = coordinator.exit().await;
@@ -35,13 +35,19 @@ async fn crash(sim: Sim) {
             &format!("--- the coordinator failed with {status}: {}", coordinator.output()),
         );
     };
-    join4(ended, replace(&rig, &done), replace(&rig, &done), replace(&rig, &done)).await;
+    join4(
+        ended,
+        keep_restarting_worker(&rig, &done),
+        keep_restarting_worker(&rig, &done),
+        keep_restarting_worker(&rig, &done),
+    )
+    .await;
     first.exit().await;
     rig.check_merged("crash", &correct);
     rig.passed();
 }
 
-async fn replace(rig: &Rig, done: &AtomicBool) {
+async fn keep_restarting_worker(rig: &Rig, done: &AtomicBool) {
     while rig.exists(SOCKET) && !done.load(Ordering::Relaxed) {
         rig.worker("crash").exit().await;
         tokio::time::sleep(REPLACEMENT_DELAY).await;

@@ -130,7 +130,7 @@ async fn large_file(sim: Sim) {
     rig.passed();
 }
 
-/// How long a coordinator may wait for workers that do not know that the job is over.
+/// How many seconds a coordinator may wait for workers that do not know that the job is over.
 const GRACE_MAX: f64 = 1.0;
 /// At least one of this many jobs must end sooner than `GRACE_MAX`. A busy machine may delay some
 /// jobs, but a systematic delay affects all of them.
@@ -149,7 +149,7 @@ async fn ends_when_all_know(sim: Sim) {
     }
     if stays.iter().all(|stay| *stay >= GRACE_MAX) {
         rig.sim.skip(format!(
-            "these workers poll, so they learn late that the job is over: {stays:.3?} seconds"
+            "these workers poll, so they learn late that the job is over; the coordinators kept running for {stays:.3?} seconds after the last report"
         ));
     }
     let _step = rig.round("a worker that does not come");
@@ -175,7 +175,7 @@ async fn seconds_until_exit(rig: &Rig, expected: &str) -> f64 {
     );
     rig.end_well(workers).await;
     let entries = journal::read(&file);
-    fs::remove_file(&file).expect("it has just been read");
+    fs::remove_file(&file).expect("the journal file can be removed");
     let reported = entries.iter().rfind(|entry| matches!(entry.event, Event::Reported(_)));
     end - reported.map_or(f64::NAN, |entry| entry.at)
 }

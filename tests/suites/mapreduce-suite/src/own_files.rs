@@ -36,6 +36,7 @@ const NAMES: [&str; 10] = [
     "save.txt",
 ];
 
+/// The contents of files, by file name.
 type Files = BTreeMap<String, Vec<u8>>;
 
 /// Returns all files in the working directory, excluding directories.
@@ -44,10 +45,11 @@ fn files(rig: &Rig) -> Files {
     rig.names().into_iter().filter_map(read).collect()
 }
 
+/// Creates the user's files that `NAMES` lists, and returns all files in the working directory.
 fn write_own(rig: &Rig) -> Files {
     for name in NAMES {
         fs::write(rig.folder().join(name), format!("what I wrote into {name}"))
-            .expect("it can be written");
+            .expect("the file can be written");
     }
     files(rig)
 }
@@ -95,7 +97,10 @@ async fn chained_jobs(sim: Sim) {
                 status.is_some_and(|status| status.code() == Some(1)) && is_explained,
                 &job.output(),
             );
-            rig.check(files(&rig) == before, "--- a refused job has touched files");
+            rig.check(
+                files(&rig) == before,
+                "--- a job that was refused has changed files in the directory",
+            );
         }
     }
     let next = rig.folder().join("next");
@@ -104,10 +109,10 @@ async fn chained_jobs(sim: Sim) {
     let coordinator = rig.start_in(&next, "mrcoordinator", &words(&inputs));
     let worker = rig.start_in(&next, "mrworker", &words(&["--retry=20", "wc"]));
     rig.end_well([coordinator, worker]).await;
-    let count = fs::read_dir(&next).expect("it is there").count();
+    let count = fs::read_dir(&next).expect("the file or directory exists").count();
     rig.check(
         count == 10 && files(&rig) == before,
-        &format!("--- {count} files in the second directory"),
+        &format!("--- expected 10 files in the second directory (found {count}), and no changes in the first"),
     );
     let read =
         |reduce| fs::read_to_string(next.join(format!("mr-out-{reduce}"))).unwrap_or_default();
@@ -128,8 +133,8 @@ async fn earlier_results(sim: Sim) {
     let second = rig.write_input("second", "k l m n\n");
     rig.end_well([rig.coordinator_of(&[first], &["--keep"]), rig.early_worker("wc", &[])]).await;
     rig.check(rig.exists("mr-0-9"), "--- --keep has not kept the intermediate files");
-    fs::write(rig.folder().join("mr-out-12"), "mine").expect("it can be written");
-    fs::write(rig.folder().join("mr-out-1"), "j 1, I think").expect("it can be written");
+    fs::write(rig.folder().join("mr-out-12"), "mine").expect("the file can be written");
+    fs::write(rig.folder().join("mr-out-1"), "j 1, I think").expect("the file can be written");
     let before = files(&rig);
     for option in
         ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
@@ -141,7 +146,9 @@ async fn earlier_results(sim: Sim) {
         );
         rig.check(
             files(&rig) == before,
-            &format!("--- a job refused for {option} has touched files"),
+            &format!(
+                "--- a job that was refused because of {option} has changed files in the directory"
+            ),
         );
     }
     let mut refused = rig.coordinator_of(&["mr-0-9".into()], &[]);
@@ -198,17 +205,20 @@ async fn kept_results(sim: Sim) {
                 found == ["one 1\n", "two 1\n"],
                 &format!("--- wrong contents of old-mr-out-0 (the kept result) and mr-out-0 (the new result): {found:?}"),
             );
-            fs::remove_file(&kept).or_else(|_| fs::remove_dir_all(&kept)).expect("it is there");
-            rig.names()
-                .iter()
-                .for_each(|name| fs::remove_file(rig.folder().join(name)).expect("it is there"));
+            fs::remove_file(&kept)
+                .or_else(|_| fs::remove_dir_all(&kept))
+                .expect("the file or directory exists");
+            rig.names().iter().for_each(|name| {
+                fs::remove_file(rig.folder().join(name)).expect("a listed file still exists");
+            });
         }
     }
     rig.passed();
 }
 
 const ROUNDS: usize = 40;
-/// About as long as the job takes, from the start of its programs.
+/// The approximate duration of the test's job in milliseconds, measured from the start of its
+/// programs.
 const JOB_MILLIS: u64 = 120;
 
 /// Goal: a job that is killed at any moment and restarted leaves only its results and the files
@@ -238,6 +248,7 @@ async fn killed_among_files(sim: Sim) {
     rig.passed();
 }
 
+/// How a job is run: by a coordinator without or with a checkpoint, or by the sequential program.
 #[derive(Clone, Copy, Debug)]
 enum Way {
     Plain,
@@ -292,17 +303,17 @@ async fn other_directory(sim: Sim) {
     rig.end_well([rig.coordinator_of(&inputs, &[]), worker]).await;
     rig.check_merged("wc", &correct);
     rig.check(
-        fs::read_dir(&elsewhere).expect("it is there").count() == 0,
+        fs::read_dir(&elsewhere).expect("the file or directory exists").count() == 0,
         "--- the worker left files in the directory in which it was started",
     );
     rig.passed();
 }
 
-/// The checkpoint of a first-release coordinator that was killed after the first of two map tasks.
-/// The inputs were `one two two` and `two three`.
+/// A checkpoint written by a coordinator of the first release, which was killed after the first of
+/// two map tasks. The inputs were `one two two` and `two three`.
 const OLDER_CHECKPOINT: &[u8] = b"\xba\xf5\xf4\xeb\x1c6.824 MapReduce checkpoint 2\xb8\xc3s\xa3\xfd\xb6s\x1f\xc7\xc3\xad\x14E\x15\xb8\x1d\xae1\xc6\
     \x9fE\xab\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\x02\x04../a\x0c\xfd\0\0\xa0\xd8\x85W4\x16\x04../b\n\xfd\0\0\xa0\xd8\x85W4\x16\x01\0\x01\0\0";
-/// The intermediate file of that map task.
+/// The intermediate file of the finished map task in [`OLDER_CHECKPOINT`].
 const OLDER_INTERMEDIATE: &[u8] = b"\x10\0\0\0\xe6\x1fX)\xfd\\\xd1-\x8c\x06\xd3\x9f\x98\0\0\x02\x12\0\0\0S\xd85q\x08one1two2\x04\x03\x01\x03\x01";
 
 /// Goal: a job that the first release started can be resumed. Method: the test provides its
@@ -312,13 +323,15 @@ async fn older_checkpoint(sim: Sim) {
     let long_ago = std::time::UNIX_EPOCH + Duration::from_secs(1_600_000_000);
     let inputs = [("a", "one two two\n"), ("b", "two three\n")].map(|(name, text)| {
         let name = rig.write_input(name, text);
-        let file =
-            fs::File::options().write(true).open(rig.folder().join(&name)).expect("it is there");
+        let file = fs::File::options()
+            .write(true)
+            .open(rig.folder().join(&name))
+            .expect("the file or directory exists");
         file.set_modified(long_ago).expect("a file can be dated");
         name
     });
-    fs::write(rig.folder().join("save"), OLDER_CHECKPOINT).expect("it can be written");
-    fs::write(rig.folder().join("mr-0-0"), OLDER_INTERMEDIATE).expect("it can be written");
+    fs::write(rig.folder().join("save"), OLDER_CHECKPOINT).expect("the file can be written");
+    fs::write(rig.folder().join("mr-0-0"), OLDER_INTERMEDIATE).expect("the file can be written");
     let mut coordinator =
         rig.coordinator_of(&inputs, &["--reducers=1", "--checkpoint=save", "--json"]);
     let worker = rig.early_worker("wc", &[]);

@@ -3,6 +3,7 @@
 /// The start of the note that Rust prints after the first panic message of a process.
 const ADVICE: &str = "note: run with `RUST_BACKTRACE";
 const BACKTRACE: &str = "stack backtrace:";
+/// The text by which the first line of a panic message is recognised.
 const MARKER: &str = " panicked at ";
 
 /// A panic of another process.

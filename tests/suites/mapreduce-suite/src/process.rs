@@ -70,9 +70,11 @@ impl Process {
             .unwrap_or_else(|error| {
                 panic!("cannot start {}: {error}; try `make test-1`", program.display())
             });
-        let pid =
-            child.id().and_then(|id| i32::try_from(id).ok()).expect("it has just been started");
-        let stderr = child.stderr.take().expect("it has just been piped");
+        let pid = child
+            .id()
+            .and_then(|id| i32::try_from(id).ok())
+            .expect("a process that has just started has a PID");
+        let stderr = child.stderr.take().expect("standard error was set up as a pipe");
         let name = program.file_name().unwrap_or_default().to_string_lossy();
         let place = started.add(&name, pid, log.clone(), journal);
         let listener = Some(tokio::spawn(listen(stderr, output, sim.clone(), place.clone())));
@@ -86,7 +88,7 @@ impl Process {
 
     /// Sends the process a signal.
     pub fn signal(&self, signal: Signal) {
-        // It may have just exited, but its PID is not reused until it has been waited for.
+        // The process may have just exited, but its PID is not reused until it has been waited for.
         kill(Pid::from_raw(self.pid), signal).expect("our own process can be signalled");
     }
 
@@ -100,7 +102,7 @@ impl Process {
     pub async fn exit(&mut self) -> ExitStatus {
         let status = self.child.wait().await.expect("our own process can be waited for");
         if let Some(listener) = &mut self.listener {
-            listener.await.expect("a listener has no reason to panic");
+            listener.await.expect("the task that reads standard error does not panic");
             self.listener = None;
         }
         self.place.ended(status);

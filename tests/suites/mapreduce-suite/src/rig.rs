@@ -1,5 +1,5 @@
-//! The fixture of each test: a directory with the books, a fresh working directory inside it, and
-//! the processes that run there.
+//! The fixture of each test: a directory with the books that are the jobs' input, a fresh working
+//! directory inside it, and the processes that run there.
 
 use std::{
     env,
@@ -28,6 +28,7 @@ const HEAD_START: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The path of the course's books, relative to the workspace.
 const BOOKS: &str = "../shared/corpus";
+/// The seed for generating input texts if the course's books are not available.
 const SEED: u64 = 6824;
 
 /// A working directory and everything needed to run jobs in it. Dropping it removes all its files.
@@ -59,8 +60,8 @@ impl Rig {
 
     fn in_folder(sim: &Sim, name: &'static str, root: TempDir) -> Self {
         let books = books(root.path());
-        fs::create_dir(root.path().join("mr-tmp")).expect("it is empty");
-        fs::create_dir(root.path().join("logs")).expect("it is empty");
+        fs::create_dir(root.path().join("mr-tmp")).expect("a subdirectory can be made");
+        fs::create_dir(root.path().join("logs")).expect("a subdirectory can be made");
         if prints_script_lines(sim) {
             sim.begin(&format!("*** Starting {name} test."));
         }
@@ -96,7 +97,8 @@ impl Rig {
         program: &str,
         arguments: &[impl AsRef<OsStr>],
     ) -> Process {
-        // Give the coordinator a journal, unless the test names its own.
+        // Make the coordinator record its events in a journal file, unless the test passes its own
+        // `--journal` option.
         let is_named = |argument: &&_| {
             AsRef::<OsStr>::as_ref(*argument).to_string_lossy().starts_with("--journal")
         };
@@ -120,6 +122,8 @@ impl Rig {
         self.start_as(Path::new("sh"), &self.folder(), false, None, &all)
     }
 
+    /// Starts `program` in `folder`, with its output in a new log file. `numbered` is an
+    /// environment variable to set, with its numeric value.
     fn start_as(
         &self,
         program: &Path,
@@ -180,7 +184,7 @@ impl Rig {
     /// Empties the working directory.
     pub(super) fn start_afresh(&self) {
         fs::remove_dir_all(self.folder()).expect("the working directory can be removed");
-        fs::create_dir(self.folder()).expect("it has just been removed");
+        fs::create_dir(self.folder()).expect("the working directory can be created again");
     }
 
     /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
@@ -241,14 +245,14 @@ impl Rig {
         self.remove(|name| name.starts_with("mr-out"));
     }
 
-    /// Removes the results, and nothing else that is called `mr-out*`.
+    /// Removes the result files `mr-out-N`, and leaves other files whose names start with `mr-out`.
     pub fn remove_results(&self) {
         self.remove(is_result);
     }
 
     fn remove(&self, unwanted: impl Fn(&str) -> bool) {
         for name in self.names().iter().filter(|name| unwanted(name)) {
-            fs::remove_file(self.folder().join(name)).expect("it has just been listed");
+            fs::remove_file(self.folder().join(name)).expect("a listed file still exists");
         }
     }
 
@@ -268,7 +272,9 @@ impl Rig {
     pub fn names(&self) -> Vec<String> {
         let entries = fs::read_dir(self.folder()).expect("the working directory is there");
         let mut names: Vec<String> = entries
-            .map(|entry| entry.expect("it can be listed").file_name().to_string_lossy().into())
+            .map(|entry| {
+                entry.expect("a directory entry can be read").file_name().to_string_lossy().into()
+            })
             .collect();
         names.sort_unstable();
         names
@@ -362,7 +368,8 @@ impl Rig {
     }
 }
 
-/// Returns whether the test prints the lines of the course's script, which 2026 no longer has.
+/// Returns whether the test prints the same lines as the course's test script. The tests of Spring
+/// 2026 do not, because that course no longer has the script.
 fn prints_script_lines(sim: &Sim) -> bool {
     sim.part() != super::spring_2026::PART
 }
@@ -373,6 +380,7 @@ pub(super) fn is_result(name: &str) -> bool {
     number.is_some_and(|number| name == format!("mr-out-{number}"))
 }
 
+/// Converts command-line arguments to owned strings.
 pub(super) fn words(arguments: &[&str]) -> Vec<String> {
     arguments.iter().copied().map(str::to_owned).collect()
 }
@@ -395,6 +403,8 @@ pub(super) fn first_difference(merged: &[String], correct: &[String]) -> String 
     format!("    first difference, line {} of the sorted output: {what}", at + 1)
 }
 
+/// Creates a directory on a different file system from the system's temporary directory. Returns
+/// `None` if no such file system is writable.
 fn other_file_system() -> Option<TempDir> {
     let device = |folder: &Path| fs::metadata(folder).map(|metadata| metadata.dev()).ok();
     // Some programs look up the temporary directory, and others assume `/tmp`.
@@ -427,8 +437,10 @@ fn books(root: &Path) -> (Vec<String>, bool) {
         None => corpus::generate(root, SEED).expect("books can be written"),
     }
     let mut names: Vec<String> = fs::read_dir(root)
-        .expect("it has just been made")
-        .map(|entry| entry.expect("it can be listed").file_name().to_string_lossy().into_owned())
+        .expect("the new directory can be listed")
+        .map(|entry| {
+            entry.expect("a directory entry can be read").file_name().to_string_lossy().into_owned()
+        })
         .collect();
     names.sort_unstable();
     let total: u64 =
@@ -438,14 +450,15 @@ fn books(root: &Path) -> (Vec<String>, bool) {
     (names.iter().map(|name| format!("../{name}")).collect(), real)
 }
 
+/// Creates a symbolic link in `root` to each `*.txt` file in `folder`.
 fn link_books(folder: &Path, root: &Path) {
     let entries = fs::read_dir(folder)
         .unwrap_or_else(|error| panic!("cannot list {}: {error}", folder.display()));
     let mut count = 0;
-    for path in entries.map(|entry| entry.expect("it can be listed").path()) {
+    for path in entries.map(|entry| entry.expect("a directory entry can be read").path()) {
         let name = path.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         if name.ends_with(".txt") {
-            let path = path.canonicalize().expect("it has just been listed");
+            let path = path.canonicalize().expect("a listed file still exists");
             symlink(path, root.join(name)).expect("a link can be made");
             count += 1;
         }

@@ -34,17 +34,19 @@ struct ProcessRecord {
     log: PathBuf,
     journal: Option<PathBuf>,
     end: End,
-    /// Whether it has closed its outputs, as it does when it exits.
+    /// Whether the process has closed its output streams, as it does when it exits.
     is_silent: bool,
 }
 
+/// What the test knows about how a process ended.
 #[derive(Clone, Copy, PartialEq)]
 enum End {
-    /// It is not known to have exited.
+    /// The process is not known to have exited.
     Unknown,
-    /// The test has waited for it or killed it, and there is nothing to report.
+    /// The process exited successfully or was killed by the test, or it belongs to an earlier job
+    /// of the test. Reports leave it out.
     Settled,
-    /// It exited with a failure status.
+    /// The process exited with a failure status.
     Bad(ExitStatus),
 }
 
@@ -102,8 +104,8 @@ impl ProcessList {
         ProcessHandle { list: self.clone(), index: list.len() - 1 }
     }
 
-    /// Forgets the processes that have exited, because earlier rounds are irrelevant when a later
-    /// round fails.
+    /// Leaves the processes that have exited out of later reports, because a test's earlier jobs
+    /// are irrelevant when a later job fails.
     pub(super) fn forget_ended(&self) {
         for one in self.0.lock().iter_mut().filter(|one| one.end != End::Unknown) {
             one.end = End::Settled;
@@ -111,7 +113,8 @@ impl ProcessList {
         }
     }
 
-    /// Returns the rule that this round's coordinator has broken, if any.
+    /// Describes the MapReduce rule that the current job's coordinator has broken according to its
+    /// journal, if any.
     pub(super) fn broken_rule(&self) -> Option<String> {
         let journals = self.journals();
         journals.iter().find_map(|entries| JobProgress::new(entries)?.broken_rule())
@@ -170,10 +173,10 @@ impl ProcessList {
         // A coordinator of another design writes no journal, but it exits when all tasks are done.
         match (left(COORDINATOR), left(WORKER)) {
             (1.., _) if works.is_empty() => String::new(),
-            (1.., _) => "all tasks are done, and the coordinator has not ended".to_owned(),
+            (1.., _) => "all tasks are done, but the coordinator has not ended".to_owned(),
             (0, 0) => String::new(),
-            (0, 1) => "all tasks are done, and a worker has not ended".to_owned(),
-            (0, workers) => format!("all tasks are done, and {workers} workers have not ended"),
+            (0, 1) => "all tasks are done, but a worker has not ended".to_owned(),
+            (0, workers) => format!("all tasks are done, but {workers} workers have not ended"),
         }
     }
 
@@ -184,6 +187,8 @@ impl ProcessList {
 }
 
 impl ProcessRecord {
+    /// Describes the process and its last message for a report. Returns `None` if there is nothing
+    /// to report.
     fn output_tail(&self) -> Option<String> {
         let how = match self.end {
             End::Settled => return None,
@@ -206,6 +211,7 @@ fn output_tail(text: &str) -> Option<&str> {
     text.lines().rfind(|line| line.starts_with(COMPLAINT)).or(text.lines().last())
 }
 
+/// Keeps the first `LINES_MAX` lines, and replaces the others with a line that counts them.
 fn shortened(mut lines: Vec<String>) -> Vec<String> {
     if lines.len() > LINES_MAX {
         let more = lines.len() - LINES_MAX;

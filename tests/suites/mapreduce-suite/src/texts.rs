@@ -43,6 +43,7 @@ async fn check_all_ways(
     rig.remove_outputs();
 }
 
+/// Options that cut the input files into tiny pieces.
 const SPLITS: &[&str] = &["--split-bytes=5", "--split-bytes=8"];
 
 /// Goal: the lines are the same as those that `grep` finds. Method: the test uses files with and

@@ -17,7 +17,8 @@ pub(super) struct JobProgress<'a> {
 }
 
 impl<'a> JobProgress<'a> {
-    /// Returns `None` if the coordinator has not started.
+    /// Reads a job's progress from the entries of its coordinator's journal. Returns `None` if the
+    /// coordinator has not started.
     pub(super) fn new(entries: &'a [Entry]) -> Option<Self> {
         let (start, maps, reduces, done_before) =
             entries.iter().enumerate().rev().find_map(|(at, entry)| match &entry.event {
@@ -27,7 +28,7 @@ impl<'a> JobProgress<'a> {
         Some(Self { entries: &entries[start..], maps, reduces, done_before })
     }
 
-    /// Returns the first rule that was broken, if any.
+    /// Describes the first reduce task that was assigned before all map tasks were done, if any.
     pub(super) fn broken_rule(&self) -> Option<String> {
         let mut done: BTreeSet<Task> = self.done_before.iter().copied().collect();
         for entry in self.entries {
@@ -38,7 +39,7 @@ impl<'a> JobProgress<'a> {
                     if let Some(map) = early {
                         let (reduce, map) = (name(reduce), name(map));
                         return Some(format!(
-                            "{reduce} was given out before {map} was done, but needs its file: no reduce task before all map tasks are done (§3.1)"
+                            "{reduce} was given out before {map} was done, but needs its file: no reduce task may start before all map tasks are done (§3.1)"
                         ));
                     }
                 }
@@ -71,6 +72,8 @@ impl<'a> JobProgress<'a> {
         lines
     }
 
+    /// Returns the tasks that are done, including those that were done before this coordinator
+    /// started.
     fn all_done(&self) -> impl Iterator<Item = Task> {
         let reported = self.entries.iter().filter_map(|entry| match entry.event {
             Event::Reported(task) => Some(task),
@@ -79,6 +82,7 @@ impl<'a> JobProgress<'a> {
         reported.chain(self.done_before.iter().copied())
     }
 
+    /// Returns the tasks that have been assigned to workers.
     fn given(&self) -> impl Iterator<Item = Task> {
         self.entries.iter().filter_map(|entry| match entry.event {
             Event::Given(task) => Some(task),
@@ -104,7 +108,7 @@ impl<'a> JobProgress<'a> {
                 let what =
                     if *event == Event::Left { "died" } else { "gave it back with an error" };
                 format!(
-                    "{text}, which {what} at {:.1} s; nobody was given it again, for {:.1} s now",
+                    "{text}, which {what} at {:.1} s; it has not been reassigned for {:.1} s",
                     seconds(*at),
                     now - seconds(*at)
                 )
@@ -159,10 +163,12 @@ mod tests {
         let described = |end: Option<(f64, u32, Event)>| {
             let given = (103.25, 7, Event::Given(map));
             let entries = entries(&[vec![given], end.into_iter().collect()].concat());
-            JobProgress::new(&entries).expect("it began").state(|at| at - 99.0, 120.0)
+            JobProgress::new(&entries)
+                .expect("the journal records the start of the job")
+                .state(|at| at - 99.0, 120.0)
         };
         let dead = described(Some((103.5, 7, Event::Left)));
-        let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; nobody was given it again, for 115.5 s now";
+        let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; it has not been reassigned for 115.5 s";
         assert_eq!(dead, ["tasks done: 0 of 2 maps, 0 of 1 reduces", expected]);
         assert!(described(Some((103.5, 8, Event::Left)))[1].ends_with("which still has it"));
         assert_eq!(described(Some((103.5, 7, Event::Reported(map)))).len(), 1);

@@ -7,9 +7,9 @@ pub(crate) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestMineLabrpc" mine_labrpc "";
 };
 
-/// Goal: a reply does not get through a disabled end, even though the call was executed.
-/// Method: the test disables the end while the handler runs, and waits for the call and the handler
-/// to finish.
+/// Goal: a reply does not get through a disabled endpoint, even though the call was executed.
+/// Method: the test disables the endpoint while the handler runs, and waits for the call and the
+/// handler to finish.
 async fn mine_labrpc(sim: Sim) {
     let setup = Setup::make(sim.network(), 1);
     let call = setup.work(0, 50);

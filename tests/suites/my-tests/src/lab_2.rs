@@ -1,4 +1,5 @@
-//! Lab 2: a deposed leader, and churn.
+//! Example tests for Lab 2: one with a deposed leader, and one with random crashes and
+//! disconnections.
 
 use raft_suite::{Config, ELECTION_TIMEOUT, Submitters, Value};
 use simulator::{Case, Sim, cases};
@@ -20,7 +21,7 @@ async fn mine_2b(sim: Sim) {
     let old = cfg.check_one_leader().await;
     cfg.disconnect(old);
     for command in 100..110 {
-        // The old leader cannot replicate these, so it does not matter whether it accepts them.
+        // The old leader cannot replicate these commands, so it may accept or refuse them.
         cfg.start_on(old, command);
     }
     cfg.one(2, servers - 1, true).await;

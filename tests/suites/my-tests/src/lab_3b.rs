@@ -17,7 +17,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "3B" Extra "TestMine3B" mine_3b "Test: tickets, with partitions and restarts (3B)";
 };
 
-/// Hands out numbers: 1, 2, 3 …
+/// A state machine that hands out the numbers 1, 2, 3 and so on.
 #[derive(Default)]
 struct Tickets {
     last: u64,

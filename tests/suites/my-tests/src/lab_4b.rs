@@ -38,7 +38,7 @@ async fn mine_4b(sim: Sim) {
     cfg.connect_client(&name);
     let found = pending_get.await.expect("the clerk does not panic");
     sim.check(found == values.0[0], format!("the clerk found {found}, not {}", values.0[0]));
-    // No shard is in transit in any group, and the last group serves them all.
+    // Wait until no shard is in transit in any group. The last group must then serve all shards.
     cfg.settle(&cfg.all(), SETTLED_WITHIN).await;
     cfg.must_serve(&cfg.newest().await, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SETTLED_WITHIN).await;
     cfg.end();

@@ -1,4 +1,4 @@
-//! Part 2B: the log.
+//! The official tests of part 2B, which replicates the log.
 
 use raft::{Index, Term};
 use rand::{RngExt, seq::IndexedRandom};
@@ -99,7 +99,7 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
         ),
     );
     let details = format!(
-        "server {leader}, leader of term {term}, with one committed entry, gave index {index}"
+        "Start() on server {leader}, the leader of term {term}, returned index {index} although the log had one committed entry"
     );
     sim.check(index == 2, format!("expected index 2, got {index}\n{details}"));
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
@@ -143,7 +143,9 @@ pub(crate) async fn concurrent_starts_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Returns `None` if the term changed or the server was no longer the leader.
+/// Makes one attempt to submit five commands concurrently, and checks that all are committed.
+/// Returns `None` if the attempt must be repeated, because the term changed or the server was no
+/// longer the leader.
 async fn concurrent_attempt(cfg: &Config) -> Option<()> {
     let leader = cfg.check_one_leader().await;
     let (_, term, accepted) = cfg.start_on(leader, 1)?;
@@ -189,9 +191,9 @@ pub(crate) async fn rejoin_2b(sim: Sim) {
     for command in [102, 103, 104] {
         cfg.start_on(leader1, command);
     }
-    // A new leader commits, also for index 2.
+    // The other two servers elect a new leader, which commits a different command at index 2.
     cfg.one(103, 2, true).await;
-    // The new leader's network fails, the old one is connected again.
+    // Disconnect the new leader, and reconnect the old leader.
     let leader2 = cfg.check_one_leader().await;
     cfg.disconnect(leader2);
     cfg.connect(leader1);
@@ -218,7 +220,8 @@ pub(crate) async fn backup_2b(sim: Sim) {
     // The other partition recovers, and commits many entries.
     (2..=4).for_each(|k| cfg.connect(leader1 + k));
     commit_fifty(&cfg, 3).await;
-    // Now another partitioned leader and one follower, with entries that will not commit either.
+    // Leave the new leader with only one follower too, and give it entries that will not commit
+    // either.
     let leader2 = cfg.check_one_leader().await;
     let mut other = (leader1 + 2) % servers;
     if leader2 == other {
@@ -255,7 +258,7 @@ pub(crate) async fn count_2b(sim: Sim) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, true, false).begun();
     cfg.check_one_leader().await;
-    let elected = rpcs(&cfg);
+    let elected = total_rpc_count(&cfg);
     sim.check(
         (1..=30).contains(&elected),
         format!("too many or few RPCs ({elected}) to elect initial leader"),
@@ -272,12 +275,12 @@ pub(crate) async fn count_2b(sim: Sim) {
     }
     let after = after.unwrap_or_else(|| sim.fail("term changed too often"));
     tokio::time::sleep(ELECTION_TIMEOUT).await;
-    let idle = rpcs(&cfg) - after;
+    let idle = total_rpc_count(&cfg) - after;
     sim.check(idle <= 3 * 20, format!("too many RPCs ({idle}) for 1 second of idleness"));
     cfg.end("");
 }
 
-fn rpcs(cfg: &Config) -> u64 {
+fn total_rpc_count(cfg: &Config) -> u64 {
     (0..cfg.servers()).map(|i| cfg.rpc_count(i)).sum()
 }
 
@@ -286,7 +289,7 @@ fn rpcs(cfg: &Config) -> u64 {
 async fn count_attempt(cfg: &Config) -> Option<u64> {
     const ITERATIONS: u64 = 10;
     let leader = cfg.check_one_leader().await;
-    let before = rpcs(cfg);
+    let before = total_rpc_count(cfg);
     let (start_index, term, accepted) = cfg.start_on(leader, 1)?;
     if !accepted {
         return None;
@@ -309,7 +312,7 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
         }
     }
     let moved_on = (0..cfg.servers()).any(|i| cfg.alive(i).get_state().0 != term);
-    let after = rpcs(cfg);
+    let after = total_rpc_count(cfg);
     if moved_on {
         return None;
     }
@@ -319,6 +322,8 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
     Some(after)
 }
 
+/// Submits eleven random commands to `leader`, and checks that they get the indices after
+/// `start_index`. Returns the commands, or `None` if the server no longer leads `term`.
 fn submit_eleven(cfg: &Config, leader: usize, start_index: Index, term: Term) -> Option<Vec<u64>> {
     let mut commands = Vec::new();
     for i in 1..12 {

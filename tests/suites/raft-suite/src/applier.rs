@@ -15,7 +15,8 @@ use super::{
     logs::{Logs, Value},
 };
 
-/// How the service behind one server takes snapshots (2D). Times are in milliseconds.
+/// When the service on top of one Raft server takes snapshots (2D), and how slow it is. Times are
+/// in milliseconds.
 #[derive(Clone, Copy, Debug)]
 pub struct Pace {
     /// The service takes a snapshot when `index + 1` is a multiple of this.
@@ -36,19 +37,21 @@ impl Pace {
         Pace { interval: 10, before_message: 0, before_snapshot: 0, twice: 0 };
 }
 
-/// Maps a server's ID to its pace.
+/// A function that returns the [`Pace`] of the service on the server with the given ID.
 pub type Paces = fn(usize) -> Pace;
 
 /// What a snapshot holds: its index, and the commands at 0..=index.
 type SnapshotContent = (Index, Vec<Option<Value>>);
 
-/// Fails the whole run, as the original tester exits its process.
+/// Fails the whole run because of a wrong message on the apply channel. The original tester exits
+/// its process in this case.
 #[track_caller]
 fn apply_error(config: &Config, error: impl std::fmt::Display) -> ! {
     config.sim().fail_at(FailureKind::Apply, format!("apply error: {error}"), Location::caller())
 }
 
-/// The applier of 2A, 2B and 2C. Ignores snapshots.
+/// Reads one server's apply channel in the tests of 2A, 2B and 2C, and records the commands.
+/// Ignores snapshots.
 pub(super) async fn apply(config: Config, server: usize, receiver: ApplyReceiver) {
     while receiver.ready().await {
         let mut logs = config.logs();
@@ -61,14 +64,16 @@ pub(super) async fn apply(config: Config, server: usize, receiver: ApplyReceiver
     }
 }
 
+/// Decodes a command that `server` has delivered at `index`, and checks and records it.
 fn record(logs: &mut Logs, server: usize, index: Index, command: &[u8]) -> Result<(), String> {
     let value =
         labgob::decode(command).map_err(|e| format!("server {server} index {index}: {e}"))?;
     logs.deliver(server, index, value)
 }
 
-/// The applier of 2D. It requires entries in exact order, and calls `snapshot` from this same task,
-/// by default every ten entries. Unlike the official applier, it can be slowed down by `pace`.
+/// Reads one server's apply channel in the tests of 2D. It requires entries in exact order, and
+/// calls `snapshot` from this same task, by default every ten entries. Unlike the official applier,
+/// it can be slowed down by `pace`.
 pub(super) async fn apply_and_snapshot(
     config: Config,
     server: usize,
@@ -101,12 +106,14 @@ pub(super) async fn apply_and_snapshot(
     }
 }
 
+/// Sleeps for a random time of at most `up_to` milliseconds.
 async fn wait(config: &Config, up_to: u64) {
     if up_to > 0 {
         config.sleep_ms(config.random(up_to)).await;
     }
 }
 
+/// Passes a snapshot to Raft after a random delay, and sometimes again after another delay.
 async fn snapshot_late(config: Config, raft: Raft, index: Index, snapshot: Bytes, pace: Pace) {
     wait(&config, pace.before_snapshot).await;
     raft.snapshot(index, snapshot.clone());
@@ -116,7 +123,7 @@ async fn snapshot_late(config: Config, raft: Raft, index: Index, snapshot: Bytes
     }
 }
 
-/// Handles one message. Returns the snapshot to take, if one is due.
+/// Handles one message from the apply channel. Returns the snapshot to take, if one is due.
 fn take(
     config: &Config,
     logs: &mut Logs,
@@ -194,7 +201,9 @@ fn install(
 ) -> Result<(), String> {
     let (inside, content) = read(server, snapshot)?;
     if index != inside {
-        return Err(format!("server {server} snapshot of index {inside} came with index {index}"));
+        return Err(format!(
+            "server {server} delivered a snapshot that was taken at index {inside}, but labelled it with index {index}"
+        ));
     }
     // A snapshot at exactly the applied index changes nothing.
     let applied = logs.last_applied[server];
@@ -212,11 +221,12 @@ fn install(
 /// Warns if a snapshot differs from an earlier one of the same index.
 fn compare_snapshot(config: &Config, comparison: Result<(), String>) {
     if let Err(difference) = comparison {
-        let message = format!("{difference} (snapshots of the same index are equal; §7)");
+        let message = format!("{difference} (snapshots of the same index must be equal; §7)");
         config.sim().checks().found("equal snapshots", message);
     }
 }
 
+/// Decodes a snapshot. `server` is used only in the error message.
 fn read(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, String> {
     labgob::decode(snapshot).map_err(|e| format!("server {server} got a bad snapshot: {e}"))
 }

@@ -35,8 +35,8 @@ pub(super) const STAGE: &[Case] = cases! {
 
 pub(super) const SERVERS: usize = 3;
 
-/// Long enough for an election. Known solutions time out after at most 0.7 s, and then need time
-/// for the votes.
+/// Enough time for an election, in milliseconds. The election timeouts of known solutions are at
+/// most 0.7 s, and collecting the votes takes a little longer.
 const ELECTION_MS: u64 = 900;
 
 /// Goal: each term has at most one leader, and a lost leader is soon replaced (§5.2).
@@ -202,8 +202,9 @@ impl Config {
         self.must_settle().await;
     }
 
-    /// Waits for one leader and one term. It polls seldom, because polling costs more than an
-    /// election.
+    /// Waits until exactly one server is the leader and all servers are in the same term. It polls
+    /// only every 20 ms, because frequent polling would take more CPU time than the election
+    /// itself.
     async fn must_settle(&self) {
         let until = self.sim().now() + ELECTED_WITHIN;
         loop {

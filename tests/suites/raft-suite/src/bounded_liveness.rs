@@ -1,4 +1,4 @@
-//! Bounded scenarios for `lab explore` that check liveness: the leader of a fault-free group keeps
+//! Short scenarios for `lab explore` that check liveness: the leader of a fault-free group keeps
 //! its role, and committed entries are delivered.
 //!
 //! The labs require neither explicitly, and tolerate an unnecessary election. Each scenario
@@ -23,7 +23,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" World "TestWorldLag2D" lag_2d "Test (2D): a short scenario for fault search: replies refer to an old snapshot";
 };
 
-/// Longer than the heartbeat interval of a leader that sends the maximum of ten per second.
+/// A time longer than the heartbeat interval of a leader that sends the maximum of ten heartbeats
+/// per second.
 const HEARTBEAT_MS: u64 = 110;
 
 /// Goal: requests from an older leader are refused and change nothing (§5.1).
@@ -51,7 +52,7 @@ async fn deposed_2a(sim: Sim) {
 fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
     let (now, leads) = cfg.alive(leader).get_state();
     let message = format!(
-        "server {leader} no longer leads term {term}, and there is no newer one (§5.1): the only event was the arrival of late messages from an earlier term"
+        "server {leader} no longer leads term {term}, although there is no newer term (§5.1): the only event was the arrival of late messages from an earlier term"
     );
     cfg.sim().check(now != term || leads, message);
     now != term
@@ -63,6 +64,7 @@ fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
 /// Then a follower's replies are delayed, first while the group is idle and then while commands
 /// arrive. If the leader keeps its role the first time, it must keep it the second time.
 async fn busy_2b(sim: Sim) {
+    /// The number of entries that the disconnected follower misses.
     const MANY: usize = 200;
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
@@ -88,7 +90,8 @@ async fn busy_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Longer than the election timeout of any solution that elects a leader within five seconds.
+/// How long a follower's replies are delayed. This is longer than the election timeout of any
+/// solution that elects a leader within five seconds.
 const LATE: Duration = Duration::from_secs(2);
 
 /// Returns whether `leader` keeps its role and term for `time` while the network holds back the

@@ -16,7 +16,7 @@ use super::{config::Config, logs::Value};
 
 type SourceLocation = &'static Location<'static>;
 
-/// What [`Config::wait`] found.
+/// The result of [`Config::wait`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Waited {
     /// The command that was committed.
@@ -57,6 +57,8 @@ impl Config {
         }
     }
 
+    /// Returns the connected server that leads the latest term, if any connected server is a
+    /// leader. Fails if a term has two leaders.
     fn leader_now(&self, at: SourceLocation) -> Option<usize> {
         let mut leaders: BTreeMap<Term, Vec<usize>> = BTreeMap::new();
         for (i, (term, is_leader)) in self.connected_states() {
@@ -75,6 +77,7 @@ impl Config {
         leaders.last_entry().map(|latest| latest.get()[0])
     }
 
+    /// Returns the ID and the result of `get_state` for each connected server.
     fn connected_states(&self) -> Vec<(usize, (Term, bool))> {
         (0..self.servers())
             .filter(|&i| self.is_connected(i))
@@ -177,7 +180,8 @@ impl Config {
         one(config, command.into(), expected, retry, at)
     }
 
-    /// Fails unless `got` is `expected`: the index that [`Config::one`] has found for `command`.
+    /// Fails unless `got`, the index that [`Config::one`] has returned for `command`, equals
+    /// `expected`.
     #[track_caller]
     pub fn check_index(&self, command: impl Into<Value>, got: Index, expected: Index) {
         if got != expected {
@@ -191,7 +195,8 @@ impl Config {
         }
     }
 
-    /// Submits `command` directly to server `i`.
+    /// Submits `command` directly to server `i`. Returns the result of `Start` (the index, the
+    /// term, and whether the command was accepted), or `None` if the server is not running.
     pub fn start_on(&self, i: usize, command: impl Into<Value>) -> Option<(Index, Term, bool)> {
         Some(self.raft(i)?.start(encode(&command.into())))
     }
@@ -222,6 +227,7 @@ fn attempts(config: &Config, command: &Value, expected: usize, accepted: &[Accep
     )
 }
 
+/// Implements [`Config::one`].
 async fn one(
     config: Config,
     command: Value,

@@ -62,7 +62,8 @@ async fn submit(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
     seen
 }
 
-/// Waits a little for `index` to be committed; returns the committed value if it equals `value`.
+/// Waits briefly for `index` to be committed. Returns the committed value if it equals `value`, and
+/// otherwise `None`.
 async fn watch(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
     for pause in [10, 20, 50, 100, 200] {
         let (count, committed) = cfg.n_committed(index);

@@ -36,7 +36,7 @@ pub(super) struct Shared {
     pub(super) cluster: Cluster<Raft>,
     logs: Lock<Logs>,
     rng: Lock<SmallRng>,
-    /// How the service behind each server takes snapshots, if it does.
+    /// When the service on top of each server takes snapshots, or `None` if the services take none.
     pub(super) pace: Option<Paces>,
     /// Whether the network was reliable when the test started.
     is_reliable: bool,
@@ -67,7 +67,8 @@ impl Config {
         Self::with(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
     }
 
-    /// Like `make`, but the services take snapshots at the given pace instead of the official one.
+    /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of
+    /// `Pace::OFFICIAL`.
     pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
         Self::with(sim, sim.network(), servers, reliable, Some(pace))
     }
@@ -79,6 +80,7 @@ impl Config {
         Self::of(sim, cluster, &format!("test {prefix}"), true, None)
     }
 
+    /// Creates the harness with a new cluster on the network `net`.
     fn with(
         sim: &Sim,
         net: Network,
@@ -89,6 +91,8 @@ impl Config {
         Self::of(sim, Cluster::on(sim, net, servers), "test", reliable, pace)
     }
 
+    /// Creates the harness for `cluster`, and starts and connects all servers. `rng` names the
+    /// harness's random stream.
     fn of(
         sim: &Sim,
         cluster: Cluster<Raft>,
@@ -125,6 +129,8 @@ impl Config {
         config
     }
 
+    /// Registers the callbacks that add the servers' states and the request count to a failure
+    /// report.
     fn report_servers(&self) {
         let shared = Arc::downgrade(&self.shared);
         self.sim().report_servers_by(move || {
@@ -184,7 +190,8 @@ impl Config {
         self.shared.cluster.link(i % self.servers(), j % self.servers(), enabled);
     }
 
-    /// Returns the network's name for the end from `i` to `j`. Server `i` must have been started.
+    /// Returns the network's name for the endpoint from `i` to `j`. Server `i` must have been
+    /// started.
     #[track_caller]
     pub fn end_of(&self, i: usize, j: usize) -> String {
         let never = || self.sim().fail(format!("server {i} has never been started"));
@@ -300,14 +307,15 @@ impl Config {
         self
     }
 
-    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
+    /// Prints the test's title from its row in `CASES`, starts measuring its statistics, and
+    /// returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
-    /// Announces the test and records the counters.
+    /// Prints the test's title, and starts measuring its statistics.
     pub fn begin(&self, title: &str) {
         let title = match (self.is_spring_2026(), self.shared.is_reliable) {
             (false, _) => title.to_owned(),
@@ -330,7 +338,7 @@ impl Config {
         self.shared.cluster.cleanup();
     }
 
-    /// Passes the test, reports the statistics, and cleans up.
+    /// Reports that the test has passed, with its statistics, and cleans up.
     pub fn end(&self, warning: &str) {
         let section = self.section(warning);
         self.sim().passed(section);
@@ -342,6 +350,7 @@ impl Config {
         self.shared.finished.load(Ordering::Acquire)
     }
 
+    /// Returns the test's statistics since `begin`, for the line that reports that it has passed.
     fn section(&self, warning: &str) -> Section {
         let base = self.shared.baseline.lock();
         let seconds = (self.sim().now() - base.at).as_secs_f64();

@@ -19,6 +19,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2A" Fixture "TestFixtureNoStatus2A" no_status_2a "Test (2A): a server that reports nothing";
 };
 
+/// Creates endpoints from the server `name` to the servers `0..count`.
 fn ends(net: &Network, name: &str, count: usize) -> Vec<End> {
     let end = |i: usize| {
         let (end, port) = (format!("{name}-{i}"), i.to_string());
@@ -31,6 +32,7 @@ fn ends(net: &Network, name: &str, count: usize) -> Vec<End> {
     (0..count).map(end).collect()
 }
 
+/// Starts a Raft server without the harness, and returns it with its apply channel.
 fn alone(net: &Network, name: &str, me: usize, count: usize) -> (Raft, ApplyReceiver) {
     let (sender, receiver) = apply_channel();
     let peers = ends(net, name, count).iter().map(End::client).collect();

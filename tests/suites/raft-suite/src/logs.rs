@@ -36,7 +36,8 @@ impl From<u64> for Value {
 /// is compared with its own past.
 #[derive(Debug)]
 pub struct Logs {
-    /// Per server, by index; position 0 is never used.
+    /// The commands that each server has delivered, as `delivered[server][index]`. Index 0 is never
+    /// used.
     delivered: Vec<Vec<Option<Value>>>,
     /// The last index that each server delivered in order (2D). It is kept per server ID, not per
     /// instance.
@@ -90,6 +91,7 @@ impl Logs {
         ))
     }
 
+    /// Returns an error if any server has delivered a command other than `value` at `index`.
     fn agrees(&self, server: usize, index: Index, value: &Value) -> Result<(), String> {
         for other in 0..self.delivered.len() {
             if let Some(there) = self.get(other, index).filter(|&there| there != value) {
@@ -168,6 +170,7 @@ impl Logs {
         Ok(())
     }
 
+    /// Replaces the commands that `server` has delivered with the content of a snapshot.
     fn ingest(&mut self, server: usize, content: Vec<Option<Value>>) {
         self.last_applied[server] = (content.len() as Index).saturating_sub(1);
         self.delivered[server] = content;

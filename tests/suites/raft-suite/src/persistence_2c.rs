@@ -69,7 +69,7 @@ async fn persist2_2c(sim: Sim) {
         cfg.start_server(leader1 + 2);
         cfg.connect(leader1 + 1);
         cfg.connect(leader1 + 2);
-        // No majority yet.
+        // Only two servers are connected so far, which is not a majority.
         tokio::time::sleep(ELECTION_TIMEOUT).await;
         cfg.restart(leader1 + 3);
         cfg.one(10 + index, servers - 2, true).await;

@@ -27,7 +27,8 @@ pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
     status
 }
 
-/// Gives a command to the leader itself, which must accept it.
+/// Submits a command directly to the leader, which must accept it. Returns the command's index and
+/// term.
 pub(super) fn accepted(cfg: &Config, leader: usize, command: u64) -> (Index, Term) {
     match cfg.start_on(leader, command) {
         Some((index, term, true)) => (index, term),
@@ -58,7 +59,7 @@ async fn crash_after_commit(sim: Sim) {
     let knowing: Vec<usize> = [a, b].into_iter().filter(|&i| commits(i)).collect();
     cfg.crash(leader);
     sim.scene(format!(
-        "it commits index {index}, which {a} and {b} have stored, and crashes; other servers that know of the commit: {knowing:?}"
+        "the leader commits index {index}, which {a} and {b} have stored, and crashes; other servers that know of the commit: {knowing:?}"
     ));
 
     cfg.disconnect(b);
@@ -67,7 +68,9 @@ async fn crash_after_commit(sim: Sim) {
     let (next, next_term) = cfg.require_leader(&[a, c, d]).await;
     sim.check(
         next == a,
-        format!("server {next} leads term {next_term} and lacks the committed index {index}"),
+        format!(
+            "server {next} leads term {next_term} although it lacks the committed index {index}"
+        ),
     );
     sim.scene(format!(
         "{a} is elected in term {next_term}: {c} and {d} cannot win, and {a} needs their votes"
@@ -75,7 +78,7 @@ async fn crash_after_commit(sim: Sim) {
     let latest = cfg.one(300, 3, true).await;
     must_be_committed(&cfg, index..=index, &[200], 3);
     sim.scene(format!(
-        "it commits index {latest} of its own term, and with it index {index}: nothing is lost"
+        "the new leader commits index {latest} of its own term, and with it index {index}: nothing is lost"
     ));
 
     cfg.connect(b);
@@ -105,7 +108,7 @@ async fn commit_prefix(sim: Sim) {
     let inherited = three_uncommitted(&cfg, leader, follower).await;
     let (first, last) = (*inherited.start(), *inherited.end());
     sim.scene(format!(
-        "indices {first} to {last} of term {old_term} are on {leader} and {follower}; all servers crash"
+        "indices {first} to {last} of term {old_term} are on servers {leader} and {follower}; all servers crash"
     ));
     (0..5).for_each(|i| cfg.crash(i));
 
@@ -115,21 +118,27 @@ async fn commit_prefix(sim: Sim) {
         cfg.connect(i);
     }
     let (leader, term) = cfg.require_leader(&awake).await;
-    sim.check(leader != third, format!("server {third} leads term {term} with the shorter log"));
+    sim.check(
+        leader != third,
+        format!("server {third} leads term {term} although its log is shorter than the others'"),
+    );
     let stored = || status(&cfg, third)?.last_index.ge(&last).then_some(());
     cfg.eventually("the third server stores the leader's entries from the older term", stored)
         .await;
     sim.scene(format!(
-        "{leader} leads term {term}; {third} has stored {first} to {last} too: that is three of five"
+        "{leader} leads term {term}; {third} has stored indices {first} to {last} too, so three of five servers have them"
     ));
     cfg.sleep_ms(300).await;
     for index in inherited.clone() {
         let (count, _) = cfg.n_committed(index);
-        sim.check(count == 0, format!("index {index} of an older term was committed by counting"));
+        sim.check(
+            count == 0,
+            format!("index {index} of an older term was committed by counting replicas"),
+        );
     }
     let commit_index = status(&cfg, leader).map_or(0, |status| status.commit_index);
     sim.scene(format!(
-        "0.3 s later none of them is committed: they are of an older term (commit index {commit_index})"
+        "0.3 s later none of these entries is committed, because they are of an older term (commit index {commit_index})"
     ));
 
     let (own, _) = accepted(&cfg, leader, 500);
@@ -137,7 +146,7 @@ async fn commit_prefix(sim: Sim) {
     sim.scene(format!("{leader} gets one command: index {own} of its own term {term}"));
     cfg.wait(own, 3, None).await;
     must_be_committed(&cfg, first..=own, &[201, 202, 203, 500], 3);
-    sim.scene(format!("index {own} is committed, and with it {first} to {last}"));
+    sim.scene(format!("index {own} is committed, and with it indices {first} to {last}"));
     for i in [fourth, fifth] {
         cfg.start_server(i);
         cfg.connect(i);

@@ -40,11 +40,11 @@ async fn two_leaders(sim: Sim) {
     let (new, new_term) = cfg.require_leader(&others).await;
     sim.check(
         new_term > old_term,
-        format!("server {new} leads term {new_term}, and {old} term {old_term}"),
+        format!("the new leader {new} has term {new_term}, which should be later than term {old_term} of the old leader {old}"),
     );
     must_still_lead(&cfg, old, old_term);
     sim.scene(format!(
-        "server {new} is elected in term {new_term}; {old} does not know: two leaders, two terms"
+        "server {new} is elected in term {new_term}; {old} has not noticed, so there are two leaders, in different terms"
     ));
 
     let (index, _) = accepted(&cfg, old, 200);
@@ -57,7 +57,7 @@ async fn two_leaders(sim: Sim) {
         format!("server {old} has committed index {commit_index} although it is disconnected"),
     );
     sim.scene(format!(
-        "both accept a command for index {index}; the four commit theirs, {old} commits nothing"
+        "both leaders accept a command for index {index}; the majority commits the new leader's, but {old} commits nothing"
     ));
 
     cfg.connect(old);
@@ -124,8 +124,8 @@ async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config)
 }
 
 /// Restarts all servers. The candidate loses its connection to one voter, and wins with the other's
-/// vote. Returns whether this happened, because the votes may be split or may all be cast before
-/// the test looks.
+/// vote. Returns whether this happened. It may not happen if the votes are split, or are all cast
+/// before the test looks.
 async fn lost_vote_is_not_needed(cfg: &Config) -> bool {
     for i in 0..3 {
         cfg.start_server(i);
@@ -146,12 +146,16 @@ async fn lost_vote_is_not_needed(cfg: &Config) -> bool {
     let (leader, later) = cfg.require_leader(&[0, 1, 2]).await;
     link(cfg, candidate, lost, true);
     let wins = (leader, later) == (candidate, term);
-    let how =
-        if wins { "not needed: with two votes of three," } else { "the votes are split: later," };
+    let how = if wins {
+        "the lost vote is not needed: with two votes of three,"
+    } else {
+        "the votes are split: later,"
+    };
     cfg.sim().scene(format!("{how} server {leader} leads term {later}"));
     wins
 }
 
+/// Enables or disables the link between two servers, in both directions.
 fn link(cfg: &Config, one: usize, other: usize, enabled: bool) {
     cfg.link(one, other, enabled);
     cfg.link(other, one, enabled);
@@ -178,34 +182,34 @@ async fn needed_vote_is_lost(cfg: &Config) -> bool {
     }
     let later = cfg.alive(candidate).get_state().0;
     cfg.sim().scene(format!(
-        "needed: it does not win, and has reached term {later} without contacting any server"
+        "the lost vote was needed: the candidate does not win, and has reached term {later} without contacting any server"
     ));
     true
 }
 
 /// Cuts off the leader, and then the candidate while the one vote that it needs is in flight. The
-/// candidate becomes leader, but no other server learns of it.
+/// candidate becomes leader, but no other server learns of it. Returns whether this happened.
 async fn vote_is_in_flight(cfg: &Config) -> bool {
     let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
     let over = || {
         status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term))
     };
     let given = || (voted_for(cfg, voter) == Some(candidate) || over().is_some()).then_some(());
-    cfg.eventually("the vote is given, or the election over", given).await;
+    cfg.eventually("the vote is given or the election is over", given).await;
     let was_over = over().is_some();
     cfg.disconnect(candidate);
     if was_over {
         return false;
     }
     cfg.sim().scene(format!(
-        "{voter} votes for {candidate} in term {term}; {candidate} is cut off before it hears of it"
+        "{voter} votes for {candidate} in term {term}; {candidate} is cut off before the vote arrives"
     ));
     let leads =
         || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
     let then = cfg.eventually("the vote arrives", leads).await;
     cfg.sim().check(then.term == term, format!("the vote for term {term} has not arrived: {then}"));
     cfg.sim()
-        .scene(format!("on its way: the vote counts, and {candidate} leads term {term}, cut off"));
+        .scene(format!("the vote was already on its way, so it counts: {candidate} leads term {term} although it is cut off"));
     let (index, _) = accepted(cfg, candidate, 200);
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
@@ -213,7 +217,7 @@ async fn vote_is_in_flight(cfg: &Config) -> bool {
     must_still_lead(cfg, candidate, term);
     cfg.sim().check(
         later > term,
-        format!("server {other} leads term {later}, and {candidate} term {term}"),
+        format!("the new leader {other} has term {later}, which should be later than term {term} of the isolated leader {candidate}"),
     );
     cfg.one(300, 2, true).await;
     must_be_committed(cfg, index..=index, &[300], 2);
@@ -235,7 +239,7 @@ async fn vote_arrives_too_late(cfg: &Config) -> bool {
             .is_some_and(|status| (status.role, status.term) != ("candidate", term))
     };
     let given = || (voted_for(cfg, voter) == Some(candidate) || over()).then_some(());
-    cfg.eventually("the vote is given, or the election over", given).await;
+    cfg.eventually("the vote is given or the election is over", given).await;
     let was_over = over();
     cfg.disconnect(candidate);
     cfg.net().long_reordering(false);
@@ -249,12 +253,12 @@ async fn vote_arrives_too_late(cfg: &Config) -> bool {
         return false;
     }
     cfg.sim().scene(format!(
-        "{voter} votes for {candidate} in term {term}; the vote takes long, and term {} begins",
+        "{voter} votes for {candidate} in term {term}; the vote is delayed, and term {} begins",
         then.term
     ));
     must_not_lead_after(cfg, candidate, term, LONGEST_REPLY).await;
     cfg.sim().scene(format!(
-        "too late: the vote counts only in term {term}, and {candidate} does not lead"
+        "the vote comes too late: it counts only in term {term}, and {candidate} does not lead"
     ));
     true
 }
@@ -289,7 +293,9 @@ async fn must_not_lead_after(cfg: &Config, i: usize, term: Term, length: Duratio
     let start = Instant::now();
     while start.elapsed() < length {
         let (now, leads) = cfg.alive(i).get_state();
-        let message = format!("server {i}, cut off with no vote but its own, leads term {now}");
+        let message = format!(
+            "server {i} leads term {now}, although it is cut off and has only its own vote"
+        );
         cfg.sim().check(!leads || now <= term, message);
         cfg.sleep_ms(1).await;
     }

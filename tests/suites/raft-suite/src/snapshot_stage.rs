@@ -12,9 +12,9 @@ use super::{
     waits::ELECTED_WITHIN,
 };
 
-/// More bytes than the payload of a request with a few small commands.
+/// A size in bytes that exceeds the payload of a request with a few small commands.
 pub(super) const MIDDLE: usize = 600;
-/// More bytes than the payload of a request with a few dozen small commands.
+/// A size in bytes that exceeds the payload of a request with a few dozen small commands.
 pub(super) const LARGE: usize = 4000;
 
 /// A server that wins none of this many elections is assumed never to win.
@@ -73,6 +73,7 @@ impl Config {
         self.comes_about_within(ELECTED_WITHIN, || self.alive(alone).get_state().0 > term).await
     }
 
+    /// Waits up to `limit` for `found` to hold, and returns whether it does.
     async fn comes_about_within(&self, limit: Duration, found: impl Fn() -> bool) -> bool {
         let start = Instant::now();
         while !found() {

@@ -200,6 +200,6 @@ fn start_query_thread(cfg: &Config) -> QueryThread {
 impl QueryThread {
     async fn end(self) {
         self.stop.store(true, Ordering::Release);
-        self.thread.await.expect("every question is answered");
+        self.thread.await.expect("the query thread does not panic");
     }
 }

@@ -36,8 +36,8 @@ async fn basic(sim: Sim) {
 /// Method: two groups join, and both leave. Returns the configurations seen.
 async fn leave_join(cfg: &Config, ck: &mut Client) -> [ShardConfig; 6] {
     cfg.begin(cfg.sim().title());
-    // Number 3 is never set, as in the original: comparing it later with Query(0) verifies
-    // configuration 0.
+    // `seen[3]` is never set, as in the original test. It keeps the number 0, so the later
+    // comparison with Query(0) verifies configuration 0.
     let mut seen: [ShardConfig; 6] = Default::default();
     seen[0] = ck.newest().await;
     check(cfg.sim(), &[], &ck.newest().await);
@@ -118,7 +118,7 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
         })
     });
     for clerk in futures::future::join_all(clerks).await {
-        clerk.expect("the clerk ends well");
+        clerk.expect("the clerk does not panic");
     }
     groups
 }
@@ -149,8 +149,8 @@ async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfi
         ck.leave(&[gid]).await;
     }
     let after = ck.newest().await;
-    // Here the original test starts from the earlier configuration: a group that had a shard must
-    // still have it.
+    // The original test swaps the two configurations here, so it checks that a group that had a
+    // shard before the Leaves still has it.
     check_minimal_as_in_the_course(
         cfg.sim(),
         &after,

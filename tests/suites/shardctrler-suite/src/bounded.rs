@@ -1,5 +1,5 @@
-//! A bounded scenario for `lab explore`, with a few changes and every possible fault. See
-//! `tests/suites/raft-suite/src/bounded.rs` for how it works.
+//! A scenario for `lab explore`, with a few configuration changes. It is so short that every
+//! possible fault can be tried. See `tests/suites/raft-suite/src/bounded.rs` for how it works.
 
 use simulator::{AllowedFaults, Case, Sim, cases};
 
@@ -25,8 +25,8 @@ async fn changes_4a(sim: Sim) {
         })
     };
     let (one, other) = (joins(1), joins(3));
-    one.await.expect("the clerk ends well");
-    other.await.expect("the clerk ends well");
+    one.await.expect("the clerk does not panic");
+    other.await.expect("the clerk does not panic");
     let late = sim.allow_faults(AllowedFaults::None);
     cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
     cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));

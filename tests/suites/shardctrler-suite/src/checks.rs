@@ -43,7 +43,11 @@ fn count(config: &Config, gid: Gid) -> usize {
 /// Checks that two configurations are equal.
 #[track_caller]
 pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
-    let seen = || format!(": the same configuration, asked for twice\n  {one:?}\n  {other:?}");
+    let seen = || {
+        format!(
+            ": two queries for the same configuration returned different answers\n  {one:?}\n  {other:?}"
+        )
+    };
     let older = if one.num < other.num {
         "\n  the answer is older than what was known before: does a Query go through the log?"
     } else {

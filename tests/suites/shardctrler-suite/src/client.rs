@@ -13,7 +13,7 @@ use super::{
     interface::{Answer, Clerk, NEWEST},
 };
 
-/// A clerk and its harness.
+/// A clerk, together with the test harness that created it.
 pub struct Client {
     config: Config,
     clerk: shardctrler::Clerk,
@@ -38,8 +38,8 @@ impl Client {
         Client { config, clerk: shardctrler::Clerk::new(ends), number }
     }
 
-    /// Returns the number that identifies this clerk's network ends, for [`Config::connect_client`]
-    /// and [`Config::disconnect_client`].
+    /// Returns the number that identifies this clerk's network endpoints, for
+    /// [`Config::connect_client`] and [`Config::disconnect_client`].
     pub fn number(&self) -> u64 {
         self.number
     }
@@ -107,14 +107,17 @@ impl Client {
         &mut self.clerk
     }
 
+    /// Counts a call, and records it as the test's current step, so that the report of a hang names
+    /// it.
     fn begin(&self, what: String, at: &Location<'_>) -> Step {
         self.config.called();
         self.config.sim().step_at(what, at)
     }
 
-    /// Fails the test on a refusal. The tests' requests are valid, so a controller that refuses one
-    /// has lost track of its groups. If the reply does not contain the resulting configuration,
-    /// this queries the newest one.
+    /// Returns the configuration that a change has created, and fails the test if the change was
+    /// refused. The tests' requests are valid, so a controller that refuses one has lost track of
+    /// its groups. If the reply does not contain the resulting configuration, this queries the
+    /// newest one.
     async fn accepted(
         &mut self,
         what: &str,

@@ -99,7 +99,7 @@ impl Config {
         self.cluster().leader()
     }
 
-    /// Returns the next clerk's number and its ends to all servers, in random order.
+    /// Returns the next clerk's number and its endpoints to all servers, in random order.
     pub(super) fn next_clerk(&self) -> (u64, Vec<labrpc::End>) {
         let number = self.shared.next_clerk.fetch_add(1, Ordering::Relaxed);
         (number, self.cluster().clerk_ends(number, &mut self.shared.clerks.lock()))
@@ -126,7 +126,11 @@ impl Config {
     pub fn raft_status(&self, i: usize) -> raft::Status {
         self.cluster().needs_status(self.sim());
         let status = self.cluster().replica(i).and_then(|server| views::status(server.raft()));
-        status.unwrap_or_else(|| self.sim().fail(format!("server {i} is dead or busy")))
+        status.unwrap_or_else(|| {
+            self.sim().fail(format!(
+                "cannot read the Raft status of server {i}, because it has crashed or is busy"
+            ))
+        })
     }
 
     /// Checks that exactly the configurations 0 to `newest` exist. With the feature `inside`, each
@@ -144,8 +148,10 @@ impl Config {
             );
             for num in 0..=newest {
                 let found = clerk.query(num).await.num;
-                self.sim()
-                    .check(found == num, format!("configuration {num} has the number {found}"));
+                self.sim().check(
+                    found == num,
+                    format!("a Query for configuration {num} returned configuration {found}"),
+                );
             }
         }
     }
@@ -155,14 +161,14 @@ impl Config {
         self.shared.calls.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
+    /// Prints the test's title from its row in `CASES`, and returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
-    /// Announces a section.
+    /// Prints the title of a new section of the test.
     pub fn begin(&self, title: &str) {
         self.shared.calls.store(0, Ordering::Relaxed);
         *self.shared.baseline.lock() = Baseline::begin(self.sim(), &self.cluster().net, title);

@@ -90,7 +90,7 @@ impl Clerk for shardctrler::Clerk {
     }
 }
 
-/// What a solution's own functions may return.
+/// Converts the return types that a solution's Join, Leave and Move may have into an [`Answer`].
 trait IntoAnswer {
     fn into_answer(self) -> Answer;
 }

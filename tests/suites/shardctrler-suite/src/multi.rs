@@ -72,7 +72,7 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
         })
     });
     for clerk in futures::future::join_all(clerks).await {
-        clerk.expect("the clerk ends well");
+        clerk.expect("the clerk does not panic");
     }
     groups
 }
@@ -117,7 +117,7 @@ async fn same_config_on_servers(cfg: &Config, ck: &mut Client) {
     // The original test means to wait for a new leader, but it checks only once. It continues if
     // there is no leader, and otherwise sleeps for two seconds and fails. So it requires that no
     // other server claims to lead at the moment the leader is shut down. This test requires the
-    // same, without the sleep. The Query does the waiting.
+    // same, without the sleep. The following Query waits for the new leader.
     cfg.sim().check(cfg.leader().is_none(), "Leader not found");
     check_same_config(cfg.sim(), &config, &ck.newest().await);
     cfg.end();

@@ -33,7 +33,7 @@ pub struct Appending {
 }
 
 impl Appending {
-    /// Starts a client per value.
+    /// Starts one client for each key in `values`.
     pub fn start(self, cfg: &Config, values: Values) -> Appenders {
         let done = Arc::new(AtomicBool::new(false));
         let clients = values.0.into_iter().enumerate().map(|(key, value)| {
@@ -76,7 +76,7 @@ impl Appenders {
         self.stop();
         let mut values = Vec::new();
         for client in self.clients {
-            values.push(client.await.expect("the client ends well"));
+            values.push(client.await.expect("the client does not panic"));
         }
         Values(values)
     }

@@ -28,7 +28,7 @@ async fn static_shards(sim: Sim) {
     values.verify(&mut ck).await;
 
     cfg.shutdown_group(1);
-    // Forbids snapshots.
+    // Snapshots are disabled in this test, so this check fails if a server has taken one.
     cfg.check_logs();
     let completed = gets_until_quiet(&cfg, &values, CONTROLLER).await;
     sim.check(
@@ -41,8 +41,9 @@ async fn static_shards(sim: Sim) {
     cfg.end();
 }
 
-/// Reads all keys concurrently, each with its own client of this controller. Returns how many reads
-/// complete before two seconds pass without another one.
+/// Reads all keys concurrently, each through its own client, which queries the controller with the
+/// name prefix `controller`. Returns how many reads complete before two seconds pass in which none
+/// does.
 pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: &str) -> usize {
     let (sender, mut reports) = mpsc::unbounded_channel();
     for (key, wanted) in values.0.clone().into_iter().enumerate() {

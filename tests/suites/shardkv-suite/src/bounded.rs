@@ -1,5 +1,5 @@
-//! Bounded scenarios for `lab explore`, with moving shards and every possible fault. See
-//! `tests/suites/raft-suite/src/bounded.rs` for how they work.
+//! Scenarios for `lab explore`, with moving shards. They are so short that every possible fault can
+//! be tried. See `tests/suites/raft-suite/src/bounded.rs` for how they work.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" World "TestWorldPassThrough4B" pass_through_4b "Test: a short run for lab explore, in which a shard passes through (4B)";
 };
 
-/// Shorter than the interval at which a group polls for the next configuration, which is 100 ms in
-/// the course.
+/// The pause between two configuration changes. It is shorter than the interval at which a group
+/// polls for the next configuration, which is 100 ms in the course.
 const PAUSE_BETWEEN_CHANGES: Duration = Duration::from_millis(50);
 
 /// How long a client may wait. No fault lasts longer than a second, and no group needs this long to
-/// recover from two of them.
+/// recover from two faults.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Goal: a shard arrives complete, exactly once, and with its session table.

@@ -63,6 +63,7 @@ async fn challenge_1_delete(sim: Sim) {
     cfg.end();
 }
 
+/// Checks the values of the first three keys.
 async fn verify_three(values: &Values, ck: &mut Client) {
     for key in 0..3 {
         values.verify_one(ck, key).await;
@@ -74,6 +75,7 @@ fn owned(config: &Configuration, gid: Gid) -> [bool; N_SHARDS] {
     config.shards.map(|owner| owner == gid)
 }
 
+/// Writes `value` under each of the keys `0` to `9`.
 async fn put_all(ck: &mut Client, value: &str) {
     for key in 0..10 {
         ck.put(&key.to_string(), value).await;

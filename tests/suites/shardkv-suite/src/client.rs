@@ -8,7 +8,7 @@ use protocol::FailureKind;
 
 use super::config::Config;
 
-/// A clerk and its harness.
+/// A clerk, together with the test harness that created it.
 pub struct Client {
     config: Config,
     number: u64,
@@ -39,7 +39,7 @@ impl Client {
         Client { config, number, clerk, caller: Caller::new(name_of(number)) }
     }
 
-    /// Returns its name in the network, for [`Config::disconnect_client`] and
+    /// Returns this client's name in the network, for [`Config::disconnect_client`] and
     /// [`Config::connect_client`].
     pub fn name(&self) -> &str {
         &self.caller.name

@@ -334,14 +334,14 @@ impl Config {
         Duration::from_millis(self.random_fault(899))
     }
 
-    /// Begins the test's section with the title from its row in `CASES`, and returns the harness.
+    /// Prints the test's title from its row in `CASES`, and returns the harness.
     #[must_use]
     pub fn begun(self) -> Self {
         self.begin(self.sim().title());
         self
     }
 
-    /// Announces the test.
+    /// Prints the test's title.
     pub fn begin(&self, title: &str) {
         *self.shared.baseline.lock() = Baseline::begin(self.sim(), self.net(), title);
     }

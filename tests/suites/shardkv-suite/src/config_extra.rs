@@ -26,7 +26,7 @@ const ARRIVED_WITHIN: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Config {
-    /// Moves one shard to one group, by its index.
+    /// Moves `shard` to the group with the index `group`.
     #[track_caller]
     pub fn move_shard(
         &self,
@@ -201,7 +201,8 @@ impl Config {
         })
     }
 
-    /// Describes which groups serve a shard, unless exactly its owner in `newest` does.
+    /// Describes which groups serve a shard. Returns `None` if it is served by its owner in
+    /// `newest` and by no other group.
     fn misplaced(&self, shard: usize, newest: &Configuration) -> Option<String> {
         let (serving, owner) = (self.serving(shard), newest.shards[shard]);
         (serving != [owner]).then(|| {

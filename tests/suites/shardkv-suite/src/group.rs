@@ -28,24 +28,24 @@ pub struct Group {
     pub cluster: Cluster<ShardKvServer>,
     ends: Arc<Ends>,
     raft_state_bytes_max: Option<usize>,
-    /// The names of each running server's ends to the controller.
+    /// The names of each running server's endpoints to the controller.
     controller_ends: Lock<Vec<Vec<String>>>,
 }
 
-/// Creates enabled ends with unique names.
+/// Creates enabled endpoints with unique names.
 pub(super) struct Ends {
     net: Network,
     count: AtomicU64,
-    /// The ends of each owner. This is an ordered map because one more hash map would change the
-    /// seeds of those in the code under test.
+    /// The endpoints of each owner. This is an ordered map because creating one more hash map would
+    /// change the seeds of the hash maps in the code under test.
     owners: Lock<BTreeMap<String, Owner>>,
-    /// The ends from a group's server to another group, each with the sender's group.
+    /// The endpoints from a group's server to another group, each with the sender's group.
     between_groups: Lock<Vec<(Gid, String)>>,
-    /// The group whose requests to other groups the network keeps.
+    /// The group whose requests to other groups the network holds back for later delivery, if any.
     delayed: Lock<Option<Gid>>,
 }
 
-/// A server or client that has ends.
+/// A server or client that owns network endpoints.
 #[derive(Default)]
 struct Owner {
     ends: Vec<String>,
@@ -58,8 +58,8 @@ impl Ends {
         Arc::new(Ends { net, count: AtomicU64::new(0), owners, between_groups, delayed })
     }
 
-    /// Creates an end from `owner` to `server`, which is enabled unless the owner is cut off.
-    /// Returns the end's name and the end.
+    /// Creates an endpoint from `owner` to `server`, which is enabled unless the owner is cut off.
+    /// Returns the endpoint's name and the endpoint.
     fn named(&self, owner: &str, server: &str) -> (String, End) {
         let name = format!("end {} to {server}", self.count.fetch_add(1, Ordering::Relaxed));
         let end = self.net.make_end(&name);
@@ -78,7 +78,7 @@ impl Ends {
         (name, end)
     }
 
-    /// Makes the network keep this group's requests to other groups, and no other group's. The
+    /// Makes the network hold back this group's requests to other groups, and no other group's. The
     /// calls fail, and [`Ends::deliver_delayed`] delivers the requests later.
     pub(super) fn delay_requests_of(&self, delayed: Option<Gid>) {
         *self.delayed.lock() = delayed;
@@ -91,14 +91,15 @@ impl Ends {
         }
     }
 
-    /// Delivers one kept request from each of the first `count` ends that have any.
+    /// Delivers one held-back request from each of the first `count` endpoints that have such a
+    /// request.
     pub(super) fn deliver_delayed(&self, count: usize) {
         let ends = self.between_groups.lock();
         let waiting = ends.iter().filter(|(_, end)| self.net.kept(end) > 0);
         waiting.take(count).for_each(|(_, end)| self.net.deliver_kept(end, 1));
     }
 
-    /// Enables or disables all of an owner's ends, including those that it creates later.
+    /// Enables or disables all of an owner's endpoints, including those that it creates later.
     pub(super) fn reach(&self, owner: &str, enabled: bool) {
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
@@ -106,14 +107,15 @@ impl Ends {
         owner.ends.iter().for_each(|name| self.net.enable(name, enabled));
     }
 
-    /// The labs' `make_end`, for this owner.
+    /// Returns the labs' `make_end` function for `owner`. It turns a server's name into an endpoint
+    /// that leads to that server.
     pub(super) fn make_end(self: &Arc<Self>, owner: &str) -> MakeEnd {
         let (ends, owner) = (self.clone(), owner.to_owned());
         Arc::new(move |server| ends.named(&owner, server).1)
     }
 
-    /// Creates ends from `owner` to a controller's servers, in order. Returns their names and the
-    /// ends.
+    /// Creates endpoints from `owner` to a controller's servers, in order. Returns their names and
+    /// the endpoints.
     pub(super) fn to_controller(&self, owner: &str, prefix: &str) -> (Vec<String>, Vec<End>) {
         (0..SERVERS).map(|j| self.named(owner, &format!("{prefix}{j}"))).unzip()
     }
@@ -131,7 +133,7 @@ impl Group {
         Group { gid, cluster, ends: ends.clone(), raft_state_bytes_max, controller_ends }
     }
 
-    /// Returns the names of its servers, as passed to Join.
+    /// Returns the names of the group's servers, as passed to Join.
     pub fn names(&self) -> Vec<String> {
         (0..SERVERS).map(|i| self.cluster.name(i)).collect()
     }
@@ -173,8 +175,8 @@ impl Group {
     }
 }
 
-/// Returns the cluster's controls for a server. Its status includes its shards, if the solution
-/// reports them.
+/// Returns the callbacks through which the cluster manages a server. The status that they report
+/// includes the server's shards, if the solution reports them.
 fn controls(server: &ShardKvServer) -> Controls {
     let (killed, asked) = (server.clone(), server.clone());
     let controls = Controls::new(server.raft(), server.services(), move || killed.kill());

@@ -1,4 +1,4 @@
-//! The protocol between the reference's controller and its clerks, which lets tests stand in for a
+//! The protocol between the reference's controller and its clerks, which lets tests imitate a
 //! controller.
 
 use cluster::{Cluster, Controls};
@@ -47,7 +47,7 @@ impl StateMachine for Swapper {
     }
 
     fn apply(&mut self, command: Command) -> Self::Output {
-        let newest = self.configs.last().expect("there is a first one").clone();
+        let newest = self.configs.last().expect("configuration 0 always exists").clone();
         let mut next = Configuration { num: newest.num + 1, ..newest.clone() };
         match command {
             Command::Query { num } => {

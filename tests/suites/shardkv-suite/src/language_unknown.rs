@@ -1,12 +1,13 @@
 //! The fallback for a controller other than the reference. Its protocol is unknown, so tests that
-//! stand in for the controller are skipped.
+//! imitate the controller are skipped.
 
 use cluster::Cluster;
 use labrpc::{Network, Service};
 use shardctrler::{Config as Configuration, ConfigNum, ShardCtrlerServer};
 use simulator::Sim;
 
-const UNKNOWN: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller; leave out SHARDCTRLER=… to run it";
+/// The reason that is reported when these tests are skipped.
+const UNKNOWN: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller, such as your own; leave out SHARDCTRLER=… to run it";
 
 pub(super) fn query_service(
     sim: &Sim,

@@ -32,7 +32,7 @@ impl RandomOps {
     pub async fn join(self) {
         self.stop();
         for client in self.clients {
-            client.await.expect("the client ends well");
+            client.await.expect("the client does not panic");
         }
     }
 }

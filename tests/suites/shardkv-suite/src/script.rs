@@ -28,8 +28,8 @@ pub struct Script {
 }
 
 impl Script {
-    /// Starts all groups and begins the test's section. The list holds only configuration 0, in
-    /// which all shards are unassigned.
+    /// Starts all groups and prints the test's title. The list holds only configuration 0, in which
+    /// all shards are unassigned.
     pub fn start(
         sim: &Sim,
         unreliable: bool,

@@ -27,8 +27,8 @@ const UNREAD_MAX: usize = 100;
 #[derive(Clone, Default)]
 pub(super) struct ShardObserver(Arc<Lock<Observations>>);
 
-// The collections are ordered because one more hash map would change the seeds of those in the code
-// under test.
+// These collections are `BTreeMap`s and `BTreeSet`s, because creating one more hash map would
+// change the seeds of the hash maps in the code under test.
 #[derive(Default)]
 struct Observations {
     /// Each configuration as it is encoded in a message.
@@ -37,8 +37,9 @@ struct Observations {
     keys: BTreeMap<String, [String; 2]>,
     heard: BTreeSet<(String, ConfigNum)>,
     carried: BTreeSet<(Gid, Gid, usize, ConfigNum)>,
-    /// Replies to servers that match no known configuration yet. The test that created a
-    /// configuration may learn of it later than the servers do.
+    /// Replies from the controller that match no known configuration yet, each with the server that
+    /// received it. The test that created a configuration may learn of it later than the servers
+    /// do.
     unread: Vec<(String, Vec<u8>)>,
 }
 
@@ -87,6 +88,8 @@ fn is_recorded() -> bool {
 }
 
 impl Observations {
+    /// Inspects one network message for a shard transfer or for a configuration from the
+    /// controller.
     fn read(&mut self, sim: &Sim, message: Message<'_>) {
         let Message { from, to, bytes, is_reply } = message;
         match (gid_of(from), gid_of(to)) {
@@ -178,7 +181,10 @@ mod tests {
             contains(&message, &encode_nested(&"key"))
                 && contains(&message, &encode_nested(&300_u64))
         );
-        assert!(!contains(&message, &encode_nested(&"ke")), "its length is another one");
+        assert!(
+            !contains(&message, &encode_nested(&"ke")),
+            "a prefix of the key must not match, because its encoded length differs"
+        );
     }
 
     #[test]

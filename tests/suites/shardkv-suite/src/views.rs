@@ -5,13 +5,16 @@
 //! This compiles either way, because an inherent method takes precedence over a trait method. See
 //! the crate `cluster`.
 
-#![allow(clippy::useless_conversion, reason = "what the solution returns need not be an option")]
+#![allow(
+    clippy::useless_conversion,
+    reason = "a solution's methods may return a plain value or an Option"
+)]
 
 use shardctrler::ConfigNum;
 use shardkv::ShardKvServer;
 
 /// The fallbacks for a solution without these methods.
-#[allow(dead_code, reason = "the solution's own methods come first")]
+#[allow(dead_code, reason = "a solution's own methods take precedence over these fallbacks")]
 trait Absent {
     fn serves(&self, _shard: usize) -> Option<bool> {
         None
@@ -38,7 +41,7 @@ pub(super) fn serves(server: &ShardKvServer, shard: usize) -> Option<bool> {
     server.serves(shard).into()
 }
 
-/// `fn awaits_shards(&self) -> bool`: whether it waits for shards.
+/// `fn awaits_shards(&self) -> bool`: whether the server's group is waiting for shards.
 pub(super) fn awaits_shards(server: &ShardKvServer) -> Option<bool> {
     server.awaits_shards().into()
 }

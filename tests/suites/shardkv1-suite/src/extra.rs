@@ -50,6 +50,7 @@ impl Carrier for Tap {
     }
 }
 
+/// Returns a `MakeEnd` whose endpoints add a copy of every request to `sent`.
 fn tapped(endpoints: &Endpoints, sent: &Arc<Lock<Vec<Sent>>>) -> MakeEnd {
     let (endpoints, sent) = (endpoints.clone(), sent.clone());
     Arc::new(move |server| {
@@ -78,6 +79,7 @@ async fn write_round(client: &mut Client<Clerk>, round: u64) {
     }
 }
 
+/// Checks that every key has the value and version that [`write_round`] gave it in `round`.
 async fn check_round(client: &mut Client<Clerk>, round: u64) {
     for key in numbered_keys(KEYS) {
         client.check_get(&key, &format!("round {round}"), round + 1).await;

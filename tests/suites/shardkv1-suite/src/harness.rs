@@ -90,7 +90,7 @@ pub(crate) struct Harness {
 }
 
 impl Harness {
-    /// Starts the server that stores configurations, and begins the test's section.
+    /// Starts the server that stores configurations, and prints the test's title.
     pub(crate) fn without_groups(sim: &Sim, setup: Setup) -> Harness {
         let harness = Harness {
             tester: Tester::with_server(sim, setup.reliability, setup.latency),
@@ -112,8 +112,8 @@ impl Harness {
         harness
     }
 
-    /// Also starts the first group, and returns the controller that has stored the first
-    /// configuration.
+    /// Like `without_groups`, but also starts the first group, and returns the controller that has
+    /// stored the first configuration.
     pub(crate) async fn start(sim: &Sim, setup: Setup) -> (Harness, Controller) {
         let harness = Harness::without_groups(sim, setup);
         let mut controller = harness.controller();
@@ -287,6 +287,7 @@ impl Controller {
         self.inner.query().await
     }
 
+    /// Calls the solution's `init_controller`, the course's InitController.
     pub(crate) async fn init(&mut self) {
         let _step = self.sim().step(format_args!("{}: InitController", self.endpoints.name()));
         self.inner.init_controller().await;

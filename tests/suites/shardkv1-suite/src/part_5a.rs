@@ -28,7 +28,8 @@ pub(crate) const CASES: &[Case] = cases! {
 async fn init_query_5a(sim: Sim) {
     let harness = Harness::without_groups(&sim, RELIABLE);
     let mut controller = harness.controller();
-    let first = ShardConfig::default().join(1, vec!["xxx".into()]).expect("it was empty");
+    let first =
+        ShardConfig::default().join(1, vec!["xxx".into()]).expect("the configuration was empty");
     controller.inner.init_config(first).await;
     let config = controller.query().await;
     let is_right = config.num == 1 && config.shards == [1; SHARDS] && config.groups.keys().eq([&1]);
@@ -71,7 +72,8 @@ async fn join_basic_5a(sim: Sim) {
     harness.tester.end();
 }
 
-/// The snapshots of both groups together must not be much larger than that of one group before.
+/// After shards have moved to a second group, the snapshots of both groups together must not be
+/// much larger than the first group's snapshot was before the move.
 async fn delete_basic_5a(sim: Sim) {
     const GROWTH_MAX: usize = 10_000;
     // The Gets fill the logs, so that the groups take new snapshots. The course's five rounds are
@@ -177,7 +179,7 @@ async fn progress_join_5a(sim: Sim) {
 
     let joined = controller.query().await.join(GID, vec!["xxx".into()]);
     let joined = joined.unwrap_or_else(|| sim.fail("JoinBalance failed"));
-    let left = joined.leave(GID).expect("it has just joined");
+    let left = joined.leave(GID).expect("the group has just joined");
     let moves = |shard: usize| joined.shards[shard] != left.shards[shard];
     let is_involved = |gid| (0..SHARDS).any(|shard| moves(shard) && left.shards[shard] == gid);
     let is_watched = |key: &str| {

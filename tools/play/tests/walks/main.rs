@@ -190,7 +190,7 @@ fn a_search_starts_at_the_shown_time() {
     assert!(
         stage.holds("latest(order.lines).text === 'reply to add 2 from client to counter: lost'")
     );
-    assert_eq!(stage.text("#outcome"), "✕ 2 times asked to add, and it counts 3");
+    assert_eq!(stage.text("#outcome"), "✕ the counter was asked to add 2 times, but it counts 3");
     assert!(
         stage.holds("tries[1].parent === 0 && finder.disabled"),
         "the search must be disabled for a run that already fails"

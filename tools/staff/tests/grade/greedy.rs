@@ -151,7 +151,7 @@ fn a_timeout_report_mentions_workers_that_never_exit() {
     );
     let grade = rig.grade();
     all_failed(&grade, "hang");
-    let reason = "all tasks are done, and 3 workers have not ended";
+    let reason = "all tasks are done, but 3 workers have not ended";
     assert!(message(&grade).ends_with(reason), "{}", message(&grade));
     let page = std::fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
     assert!(page.contains(reason), "{page}");

@@ -101,7 +101,7 @@ fn each_lost_point_names_its_rule() {
     assert_eq!(verdict(&grade, "TestBasic3A"), ("passed".to_owned(), String::new()));
     let page = fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
     for (name, rule) in [
-        ("TestOnePartition3A", "two of five commit nothing"),
+        ("TestOnePartition3A", "a minority must not commit"),
         ("TestPersistPartition3A", "Linearizability (Lab 3, §8): a read of key "),
     ] {
         let (status, message) = verdict(&grade, name);

@@ -12,6 +12,7 @@ pub(super) const CASES: &[Case] = cases! {
     "labgob" Official "TestDefault" default "";
 };
 
+/// A test value with integer and string fields. The name is the course's.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct T1 {
     int0: i64,
@@ -20,6 +21,7 @@ struct T1 {
     string1: String,
 }
 
+/// A test value with nested values of several kinds. The name is the course's.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct T2 {
     slice: Vec<T1>,
@@ -28,12 +30,14 @@ struct T2 {
     nothing: Option<Box<T2>>,
 }
 
+/// The test value that the field `any` of [`T2`] holds. The name is the course's.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 struct T3 {
     int999: i64,
 }
 
-/// Go uses an interface field and a registry of types here. Rust uses an enum.
+/// A value of one of several types. Go uses an interface field and a registry of types for this,
+/// and Rust uses an enum.
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
 enum Any {
     Nothing,
@@ -41,16 +45,19 @@ enum Any {
     Text(String),
 }
 
+/// Returns the example of [`T1`] that the test encodes.
 fn t1() -> T1 {
     T1 { int0: 0, int1: 1, string0: String::new(), string1: "6.824".into() }
 }
 
+/// Returns the example of [`T2`] that the test encodes.
 fn t2() -> T2 {
     let second = T1 { int0: 2, int1: -3, ..t1() };
     let map = [(99, Box::new(T1 { int0: 4, ..t1() }))].into();
     T2 { slice: vec![t1(), second], map, any: Any::T3(T3 { int999: 999 }), nothing: None }
 }
 
+/// Encodes 0, 1, `t1()` and `t2()` in one stream.
 fn encode_all() -> Result<Vec<u8>, EncodeError> {
     Ok(Encoder::new().put(&0_i64)?.put(&1_i64)?.put(&t1())?.put(&t2())?.finish())
 }
@@ -86,7 +93,7 @@ async fn gob(sim: Sim) {
     );
     sim.check(
         second.any == Any::T3(T3 { int999: 999 }),
-        format!("wrong field of any type {:?}", second.any),
+        format!("the field `any` was decoded as {:?}, expected a T3 with 999", second.any),
     );
     sim.check(second == t2(), format!("wrong struct {second:?}"));
     for any in [Any::Nothing, Any::T3(T3 { int999: -999 }), Any::Text("999".into())] {
@@ -116,9 +123,13 @@ async fn capital(sim: Sim) {
         sim.check(!is_intact, format!("a lost field was not detected the {attempt} time"));
     }
     let new_warnings = labgob::warnings() - warnings;
-    sim.check(new_warnings == 1, format!("{new_warnings} warnings about one lost field, not 1"));
+    sim.check(
+        new_warnings == 1,
+        format!("{new_warnings} warnings about one lost field, expected 1"),
+    );
 }
 
+/// A reply type that `TestDefault` decodes into a variable that already holds a reply.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
 struct D1 {
     int: i64,

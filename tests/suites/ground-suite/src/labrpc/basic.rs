@@ -17,8 +17,10 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestBytes" bytes "";
 };
 
+/// The number of calls that `TestCounts` makes, and that `TestBytes` makes in each direction.
 const ROUNDS: i64 = 17;
 
+/// Calls handler 1 with `text`, and checks that the reply is the number `expected`.
 async fn handler1(sim: &Sim, client: &Client, text: &str, expected: i64) {
     let _step = sim.step(format!("handler1({text})"));
     let reply = client.handler1(context::current(), text.into()).await.ok();
@@ -39,8 +41,8 @@ async fn basic(sim: Sim) {
 }
 
 /// Goal: each handler gets arguments of its own type.
-/// Method: two handlers differ only in their argument type. A box stands in for Go's pointer, and
-/// the compiler has already checked that the arguments match the handler.
+/// Method: two handlers differ only in their argument type. A `Box` replaces Go's pointer. The
+/// compiler has already checked that the arguments match the handler.
 async fn types(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");
@@ -53,8 +55,8 @@ async fn types(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: no call gets through a disabled end.
-/// Method: the client calls before and after the end is enabled.
+/// Goal: no call gets through a disabled endpoint.
+/// Method: the client calls before and after the endpoint is enabled.
 async fn disconnect(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.disabled_client("end1-99");
@@ -62,8 +64,9 @@ async fn disconnect(sim: Sim) {
     let reply = client.handler2(context::current(), 111).await.ok();
     let took = start.elapsed();
     sim.check(reply.is_none(), format!("unexpected reply {reply:?} from a disconnected server"));
-    // The specification allows at most 99 ms, but the original does not check this. Enforce it on
-    // the virtual clock, with 1 ms more for the request's hop.
+    // The specification requires this call to fail within 99 ms, but the original test does not
+    // check this. Enforce the limit on the virtual clock, with 1 ms more for the request's travel
+    // time.
     let in_time = took <= Duration::from_millis(99 + 1) || sim.clock() == Clock::Real;
     sim.check(in_time, format!("a call to a disconnected server failed only after {took:?}"));
     setup.net.enable("end1-99", true);

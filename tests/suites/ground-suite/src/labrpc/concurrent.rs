@@ -21,7 +21,8 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestBenchmark" benchmark "";
 };
 
-/// Starts a task that races with the others.
+/// Spawns a task that first yields a random number of times, so that tasks do not always start in
+/// the order in which they were spawned.
 fn spawn_racing<T: Send + 'static>(
     sim: &Sim,
     work: impl Future<Output = T> + Send + 'static,
@@ -39,7 +40,7 @@ async fn sum(tasks: Vec<JoinHandle<u64>>) -> u64 {
 }
 
 /// Goal: clients do not interfere with each other.
-/// Method: 20 clients, each with its own end, make 10 calls each.
+/// Method: 20 clients, each with its own endpoint, make 10 calls each.
 async fn concurrent_many(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let tasks = (0..20).map(|i| {
@@ -79,7 +80,7 @@ async fn unreliable(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Starts 20 calls of handler 2 at once on the same end.
+/// Starts 20 calls of handler 2 at once on the same endpoint.
 fn start_twenty_calls(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<String>>> {
     let call = |i: i64| {
         let client = client.clone();
@@ -88,7 +89,7 @@ fn start_twenty_calls(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<Strin
     (0..20).map(call).collect()
 }
 
-/// Goal: calls on one end neither wait for each other nor mix up their replies.
+/// Goal: calls on one endpoint neither wait for each other nor mix up their replies.
 /// Method: 20 calls are made at once.
 async fn concurrent_one(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
@@ -106,15 +107,17 @@ async fn concurrent_one(sim: Sim) {
     setup.net.cleanup();
 }
 
-/// Goal: calls made while the end was disabled are never delivered and do not delay later calls.
-/// Method: the test makes 20 calls on a disabled end, enables it, and times one more call.
+/// Goal: calls made while the endpoint was disabled are never delivered and do not delay later
+/// calls.
+/// Method: the test makes 20 calls on a disabled endpoint, enables it, and times one more call.
 async fn regression1(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let client = setup.disabled_client("c");
     setup.net.enable("c", false);
     let early = start_twenty_calls(&sim, &client);
     sleep(Duration::from_millis(100)).await;
-    // The 30 ms count from the moment the end is enabled, so read the clock before that.
+    // The limit of 30 ms is measured from the moment the endpoint is enabled, so read the clock
+    // before enabling it.
     let start = Instant::now();
     setup.net.enable("c", true);
     handler2(&sim, &client, 99).await;

@@ -15,12 +15,12 @@ pub(super) const CASES: &[Case] = cases! {
     "labrpc" Extra "TestFlagsReadOnce" flags_read_once "";
 };
 
-/// The shortest delay of a reply that long reordering delays.
+/// The minimum delay of a reply that the network delays in its `long_reordering` mode.
 const MIN_REPLY_DELAY: Duration = Duration::from_millis(200);
 
-/// Goal: the network reads the end, the server and the modes when it accepts a request. While the
-/// handler runs, it rechecks only the end and the server, every 100 ms and once more when the
-/// handler returns. After that it checks nothing.
+/// Goal: the network reads the endpoint, the server and the modes when it accepts a request. While
+/// the handler runs, it rechecks only the endpoint and the server, every 100 ms and once more when
+/// the handler returns. After that it checks nothing.
 /// Method: the test changes these settings between the checks.
 async fn flags_read_once(sim: Sim) {
     an_undeliverable_request_stays_lost(&sim).await;
@@ -40,8 +40,9 @@ fn ms(millis: u64) -> Duration {
 }
 
 /// Specification, section 3, step 4. A request that was undeliverable when the network accepted it
-/// stays lost, even if it becomes deliverable before the call fails. With the usual delays,
-/// TestRegression1 enables the end only after all calls have failed.
+/// stays lost, even if it becomes deliverable before the call fails. TestRegression1 does not cover
+/// this case, because with the usual delays it enables the endpoint only after all calls have
+/// failed.
 async fn an_undeliverable_request_stays_lost(sim: &Sim) {
     let _step = sim.step("an undeliverable request stays lost");
     let setup = Setup::make(sim.network(), 200);
@@ -60,12 +61,13 @@ async fn an_undeliverable_request_stays_lost(sim: &Sim) {
     );
 }
 
-/// Step 5.3. Requests that are in their short delay reach their handlers even if the end is
-/// disabled meanwhile.
+/// Specification, step 5.3. A request that is already in flight reaches its handler even if the
+/// endpoint is disabled meanwhile.
 async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
     let _step = sim.step("a request in flight is still delivered");
-    // On the virtual clock, the first round catches about a hundred requests in flight. On the real
-    // clock, the sleep may miss them all.
+    // Try up to 50 times. On the virtual clock, about a hundred requests are in flight when the
+    // first attempt disables the endpoint. On the real clock, the sleep may last so long that none
+    // is.
     for _ in 0..50 {
         let setup = Setup::make(sim.network(), 200);
         setup.net.reliable(false);
@@ -88,17 +90,19 @@ async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
     sim.fail("requests in flight were dropped when their end was disabled");
 }
 
-/// Starts calls and waits until each is in its handler, or lost.
+/// Starts 300 calls whose handlers block, and waits until each request has reached its handler or
+/// is lost.
 async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
     let calls: Vec<_> = (0..300).map(|id| setup.wait(id)).collect();
     setup.all_taken(&calls).await;
     calls
 }
 
-/// Step 3. Whether replies can be lost depends on the mode when the request was accepted. All 270
-/// replies would survive by chance once in 10^12 runs.
+/// Specification, step 3. Whether a reply can be lost depends on whether the network was reliable
+/// when it accepted the request. About 270 requests arrive in unreliable mode, and the chance that
+/// none of their replies is lost is one in 10^12.
 async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
-    let _step = sim.step("losses follow the mode at the start");
+    let _step = sim.step("the mode at the time of a request decides whether its reply can be lost");
     for reliable in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.reliable(reliable);
@@ -114,9 +118,11 @@ async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Step 3. Whether replies can be held back depends on the mode when the request was accepted.
+/// Specification, step 3. Whether a reply can be delayed depends on whether `long_reordering` was
+/// on when the network accepted the request.
 async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
-    let _step = sim.step("reordering follows the mode at the start");
+    let _step =
+        sim.step("the mode at the time of a request decides whether its reply can be delayed");
     for reordering in [false, true] {
         let setup = Setup::make(sim.network(), 300);
         setup.net.long_reordering(reordering);
@@ -133,7 +139,8 @@ async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Step 5.7. A delayed reply arrives even if the end is disabled and the server is deleted.
+/// Specification, step 5.7. A delayed reply arrives even if the endpoint is disabled and the server
+/// is deleted.
 async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
     let _step = sim.step("a delayed reply survives a disconnection");
     let setup = Setup::make(sim.network(), 200);
@@ -178,7 +185,8 @@ fn check_failed_at(sim: &Sim, outcome: (bool, Duration), expected: Duration) {
     sim.check(in_time, format!("an interrupted call failed after {at:?}, expected {expected:?}"));
 }
 
-/// Step 5.4. An end that is disabled and enabled again between two checks does not affect the call.
+/// Specification, step 5.4. The network checks the endpoint every 100 ms during a call. Disabling
+/// it and enabling it again between two checks does not affect the call.
 async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
     let _step = sim.step("a disconnection between checks is harmless");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 250).await;
@@ -189,8 +197,8 @@ async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
     sim.check(answered, "a disconnection between two checks made the call fail");
 }
 
-/// Step 5.4. If the end is disabled during a check, the call fails, even if the end is enabled
-/// again before the handler returns.
+/// Specification, step 5.4. If the endpoint is disabled when the network checks it, the call fails,
+/// even if the endpoint is enabled again before the handler returns.
 async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
     let _step = sim.step("a disconnection is noticed at the next check");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
@@ -200,7 +208,8 @@ async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
     check_failed_at(sim, outcome(call, start).await, ms(200));
 }
 
-/// Step 5.4. A new server under the old name is not the server that took the request.
+/// Specification, step 5.4. A call fails if its server is replaced by a new server with the same
+/// name, and the new server does not receive the request.
 async fn replacing_the_server_fails_the_call(sim: &Sim) {
     let _step = sim.step("replacing the server fails the call");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
@@ -210,7 +219,7 @@ async fn replacing_the_server_fails_the_call(sim: &Sim) {
     sim.check(count == 0, format!("the new server handled {count} requests, expected 0"));
 }
 
-/// Step 5.4. A call to a deleted server fails, but its handler runs to completion.
+/// Specification, step 5.4. A call to a deleted server fails, but its handler runs to completion.
 async fn a_handler_outlives_its_server(sim: &Sim) {
     let _step = sim.step("a handler outlives its server");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
@@ -225,8 +234,8 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
     );
 }
 
-/// Step 5.5. If the server is deleted and the handler returns before the next check, the reply is
-/// dropped. The call fails as soon as the handler returns.
+/// Specification, step 5.5. If the server is deleted and the handler returns before the network's
+/// next check, the reply is dropped. The call fails as soon as the handler returns.
 async fn a_crashed_server_cannot_acknowledge(sim: &Sim) {
     let _step = sim.step("a crashed server cannot acknowledge");
     for cut in ["the end", "the server"] {

@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 
 use super::plug;
 
-/// The handlers of the course's `JunkServer`.
+/// The handlers of `JunkServer`, the dummy server in the course's tests of labrpc.
 #[tarpc::service]
 pub(super) trait Junk {
     async fn handler1(text: String) -> i64;
@@ -91,7 +91,7 @@ impl Junk for JunkServer {
     }
 }
 
-/// A network with one junk server.
+/// A network with one [`JunkServer`].
 pub(super) struct Setup {
     pub(super) net: Network,
     pub(super) junk: JunkServer,
@@ -108,12 +108,12 @@ impl Setup {
         Setup { net, junk, server }
     }
 
-    /// Returns a client whose end is connected and enabled.
+    /// Returns a client whose endpoint is connected and enabled.
     pub(super) fn client(&self, end: impl Display) -> Client {
         plug::<JunkRequest, JunkResponse>(&self.net, end, &self.server).into()
     }
 
-    /// Returns a client whose end is connected but has never been enabled.
+    /// Returns a client whose endpoint is connected but has never been enabled.
     pub(super) fn disabled_client(&self, end: impl Display) -> Client {
         let port = self.net.make_end(&end);
         self.net.connect(&end, &self.server);

@@ -1,4 +1,5 @@
-//! TestKeptRequests: requests that a test holds back, and what happens to them.
+//! TestKeptRequests: tests of the network's feature that holds requests back instead of delivering
+//! them, until a test asks for their delivery.
 
 use std::time::Duration;
 
@@ -15,8 +16,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// request to fail.
 const DELIVERY_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// Goal: a test can hold back the requests of one end and deliver them later, oldest first, without
-/// affecting other requests.
+/// Goal: a test can hold back the requests of one endpoint and deliver them later, oldest first,
+/// without affecting other requests.
 /// Method: the handler records each request that is delivered.
 async fn kept_requests(sim: Sim) {
     requests_past_the_limit_are_held(&sim).await;
@@ -42,8 +43,10 @@ fn delivered(setup: &Setup, calls: usize) -> Vec<usize> {
     (0..calls).filter(|&id| setup.probe.started(id).is_some()).collect()
 }
 
+/// `keep_requests(end, 2)` lets two requests through and holds back all later ones, until
+/// `deliver_kept` delivers them.
 async fn requests_past_the_limit_are_held(sim: &Sim) {
-    let _step = sim.step("requests past the limit are held");
+    let _step = sim.step("two requests pass, and the network holds back the later ones");
     let setup = Setup::make(sim.network(), 8);
     setup.net.keep_requests("end", 2);
     let mut answered = Vec::new();
@@ -74,8 +77,9 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
     sim.check(delivered(&setup, 7).len() == 7, format!("delivered: {:?}", delivered(&setup, 7)));
 }
 
+/// A request on a disabled endpoint is lost, and is not held back for later delivery.
 async fn a_disabled_end_holds_no_requests(sim: &Sim) {
-    let _step = sim.step("a disabled end holds no requests");
+    let _step = sim.step("a request on a disabled endpoint is lost instead of being held back");
     let setup = Setup::make(sim.network(), 1);
     setup.net.keep_requests("end", 0);
     setup.net.enable("end", false);
@@ -87,10 +91,11 @@ async fn a_disabled_end_holds_no_requests(sim: &Sim) {
     );
 }
 
-/// A request that was held for a replaced server does not reach its successor, and a disabled end
-/// delivers nothing.
+/// A request that was held back is not delivered if its server has been replaced or its endpoint
+/// has been disabled in the meantime.
 async fn held_requests_need_their_end_and_server(sim: &Sim) {
-    let _step = sim.step("held requests need their end and server");
+    let _step =
+        sim.step("a held-back request is not delivered once its endpoint or its server is gone");
     for cut in ["the end", "the server"] {
         let setup = Setup::make(sim.network(), 1);
         setup.net.keep_requests("end", 0);

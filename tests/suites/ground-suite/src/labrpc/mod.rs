@@ -20,7 +20,7 @@ pub(crate) fn cases() -> Vec<Case> {
         .concat()
 }
 
-/// Creates an end with this name, connects it to the server, and enables it.
+/// Creates an endpoint with this name, connects it to the server, and enables it.
 pub fn plug<Req, Resp>(
     net: &Network,
     end: impl Display,

@@ -1,5 +1,5 @@
-//! A service that notes when its handlers start and end, so that a test can see what the network
-//! did to each call.
+//! A service that notes when its handlers start and end, so that a test can see what the
+//! network did to each call.
 
 use std::{
     sync::{Arc, OnceLock},
@@ -16,14 +16,15 @@ use tokio::{
 
 use super::plug;
 
-/// Each call has a unique `id`, under which its start and end times are recorded.
+/// The RPC interface of the probe service. Each call has a unique `id`, under which the start and
+/// end times of its handler are recorded.
 #[tarpc::service]
 pub trait Probe {
     /// Returns at once.
     async fn mark(id: usize);
     /// Returns after `millis` milliseconds.
     async fn work(id: usize, millis: u64);
-    /// Returns when the handlers are released.
+    /// Returns once the test has called `ProbeServer::release_handlers`.
     async fn wait(id: usize);
 }
 
@@ -111,13 +112,13 @@ impl Probe for ProbeServer {
     }
 }
 
-/// A network with one probe server named `server`, and one end named `end`.
+/// A network with one probe server named `server`, and one endpoint named `end`.
 pub struct Setup {
     /// The network.
     pub net: Network,
     /// The server object.
     pub probe: ProbeServer,
-    /// A client whose end is connected and enabled.
+    /// A client whose endpoint is connected and enabled.
     pub client: Client,
 }
 
@@ -156,7 +157,7 @@ impl Setup {
         start(async move { client.wait(context::current(), id).await })
     }
 
-    /// Waits until the handler of this call has started.
+    /// Waits until the handler of call `id` has started, and returns the time at which it started.
     pub async fn start_of(&self, id: usize) -> Instant {
         loop {
             if let Some(at) = self.probe.started(id) {
@@ -177,6 +178,7 @@ impl Setup {
     }
 }
 
+/// Runs `call` in a new task, which returns whether the call was answered and when it ended.
 fn start(call: impl Future<Output = Result<(), RpcError>> + Send + 'static) -> JoinHandle<Ended> {
     tokio::spawn(async move {
         let answered = call.await.is_ok();

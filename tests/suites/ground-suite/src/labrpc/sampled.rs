@@ -76,7 +76,7 @@ struct Sample {
 }
 
 impl Sample {
-    /// Milliseconds from the call to its end.
+    /// Milliseconds from the call to its completion.
     fn total_ms(&self) -> u64 {
         millis(self.ended - self.called)
     }
@@ -108,11 +108,12 @@ async fn sampled_modes(sim: Sim) {
     check_late_requests(&sim).await;
 }
 
+/// Returns the setup's only client, whose endpoint is connected and enabled.
 fn healthy_end(setup: &Setup) -> Vec<Client> {
     vec![setup.client.clone()]
 }
 
-/// A reliable network on the virtual clock delivers everything, and a hop takes 0 or 1 ms.
+/// Checks that a reliable network on the virtual clock delivers every message, each in 0 or 1 ms.
 async fn check_healthy(sim: &Sim) {
     let samples = sample(sim, "healthy", Latency::Jitter, SAMPLES, healthy_end).await;
     sim.check(samples.iter().all(|s| s.answered), "a reliable network lost a message");
@@ -121,13 +122,15 @@ async fn check_healthy(sim: &Sim) {
     check_range(sim, "healthy round trip", samples.iter().map(Sample::total_ms), 0..=2);
 }
 
+/// Checks the delays and loss rates of an unreliable network.
 async fn check_unreliable(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.reliable(false);
         healthy_end(setup)
     };
     let samples = sample(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
-    // A lost request fails only after its delay.
+    // If a request is lost, its call fails after the request's delay, so the duration of the call
+    // is that delay.
     let waits = || samples.iter().map(|s| s.request_ms().unwrap_or(s.total_ms()));
     check_range(sim, "request delay", waits(), 0..=26);
     check_mean(sim, "request delay", waits(), 13.0);
@@ -136,11 +139,12 @@ async fn check_unreliable(sim: &Sim) {
     check_rate(sim, "requests kept", arrived, SAMPLES, 0.9);
     check_rate(sim, "replies kept", answered, arrived, 0.9);
     check_rate(sim, "round trips kept", answered, SAMPLES, 0.81);
-    // Replies are not delayed here, and the caller learns of a lost reply at once.
+    // An unreliable network does not delay replies. Even if a reply is lost, the call ends as soon
+    // as the handler returns, so this time is always 0.
     check_range(sim, "reply delay", samples.iter().filter_map(Sample::reply_ms), 0..=0);
 }
 
-/// Returns three ends that reach no server: one is disabled, one is not connected, and one is
+/// Returns three endpoints that reach no server: one is disabled, one is not connected, and one is
 /// connected to a server that does not exist.
 fn unreachable_ends(setup: &Setup) -> Vec<Client> {
     let net = &setup.net;
@@ -155,6 +159,8 @@ fn unreachable_ends(setup: &Setup) -> Vec<Client> {
     ]
 }
 
+/// Checks that calls that reach no server fail after a time in `range`, in milliseconds. `long`
+/// turns on the network's long delays.
 async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInclusive<u64>) {
     let mean = *range.end() as f64 / 2.0;
     let set_up = move |setup: &Setup| {
@@ -174,7 +180,8 @@ async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInc
     check_mean(sim, label, samples.iter().map(Sample::total_ms), mean);
 }
 
-/// Long reordering holds replies back, in reliable mode too, and does nothing to requests.
+/// Checks that the `long_reordering` mode delays replies, even on a reliable network, and does not
+/// affect requests.
 async fn check_reordering(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.long_reordering(true);
@@ -195,15 +202,17 @@ async fn check_reordering(sim: &Sim) {
     let (min, max) = min_max(held.iter().copied()).unwrap_or_default();
     sim.check(
         min == 200 && (2160..=2199).contains(&max),
-        format!("replies are held back for {min} to {max} ms, expected 200 to 2160 … 2199"),
+        format!("replies are held back for {min} to {max} ms, expected a minimum of 200 and a maximum between 2160 and 2199"),
     );
-    // The reply's delay in milliseconds is 200 + U{0..U{0..1999}}. The mean of the inner draw is
-    // 999.5, and that of the outer draw is half of that.
+    // The reply's delay in milliseconds is 200 plus a random number in `0..=n`, where `n` is itself
+    // a random number in `0..=1999`. The mean of `n` is 999.5, so the mean delay is
+    // 200 + 999.5 / 2.
     check_mean(sim, "time held back", held.into_iter(), 699.75);
 }
 
-/// With late requests, which are not part of the course, callers see the same results at the same
-/// times, but the requests that seem lost arrive after all.
+/// Checks the `late_requests` mode, which is not part of the course. Callers see the same results
+/// at the same times as on an ordinary unreliable network, but the requests that seem lost are
+/// delivered later.
 async fn check_late_requests(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.reliable(false);
@@ -216,13 +225,13 @@ async fn check_late_requests(sim: &Sim) {
     let late: Vec<&Sample> = samples.iter().filter(|s| s.started > Some(s.ended)).collect();
     check_rate(sim, "requests not late", SAMPLES - late.len(), SAMPLES, 0.9);
     sim.check(late.iter().all(|s| !s.answered), "a request that arrived too late was answered");
-    // Each bound is hit ten times on average, which is too seldom to require it. Once in 22,000
-    // runs it is not hit at all.
+    // The exact minimum and maximum each occur ten times per run on average, so each is missing
+    // once in 22,000 runs. That is too often, so the check accepts values near them.
     let delays = late.iter().filter_map(|s| Some(millis(s.started? - s.ended)));
     let (min, max) = min_max(delays).unwrap_or_default();
     sim.check(
         (27..=36).contains(&min) && (990..=999).contains(&max),
-        format!("a late request takes {min} to {max} ms, expected 27 … 36 to 990 … 999"),
+        format!("a late request takes {min} to {max} ms, expected a minimum between 27 and 36 and a maximum between 990 and 999"),
     );
 }
 
@@ -234,7 +243,8 @@ fn min_max(values: impl Iterator<Item = u64>) -> Option<(u64, u64)> {
     })
 }
 
-/// Checks that all values are within the range and that both bounds are hit.
+/// Checks that the smallest value equals the range's lower bound, and the largest value equals its
+/// upper bound.
 fn check_range(
     sim: &Sim,
     label: &str,
@@ -257,13 +267,14 @@ fn check_rate(sim: &Sim, label: &str, hits: usize, total: usize, expected: f64) 
     check_near(sim, label, hits as f64 / total as f64, expected);
 }
 
+/// Checks that `found` is within 1 % of `expected`.
 fn check_near(sim: &Sim, label: &str, found: f64, expected: f64) {
     let near = (found - expected).abs() <= 0.01 * expected;
     sim.check(near, format!("{label}: {found:.5} on average, expected {expected:.5} within 1 %"));
 }
 
 /// Makes calls through a separate network. It always uses the virtual clock, because only there can
-/// delays be measured exactly. `set_up` sets the modes and returns the ends, which are used in
+/// delays be measured exactly. `set_up` sets the modes and returns the endpoints, which are used in
 /// turn.
 async fn sample(
     sim: &Sim,

@@ -48,13 +48,14 @@ impl Multiplier for Calculator {
     }
 }
 
+/// Returns a server that offers both the `Adder` and the `Multiplier` service.
 fn calculator() -> Server {
     let add = |ctx, request| Adder::serve(Calculator).serve(ctx, request);
     let multiply = |ctx, request| Multiplier::serve(Calculator).serve(ctx, request);
     Server::new().with(Service::new("Adder", add)).with(Service::new("Multiplier", multiply))
 }
 
-/// Calls both services at once, through the same end.
+/// Calls both services at once, through the same endpoint.
 async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
     sim.scatter().await;
     let adder = AdderClient::from(end.client::<AdderRequest, AdderResponse>());
@@ -68,7 +69,7 @@ async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
 }
 
 /// Goal: a server may host several services, as a key/value server also hosts Raft.
-/// Method: two services get 50 concurrent calls each through one end. The server's count must
+/// Method: two services get 50 concurrent calls each through one endpoint. The server's count must
 /// include both.
 async fn several_services(sim: Sim) {
     let net = sim.network();
@@ -128,7 +129,7 @@ fn bytes_of<T: Serialize>(message: &T) -> u64 {
 
 /// Goal: after `cleanup`, no new call starts, and calls in progress end as they would have.
 /// Method: the test cleans up while a call is in its handler, replies are held back, and requests
-/// wait on ends that reach no server.
+/// wait on endpoints that reach no server.
 async fn cleanup(sim: Sim) {
     let (held_ids, late_ids) = (1..101, 101..121);
     let setup = Setup::make(sim.network(), late_ids.end);
@@ -139,7 +140,8 @@ async fn cleanup(sim: Sim) {
     let held: Vec<_> = held_ids.map(|id| setup.mark(id)).collect();
     let dead: Vec<_> =
         (0..20).map(|i| tokio::spawn(call_missing_server(setup.net.clone(), i))).collect();
-    // By now all requests have been accepted, and no held reply has arrived.
+    // After this sleep the network has accepted all requests, but none of the replies that it
+    // delays has arrived.
     sleep(Duration::from_millis(100)).await;
     let cleaned = Instant::now();
     setup.net.cleanup();
@@ -154,13 +156,14 @@ async fn cleanup(sim: Sim) {
     sim.check(!dead.contains(&true), "a call to a missing server was answered");
 }
 
-/// Makes a call on a new end whose server does not exist. Returns whether it was answered.
+/// Makes a call on a new endpoint whose server does not exist. Returns whether it was answered.
 async fn call_missing_server(net: Network, i: usize) -> bool {
     let end: ClientEnd<ProbeRequest, ProbeResponse> = plug(&net, format!("dead {i}"), "nobody");
     Client::from(end).mark(context::current(), 0).await.is_ok()
 }
 
-/// Checks that calls fail at once and are not counted, whether or not their end reaches a server.
+/// Checks that calls fail at once and are not counted, whether or not their endpoint reaches a
+/// server.
 async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
     let net = &setup.net;
     let counted = (net.total_count(), net.count("server"));

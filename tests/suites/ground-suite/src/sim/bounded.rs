@@ -31,7 +31,7 @@ impl RequestName for Add {
     }
 }
 
-/// A counter on the network, and a client's end to it.
+/// A counter on the network, and a client's endpoint to it.
 struct Counter {
     count: Arc<AtomicU64>,
     end: ClientEnd<Add, ()>,
@@ -54,10 +54,12 @@ fn start_counter(sim: &Sim, reliable: bool) -> Counter {
 }
 
 impl Counter {
+    /// Sends one request to increment the counter, and returns whether it was answered.
     async fn add(&self) -> bool {
         self.add_numbered(0).await
     }
 
+    /// Like `add`, but the request carries `number`.
     async fn add_numbered(&self, number: u64) -> bool {
         self.end.call(context::current(), Add(number)).await.is_ok()
     }
@@ -66,12 +68,13 @@ impl Counter {
         let count = self.count.load(Ordering::Relaxed);
         sim.check(
             count == expected,
-            format!("{expected} times asked to add, and it counts {count}"),
+            format!("the counter was asked to add {expected} times, but it counts {count}"),
         );
     }
 }
 
-/// Fails after one lost reply. A lost request does no harm.
+/// A client increments the counter twice, and retries when it gets no answer. The test fails after
+/// one lost reply, because the retry is counted too. A lost request does no harm.
 async fn counter(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
@@ -83,7 +86,8 @@ async fn counter(sim: Sim) {
     counter.check(&sim, 2);
 }
 
-/// Fails only after two specific faults.
+/// A client makes three calls. The test fails only if the first is answered but the second and
+/// third are not, which takes two specific faults.
 async fn two_lost_replies(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
@@ -93,11 +97,14 @@ async fn two_lost_replies(sim: Sim) {
         counter.add_numbered(2).await,
         counter.add_numbered(3).await,
     ];
-    sim.check(answered != [true, false, false], "both answers are missing after the first");
+    sim.check(
+        answered != [true, false, false],
+        "the first call was answered, but the second and third were not",
+    );
 }
 
-/// Never fails. A search should treat the second and third calls as repeats of the first, and the
-/// fourth is explicitly marked as not worth exploring.
+/// A client makes four calls, and the test never fails. `lab explore` should treat the second and
+/// third calls as repeats of the first, and the fourth is explicitly marked as not worth exploring.
 async fn repetitions(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
@@ -109,7 +116,7 @@ async fn repetitions(sim: Sim) {
     counter.add_numbered(1).await;
 }
 
-/// Loops forever after a failed call, which must not block a search.
+/// Loops forever after a failed call. Such a run must not block `lab explore`.
 async fn endless(sim: Sim) {
     sim.begin(sim.title());
     let counter = start_counter(&sim, true);
@@ -122,7 +129,7 @@ async fn endless(sim: Sim) {
 }
 
 /// Marks three moments at which a server may fail. The first allows no fault, the second allows a
-/// cut, and the third also allows crashes.
+/// disconnection, and the third also allows crashes.
 async fn servers(sim: Sim) {
     sim.begin(sim.title());
     for (save, allowed) in
@@ -133,11 +140,14 @@ async fn servers(sim: Sim) {
     }
 }
 
-/// Fails with five servers and a lost reply.
+/// Fails if the schedule asks for five servers and the only call gets no reply.
 async fn five_servers(sim: Sim) {
     sim.begin(sim.title());
     let answered = start_counter(&sim, true).add().await;
-    sim.check(answered || sim.servers() != Some(5), "one of five servers has no answer");
+    sim.check(
+        answered || sim.servers() != Some(5),
+        "the call got no answer in a run with five servers",
+    );
 }
 
 /// Returns a test with its own schedule, as `lab play` saves it.
@@ -157,7 +167,7 @@ async fn repetition(sim: Sim) {
     }
 }
 
-/// Goal: a search does not count runs that it could not try.
+/// Goal: `lab explore` does not count the runs of a scenario that is skipped.
 /// Method: the scenario acts as if the solution lacked a required feature.
 async fn unsupported(sim: Sim) {
     sim.skip("the solution lacks it");

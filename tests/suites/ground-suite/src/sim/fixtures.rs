@@ -103,7 +103,7 @@ async fn hang(sim: Sim) {
     std::future::pending::<()>().await;
 }
 
-/// Tasks of a server that wait for ever, one for each way to start a task.
+/// Starts tasks of a server that wait forever, one for each way to start a task.
 async fn tasks_that_wait(sim: Sim) {
     sim.begin(sim.title());
     let [spawned, of_module, in_set, one, another] = [(); 5].map(|()| Notify::new());

@@ -1,13 +1,14 @@
 //! Tests of the test framework itself: every kind of failure must be reported as that kind.
-//! `TestCarelessCode`, which shows that careless code replays too, comes with the simulator and is
-//! available in every suite.
+//! `TestCarelessCode`, which shows that a seed reproduces a run even if the code takes no care to
+//! be deterministic, comes with the simulator and is available in every suite.
 
 mod bounded;
 mod fixtures;
 
 use simulator::Case;
 
-/// Returns fixtures that fail on purpose, and bounded scenarios that faults can make fail.
+/// Returns fixtures that fail on purpose, and short scenarios for `lab explore` that fail under
+/// certain faults.
 pub(crate) fn cases() -> Vec<Case> {
     [fixtures::CASES, bounded::CASES, &[bounded::saved()]].concat()
 }

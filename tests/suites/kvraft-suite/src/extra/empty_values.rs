@@ -6,7 +6,7 @@ use simulator::{Case, Sim, cases};
 use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
-    // Part, kind, name, function, title.
+    // The columns are the lab part, the kind of test, its name, its function and its title.
     "3A" Extra "TestEmptyValues3A" empty_values_3a "Test: missing keys and empty values (3A)";
 };
 

@@ -20,8 +20,8 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Goal: an operation that was stuck in a minority completes once the partition heals, whether it
 /// is a Get or a Put.
-/// Method: the test follows the official one, but waits for the Get, which the official test checks
-/// too early to find anything.
+/// Method: the test takes the steps of `TestOnePartition3A`, but also waits for the Get. The
+/// official test checks the Get too early to find any bug.
 async fn healed_get_3a(sim: Sim) {
     let cfg = Config::make(&sim, 5, false, None);
     let mut clerk = cfg.make_client(&cfg.all());
@@ -39,7 +39,7 @@ async fn healed_get_3a(sim: Sim) {
     cfg.connect_client(number, &cfg.all());
     let value = tokio::time::timeout(HEALED_WITHIN, &mut get).await;
     sim.check(value.is_ok(), "Get did not complete");
-    let value = value.map(|value| value.expect("the clerk ends well"));
+    let value = value.map(|value| value.expect("the clerk does not panic"));
     sim.check(
         value.as_deref() == Ok("14"),
         format!("after the partition healed, Get returned {value:?} instead of 14"),
@@ -48,10 +48,10 @@ async fn healed_get_3a(sim: Sim) {
 }
 
 /// Goal: a clerk that can reach all servers does not wait forever for a leader that is cut off from
-/// the others. The course allows that only if the clerk is cut off too.
+/// the others. The course allows such a wait only if the clerk is cut off too.
 /// Method: ten times, the leader that the clerk has just used is cut off, and the partition heals
-/// only after the clerk has been served. The official tests heal it after a while, which helps a
-/// clerk that just waits.
+/// only after the clerk has been served. The official tests heal the partition after a while, so
+/// they do not detect a clerk that just waits.
 async fn silent_leader_3a(sim: Sim) {
     let cfg = Config::make_fast(&sim, 5, false, None).begun();
     let mut clerk = cfg.make_client(&cfg.all());
@@ -88,7 +88,7 @@ async fn stale_leader_3a(sim: Sim) {
         tokio::time::sleep(Duration::from_millis(200)).await;
         cfg.connect_all();
         cfg.connect_client(number, &cfg.all());
-        let value = get.await.expect("the clerk ends well");
+        let value = get.await.expect("the clerk does not panic");
         sim.check(
             value == new,
             format!("round {round}: Get returned {value:?} after {new:?} was written"),
@@ -117,7 +117,7 @@ async fn lagging_server_3b(sim: Sim) {
     let trimmed = cfg.raft_status(0).first_index.min(cfg.raft_status(1).first_index);
     sim.check(
         trimmed > behind + 1,
-        format!("the logs were not trimmed past the lagging server: one still begins at index {trimmed}, and the log of server 2 ends at {behind}"),
+        format!("the logs were not trimmed past the lagging server: one log still begins at index {trimmed}, but the log of server 2 ends at {behind}"),
     );
     cfg.partition(&[0, 2], &[1]);
     let mut lagging = cfg.make_client(&[0, 2]);

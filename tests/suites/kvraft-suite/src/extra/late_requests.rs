@@ -1,5 +1,5 @@
-//! Extra tests in which requests arrive after their clients have received a reply. They stage cases
-//! that random delays seldom produce.
+//! Extra tests in which requests arrive after their clients have received a reply. They set up
+//! cases that random delays seldom produce.
 
 use std::{pin::pin, time::Duration};
 
@@ -83,6 +83,7 @@ async fn late_requests_3a(sim: Sim) {
 /// becomes leader, and then the held Append arrives.
 /// Error: the data is restored from a snapshot, but the session table is not.
 async fn late_after_snapshot_3b(sim: Sim) {
+    /// The labs' `maxraftstate` in this test.
     const BYTES_MAX: usize = 1000;
     let cfg = Config::make_fast(&sim, 3, false, Some(BYTES_MAX)).begun();
     let mut client = cfg.make_client(&cfg.all());
@@ -102,7 +103,7 @@ async fn late_after_snapshot_3b(sim: Sim) {
         }
         cfg.partition(&others, &[lagging]);
         cfg.connect_client(number, &others);
-        call.await.expect("the clerk ends well");
+        call.await.expect("the clerk does not panic");
         cfg.disconnect_client(number, &cfg.all());
         let mut majority = cfg.make_client(&others);
         for i in 0..20 {

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep};
 use crate::{client::element, config::Config};
 
 pub(super) const CASES: &[Case] = cases! {
-    // Part, kind, name, function, title.
+    // The columns are the lab part, the kind of test, its name, its function and its title.
     "3A" Extra "TestSingleCrashesStrict3A" single_crashes_3a "Test: one server crashes at a time (3A)";
     "3A" Extra "TestRoughStrict3A" random_faults_3a "Test: late and duplicated requests, crashes between saves (3A)";
     "3B" Extra "TestRoughStrict3B" random_faults_3b "Test: late and duplicated requests, crashes between saves, snapshots (3B)";
@@ -45,7 +45,7 @@ async fn random_faults_3b(sim: Sim) {
     run(sim, FaultMix { raft_state_bytes_max: Some(1000), ..ALL_FAULTS }).await;
 }
 
-/// Any fault may happen; no snapshots.
+/// The settings of a test with every kind of fault and without snapshots.
 const ALL_FAULTS: FaultMix = FaultMix {
     servers: 3,
     clients: 5,
@@ -68,7 +68,7 @@ struct FaultMix {
 
 /// The server faults. In each round, one server fails and is then repaired.
 enum Rounds {
-    /// This many crashes, of which every second hits the leader.
+    /// The given number of crashes. Every second crash hits the leader.
     Crashes(usize),
     /// Faults chosen at random from this list, each at a random server, for twenty seconds.
     OneOf(&'static [Fault]),
@@ -93,13 +93,13 @@ async fn run(sim: Sim, mix: FaultMix) {
     let clients: Vec<_> =
         (0..mix.clients).map(|me| tokio::spawn(client(cfg.clone(), me, stop.clone()))).collect();
     match mix.rounds {
-        Rounds::Crashes(rounds) => crashes(&cfg, rounds).await,
-        Rounds::OneOf(faults) => one_of(&cfg, faults).await,
+        Rounds::Crashes(rounds) => crash_and_restart_servers(&cfg, rounds).await,
+        Rounds::OneOf(faults) => inject_faults_from(&cfg, faults).await,
     }
     cfg.net().faults(None);
     stop.store(true, Ordering::Release);
     for client in clients {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     if let Some(network) = mix.network {
         // Wait until all delayed messages have arrived.
@@ -113,7 +113,7 @@ async fn run(sim: Sim, mix: FaultMix) {
     cfg.finish();
 }
 
-/// Puts, appends and gets, until stopped.
+/// Runs one client, which makes Puts, Appends and Gets until `stop` is set.
 async fn client(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
     cfg.sim().scatter().await;
     let mut clerk = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
@@ -129,7 +129,7 @@ async fn client(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
     }
 }
 
-async fn crashes(cfg: &Config, rounds: usize) {
+async fn crash_and_restart_servers(cfg: &Config, rounds: usize) {
     for round in 0..rounds {
         sleep(Duration::from_millis(300 + cfg.random_fault(400))).await;
         let victim = if round % 2 == 0 {
@@ -144,7 +144,7 @@ async fn crashes(cfg: &Config, rounds: usize) {
     }
 }
 
-async fn one_of(cfg: &Config, faults: &[Fault]) {
+async fn inject_faults_from(cfg: &Config, faults: &[Fault]) {
     let start = Instant::now();
     while start.elapsed() < FAULT_DURATION {
         let victim = random_index(cfg, cfg.servers());
@@ -170,6 +170,7 @@ fn random_index(cfg: &Config, count: usize) -> usize {
     cfg.random_fault(count as u64 - 1) as usize
 }
 
+/// Restarts all crashed servers and reconnects all servers.
 fn repair(cfg: &Config) {
     cfg.all().into_iter().filter(|&i| !cfg.is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();

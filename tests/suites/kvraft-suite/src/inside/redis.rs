@@ -39,14 +39,14 @@ const WIRE_BYTES: usize = 1 << 16;
 /// Error: a clerk returns to the pool while its call is in progress, a server answers from its own
 /// state although another server leads, or a refused command is executed.
 async fn redis_3a(sim: Sim) {
-    live(sim, None).await;
+    run_scenario(sim, None).await;
 }
 
 /// Goal: with snapshots too, a Redis client gets correct replies and each command is executed at
 /// most once.
 /// Method: the test runs like `TestRedisClients3A`, with the Raft state limited to 1000 bytes.
 async fn redis_3b(sim: Sim) {
-    live(sim, Some(1000)).await;
+    run_scenario(sim, Some(1000)).await;
 }
 
 /// The Redis front end of a running server, and its connections.
@@ -63,7 +63,9 @@ struct FrontEnds {
     next: AtomicUsize,
 }
 
-async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
+/// Lets Redis clients work while servers crash and are cut off, and then checks that the history is
+/// linearizable.
+async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begun();
     let doors = Arc::new(FrontEnds {
         open: Lock::new(cfg.all().iter().map(|_| None).collect()),
@@ -84,7 +86,7 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
     }
     doors.is_over.store(true, Ordering::Release);
     for client in clients {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     let answered = doors.answered.load(Ordering::Relaxed);
     sim.check(
@@ -96,12 +98,14 @@ async fn live(sim: Sim, raft_state_bytes_max: Option<usize>) {
 }
 
 impl FrontEnds {
+    /// Starts the Redis front end of server `i`.
     fn open(&self, i: usize) {
         let (server, (_, group)) = (self.cfg.server(i), self.cfg.next_clerk(&self.cfg.all()));
         let store = KvStore::new(server.raft().clone(), &Arc::new(server.services()), group);
         self.open.lock()[i] = Some((KvDoor::new(store, self.cfg.persister(i)), JoinSet::new()));
     }
 
+    /// Crashes a random server, or cuts it off from the other servers.
     fn fault(&self) {
         let victim = self.cfg.random_fault(self.cfg.servers() as u64 - 1) as usize;
         if self.cfg.random_fault(1) == 0 {
@@ -114,6 +118,7 @@ impl FrontEnds {
         }
     }
 
+    /// Restarts crashed servers and their front ends, and reconnects all servers.
     fn repair(&self) {
         for i in self.cfg.all() {
             if !self.cfg.is_alive(i) {
@@ -137,7 +142,7 @@ impl FrontEnds {
     }
 }
 
-/// Puts, appends and gets on five keys.
+/// Runs one Redis client, which makes Puts, Appends and Gets on five keys.
 async fn client(doors: Arc<FrontEnds>, mut me: usize) {
     let (cfg, log) = (&doors.cfg, doors.cfg.log());
     cfg.sim().scatter().await;
@@ -182,10 +187,12 @@ enum Answer {
     Done(String),
     /// The command was not executed.
     Refused,
-    /// The server has crashed, or does not know the outcome either.
+    /// The command may or may not have been executed, because the server has crashed or has replied
+    /// that it does not know the outcome.
     Unknown { is_connected: bool },
 }
 
+/// Sends a command, and classifies the server's reply.
 async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
     match answer(wire, input).await {
         Ok(Ok(output)) => Answer::Done(output),
@@ -193,7 +200,7 @@ async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
             Answer::Unknown { is_connected: true }
         }
         Ok(Err(refusal)) if refusal.starts_with("CLUSTERDOWN ") => Answer::Refused,
-        Ok(Err(refusal)) => panic!("a client is answered: {refusal}"),
+        Ok(Err(refusal)) => panic!("a client got an unexpected error reply: {refusal}"),
         Err(_) => Answer::Unknown { is_connected: false },
     }
 }
@@ -223,7 +230,7 @@ async fn answer(
             let mut text = vec![0; length.parse::<usize>().expect("a length") + 2];
             wire.read_exact(&mut text).await?;
             text.truncate(text.len() - 2);
-            String::from_utf8(text).expect("what was written is text")
+            String::from_utf8(text).expect("the clients write only UTF-8 values")
         }
     }))
 }

@@ -51,8 +51,11 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
         "server {old} leads and is cut off; a request is put into its log, and waits there"
     ));
     let (leader, answer) = ask(&cfg, &majority, &request).await;
-    sim.check(answer.as_deref() == Some(""), format!("the duplicate was answered {answer:?}"));
-    sim.check(!original.is_finished(), format!("server {old}, cut off, has answered the original"));
+    sim.check(
+        answer.as_deref() == Some(""),
+        format!("the duplicate should succeed with an empty reply, but was answered {answer:?}"),
+    );
+    sim.check(!original.is_finished(), format!("server {old} has answered the original request although it is cut off from the majority"));
     sim.scene(format!(
         "server {leader} receives the duplicate and executes it, although the original is still waiting"
     ));
@@ -93,8 +96,8 @@ async fn both_on_one_leader(cfg: &Config, request: Request<Command>) {
 
 /// Goal: a server may discard a reply once the client has made a newer call, but must remember that
 /// the old call was made as long as a copy can still arrive.
-/// Method: late copies arrive before and after all servers restart from a snapshot. One more goes
-/// to a state machine that has the data but no session table.
+/// Method: late copies arrive before and after all servers restart from a snapshot. Another late
+/// copy goes to a state machine that has the data but no session table.
 /// Error: the session table is not in the snapshot, or an old serial number counts as new.
 pub(super) async fn forget_requests(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
@@ -103,10 +106,10 @@ pub(super) async fn forget_requests(sim: Sim) {
     let (first, second) = (client.request(append("a")), client.request(append("b")));
     for request in [&first, &second] {
         let (_, answer) = ask(&cfg, &cfg.all(), request).await;
-        sim.check(answer.is_some(), "a request that has never been made before counts as old");
+        sim.check(answer.is_some(), "a new request was refused as if it were an old duplicate");
     }
     sim.scene(
-        "one client appends \"a\", then \"b\": its second call says that it has seen the first one's answer",
+        "one client appends \"a\", then \"b\": its second call shows that it has received the answer to the first",
     );
     late_copies(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
@@ -126,7 +129,7 @@ pub(super) async fn forget_requests(sim: Sim) {
     let forgetful = without_sessions(&cfg, first);
     sim.check(
         forgetful == "aba",
-        format!("a machine without a session table should have made \"aba\", not {forgetful:?}"),
+        format!("a state machine without a session table should have produced the value \"aba\", not {forgetful:?}"),
     );
     sim.scene(format!(
         "with the same data but no session table, the late copy counts as new and changes the value to {forgetful:?}"
@@ -143,12 +146,12 @@ async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Co
         answer.as_ref().map_or("refused as old".into(), |it| format!("answered {it:?}"))
     };
     let message = format!(
-        "the late copy of the first call was {}; it must be refused: its client has made a call since",
+        "the late copy of the first call was {}; it must be refused, because its client has made a newer call",
         describe(&old)
     );
     cfg.sim().check(old.is_none(), message);
     let message = format!(
-        "the copy of the last call was {}; it must be answered \"\" as the call itself was",
+        "the copy of the last call was {}; it must get the same empty reply as the original call",
         describe(&last)
     );
     cfg.sim().check(last.as_deref() == Some(""), message);
@@ -158,7 +161,7 @@ async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Co
         .inspect(|machine| machine.sessions().seen(first.client, first.serial));
     cfg.sim().check(
         seen == Seen::Outdated,
-        format!("server {server} remembers {seen:?} of the first call"),
+        format!("the session table of server {server} reports the first call as {seen:?}, expected Outdated"),
     );
 }
 

@@ -1,4 +1,4 @@
-//! How much a server remembers of its clients.
+//! Tests how much memory a server uses to remember its clients.
 
 use simulator::Sim;
 
@@ -9,6 +9,7 @@ use crate::config::Config;
 /// per client.
 pub(super) async fn many_sessions_3b(sim: Sim) {
     const CLIENTS: usize = 10_000;
+    /// The number of clients that run at the same time.
     const BATCH: usize = 500;
     /// The maximum size of one record, which holds a client ID, a serial number and an empty reply.
     const SESSION_BYTES_MAX: usize = 16;
@@ -24,7 +25,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
             })
         });
         for client in futures::future::join_all(clients).await {
-            client.expect("the client ends well");
+            client.expect("the client does not panic");
         }
     }
     let sessions = sessions(&cfg);
@@ -36,7 +37,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
     let (size, most) = (cfg.snapshot_size(), CLIENTS * SESSION_BYTES_MAX);
     sim.check(
         size > 0 && size <= most,
-        format!("a snapshot has {size} bytes, but at most {most} are needed"),
+        format!("the largest snapshot has {size} bytes, expected 1 to {most}"),
     );
     cfg.finish();
 }

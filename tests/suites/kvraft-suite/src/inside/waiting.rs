@@ -15,11 +15,12 @@ use crate::{
     quiet::{HEALED_WITHIN, cut_off_leader, until},
 };
 
-/// How long three servers may take to elect a leader and to agree on one entry. Split votes
-/// included.
+/// How long three servers may take to elect a leader and to agree on one entry, including the time
+/// lost to split votes.
 const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 
-/// A server's reply to a request.
+/// A server's reply to a request. It is `Ok(None)` if the server refuses the request as an outdated
+/// duplicate.
 type Answer = Result<Option<String>, NotLeader>;
 
 /// Goal: a handler that waits for an index does not report success when a different command is
@@ -82,8 +83,11 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
     for round in 0..3 {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let is_left = |i: &usize| *i != leader && !majority.contains(i);
-        let follower =
-            cfg.all().into_iter().find(is_left).expect("five servers: one is left with the leader");
+        let follower = cfg
+            .all()
+            .into_iter()
+            .find(is_left)
+            .expect("one follower is in the minority with the leader");
         let index = cluster::views::status(cfg.server(leader).raft())
             .map_or(0, |status| status.last_index)
             + 1;
@@ -127,10 +131,10 @@ fn submit_append(cfg: &Config, i: usize) -> JoinHandle<Answer> {
 pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &str) {
     match timeout(HEALED_WITHIN, task).await {
         Ok(answer) => {
-            let answer = answer.expect("the task ends well");
+            let answer = answer.expect("the task does not panic");
             sim.check(
                 answer == Err(NotLeader),
-                format!("{when}: answered {answer:?} for a command that was lost with its leader's log"),
+                format!("{when}: the handler answered {answer:?} for a command that its leader could not commit, expected `NotLeader`"),
             );
         }
         Err(_) => sim.fail(format!(

@@ -37,7 +37,7 @@ async fn commit_while_busy_2b(sim: Sim) {
         if has_lasted && cfg.n_committed(last).0 < 3 {
             let whereabouts = cfg.logs().whereabouts(last);
             sim.fail(format!(
-                "index {last} was started while the service was busy, and is not delivered although the service is free again\n\
+                "the command at index {last} was submitted while the service was busy, and is not delivered although the service is free again\n\
                  {whereabouts}\n\
                  a wake-up of the applier may be lost while it sends: compare commit_index with last_applied again before it waits"
             ));

@@ -15,6 +15,7 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestEntriesBelowSnapshot2D" entries_below_snapshot_2d "Test (2D): AppendEntries overlaps the follower's snapshot";
 };
 
+/// A snapshot interval so large that the service never takes a snapshot by itself.
 const NEVER: u64 = 1 << 40;
 
 /// Goal: a late snapshot removes nothing. It is older than its receiver's state, and later entries
@@ -43,6 +44,8 @@ async fn late_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at the steps of `late_snapshot_2d`. Returns `None` if the situation that the
+/// test needs did not arise.
 async fn late_snapshot_scene(
     cfg: &Config,
     follower: usize,
@@ -125,11 +128,12 @@ async fn late_snapshot_reply_2d(sim: Sim) {
     cfg.end("");
 }
 
-/// Returns whether the follower received a snapshot while its replies were held.
+/// Makes one attempt at the steps of `late_snapshot_reply_2d`. Returns whether the follower
+/// received a snapshot while the network held back its replies.
 async fn late_snapshot_reply_scene(cfg: &Config, leader: usize, follower: usize) -> bool {
     let (end, other) = (cfg.end_of(leader, follower), 3 - leader - follower);
-    // While its replies are held, the follower is sent entries that it already has, and snapshots
-    // that it does not need.
+    // While the network holds back its replies, the follower is sent entries that it already has,
+    // and snapshots that it does not need.
     cfg.net().hold_replies(&end);
     let snapshots = || cfg.stored_snapshot(follower).len();
     let before = snapshots();
@@ -180,6 +184,8 @@ async fn entries_behind_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at the steps of `entries_behind_snapshot_2d`. Returns `None` if the situation
+/// that the test needs did not arise.
 async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
     let [a, b, f, g] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     let [to_a, to_b, to_f] = [a, b, f].map(|i| cfg.end_of(leader, i));
@@ -209,7 +215,7 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
     if !cfg.comes_about(|| cfg.n_committed(last).0 > 0).await {
         return None;
     }
-    // If a snapshot was sent, it is the last of the held requests.
+    // If a snapshot was sent, it is the last of the requests that the network has held back.
     net.deliver_kept_all_the_same(&to_f, usize::MAX);
     cfg.sleep_ms(20).await;
     [leader, a].into_iter().for_each(|i| cfg.disconnect(i));
@@ -246,6 +252,8 @@ async fn entries_below_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at the steps of `entries_below_snapshot_2d`. Returns `None` if the situation
+/// that the test needs did not arise.
 async fn entries_below_scene(
     cfg: &Config,
     leader: usize,

@@ -37,7 +37,8 @@ async fn preempted_start_2b(sim: Sim) {
     cfg.end("");
 }
 
-/// Returns whether Start() unlocks at least `nth` times.
+/// Pauses a call of Start() after its `nth` unlock, makes a second call meanwhile, and checks the
+/// indices that both return. Returns false if Start() unlocks fewer than `nth` times.
 async fn start_during_start(
     cfg: &Config,
     preemption: &Preemption,
@@ -63,6 +64,8 @@ async fn start_during_start(
     true
 }
 
+/// Pauses a call of Start() after its `nth` unlock while the server is deposed, and checks that the
+/// call does not append its command afterwards.
 async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usize, nth: usize) {
     let meanwhile = async {
         cfg.sim().scene(format!("Start() is preempted on server {leader}"));
@@ -121,6 +124,7 @@ fn check_no_false_leadership_claim(
     cfg.sim().check(state != (term, true), message);
 }
 
+/// Returns the tool that pauses a thread when it unlocks the mutex of `server`.
 fn preemption(cfg: &Config, server: usize) -> Preemption {
     let raft = cfg.alive(server);
     cfg.sim().preemption(move || _ = raft.get_state())
@@ -140,8 +144,8 @@ fn get_state(cfg: &Config, server: usize) -> impl Future<Output = (Term, bool)> 
     async move { raft.get_state() }
 }
 
-/// Gets `server`, the one after the leader, elected. The third server cannot win because it lacks
-/// an entry (§5.4.1).
+/// Makes `server` the leader. Its ID must follow that of the current leader. The third server
+/// cannot win because it lacks an entry (§5.4.1).
 async fn elect(cfg: &Config, server: usize) {
     let (third, leader) = (server + 1, server + 2);
     cfg.disconnect(third);

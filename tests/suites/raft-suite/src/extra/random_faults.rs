@@ -46,10 +46,11 @@ struct FaultMix {
     faults_for: Duration,
 }
 
+/// A network that loses, duplicates and delays many messages.
 const STORM: Faults =
     Faults { lost: 8, doubled: 15, late: 15, late_up_to: Duration::from_millis(1200) };
 
-/// Some of every network fault, but no crashes.
+/// A mix with every kind of network fault, but no crashes.
 const NETWORK: FaultMix = FaultMix {
     servers: 5,
     pace: None,
@@ -89,6 +90,7 @@ async fn faulty_figure8_2c(sim: Sim) {
     run(sim, FIGURE_8).await;
 }
 
+/// A mix in which leaders often crash soon after they accept a command, as in the paper's Figure 8.
 const FIGURE_8: FaultMix = FaultMix {
     network: Faults { lost: 25, doubled: 5, late: 5, late_up_to: Duration::from_millis(600) },
     pause_ms: 200,
@@ -118,7 +120,7 @@ async fn faulty_snapshots_2d(sim: Sim) {
 }
 
 /// Goal: elections and Log Matching also work at the start of the log, where `last_included_index`
-/// and `last_included_term` stand in for an entry.
+/// and `last_included_term` take the place of the last discarded entry.
 /// Method: leaders crash as in Figure 8, and services take a snapshot as often as after every
 /// entry, so that logs are often empty.
 /// Error: the last term of an empty log is taken to be 0.
@@ -177,7 +179,7 @@ async fn run(sim: Sim, mix: FaultMix) {
     let last = cfg.one(cfg.big(), mix.servers, true).await;
     all_agree(&cfg, last);
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Submits a command to every server that believes it is the leader, at random intervals. Aborting

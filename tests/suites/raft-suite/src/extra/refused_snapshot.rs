@@ -1,5 +1,5 @@
-//! An extra test in which the refusal of a snapshot reaches its sender when that server leads a
-//! later term.
+//! An extra test in which a follower refuses a snapshot, and the reply reaches the sender only when
+//! the sender leads a later term.
 
 use simulator::{Case, Sim, cases};
 
@@ -33,6 +33,8 @@ async fn refused_snapshot_2d(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at the steps of `refused_snapshot_2d`. Returns `None` if the situation that
+/// the test needs did not arise.
 async fn refused_snapshot_scene(
     cfg: &Config,
     leader: usize,

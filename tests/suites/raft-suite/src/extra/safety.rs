@@ -73,7 +73,7 @@ async fn vote_survives_crash_2c(sim: Sim) {
     }
     cfg.one(100, servers, true).await;
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Goal: a vote counts only in the term in which it was requested.
@@ -105,6 +105,8 @@ async fn late_votes_2c(sim: Sim) {
     cfg.end("");
 }
 
+/// Starts an election whose replies are delayed, cuts all servers off, and checks that no server
+/// wins a later term with the delayed votes.
 async fn late_votes_round(cfg: &Config) {
     let servers = cfg.servers();
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
@@ -149,6 +151,7 @@ async fn late_acks_2c(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at the steps of `late_acks_2c`.
 async fn late_acks_round(cfg: &Config) {
     let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     let [second, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (first + k) % cfg.servers());
@@ -162,7 +165,8 @@ async fn late_acks_round(cfg: &Config) {
     }
     cfg.sleep_ms(500).await;
     cfg.net().long_reordering(false);
-    // The other three servers commit a command without these two.
+    // The other three servers commit a command while the first leader and its follower are
+    // disconnected.
     [first, second].into_iter().for_each(|i| cfg.disconnect(i));
     [third, fourth, fifth].into_iter().for_each(|i| cfg.connect(i));
     cfg.one(cfg.big(), 3, true).await;
@@ -183,7 +187,7 @@ async fn late_acks_round(cfg: &Config) {
     for (index, _, _) in started.into_iter().filter(|(_, _, accepted)| *accepted) {
         let (count, _) = cfg.n_committed(index);
         let wrong = format!(
-            "index {index} is committed, but only two servers of five have it: has a reply of an earlier term been counted, or is match_index left from that term?"
+            "index {index} is committed, but only two servers of five have it: has a reply of an earlier term been counted, or was match_index not reset after that term?"
         );
         cfg.sim().check(count == 0, wrong);
     }
@@ -191,8 +195,8 @@ async fn late_acks_round(cfg: &Config) {
 
 /// Goal: the case in the paper's Figure 8 is handled safely. The official test reaches it only by
 /// luck.
-/// Method: the test stages steps (a) to (d) by connecting and disconnecting servers. S1 to S5 are
-/// the servers in the figure.
+/// Method: the test reproduces steps (a) to (d) by connecting and disconnecting servers. S1 to S5
+/// are the servers in the figure.
 /// Error: an entry of an older term is committed by counting replicas (§5.4.2).
 async fn figure8_directed_2c(sim: Sim) {
     let servers = 5;
@@ -205,6 +209,7 @@ async fn figure8_directed_2c(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at steps (a) to (d) of the paper's Figure 8.
 async fn figure8_scenes(cfg: &Config) {
     let only = |some: &[usize]| {
         (0..cfg.servers()).for_each(|i| cfg.disconnect(i));
@@ -217,8 +222,8 @@ async fn figure8_scenes(cfg: &Config) {
     only(&[s1, s2]);
     let Some((index, _, true)) = cfg.start_on(s1, cfg.big()) else { return };
     cfg.sleep_ms(300).await;
-    // (b) S5 is elected without them, and accepts another entry at the same index, which nobody
-    // else gets.
+    // (b) S5 is elected without S1 and S2, and accepts another entry at the same index, which
+    // nobody else gets.
     let trio = [2, 3, 4].map(|k| (s1 + k) % 5);
     only(&trio);
     let (s5, _) = cfg.require_leader(&trio).await;
@@ -269,5 +274,5 @@ async fn late_requests_2c(sim: Sim) {
     }
     cfg.one(5000, servers, true).await;
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }

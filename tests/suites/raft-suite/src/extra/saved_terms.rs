@@ -14,7 +14,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2C" Extra "TestReplySavesTerm2C" reply_saves_term_2c "Test (2C): a term learned from a reply survives a crash";
 };
 
-/// Longer than it takes to save and reply, and shorter than any election timeout.
+/// How long the test waits for a server to save its state and reply. This is shorter than any
+/// election timeout.
 const REPLIED_WITHIN_MS: u64 = 100;
 
 /// Goal: a newer term is saved even if the entries in the same request are refused (Figure 2,

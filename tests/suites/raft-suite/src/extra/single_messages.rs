@@ -134,9 +134,9 @@ async fn old_acks_2b(sim: Sim) {
             cfg.sleep_ms(500).await;
             if let Some((index, _, true)) = started {
                 let why = if are_held {
-                    "a reply of an earlier term has counted"
+                    "a reply from an earlier term was counted"
                 } else {
-                    "match_index is left from an earlier term"
+                    "match_index was not reset after an earlier term"
                 };
                 let message = format!(
                     "server {first} has committed index {index}, but only two servers of five have it: {why}"
@@ -210,15 +210,17 @@ async fn late_prefix_2c(sim: Sim) {
         let end = cfg.end_of(leader, follower);
         cfg.net().keep_no_requests(&end);
         cfg.connect(leader);
-        // The remaining held requests now come from an old leader.
+        // The requests that the network still holds back are now from the leader of an earlier
+        // term. Deliver them.
         cfg.net().deliver_kept(&end, usize::MAX);
     }
     cfg.one(cfg.big(), servers, true).await;
     cfg.end("");
 }
 
-/// Returns the commands that the leader committed, with their indexes. The result is empty if a
-/// server started an election or the leader was slow.
+/// Makes one attempt at the steps of `late_prefix_2c`. Returns the commands that the leader
+/// committed, with their indexes. The result is empty if a server started an election or the leader
+/// was slow.
 async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<(Index, Value)> {
     let end = cfg.end_of(leader, follower);
     let net = cfg.net();
@@ -238,7 +240,8 @@ async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<
     if !deliver_until_committed(cfg, leader, follower, second_index, term).await {
         return Vec::new();
     }
-    // Requests that announce the commit stay held, because they were sent later.
+    // Deliver only the early requests. The network keeps holding back the requests that announce
+    // the commit, because they were sent later.
     net.deliver_kept(&end, early);
     cfg.sleep_ms(20).await;
     vec![(first_index, first), (second_index, second)]

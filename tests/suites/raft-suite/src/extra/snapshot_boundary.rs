@@ -18,8 +18,8 @@ pub(super) const CASES: &[Case] = cases! {
     "2D" Extra "TestSnapshotThenLeaderDies2D" snapshot_then_leader_dies_2d "Test (2D): the leader dies as soon as its snapshot has arrived";
 };
 
-/// Goal: the index and term of a snapshot's last entry stand in for that entry, both in elections
-/// and in log matching (§5.4.1, §7).
+/// Goal: the index and term of a snapshot's last entry take the place of that entry, both in
+/// elections and in log matching (§5.4.1, §7).
 /// Method: services take a snapshot after every entry. A disconnected leader collects entries of an
 /// old term, while the others commit entries of a newer term and are left with empty logs. One of
 /// them then forms a majority with the old leader. It must win within five seconds, and the old
@@ -170,7 +170,8 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
             let value = cfg.big();
             committed.push((cfg.one(value.clone(), 2, true).await, value));
         }
-        // With pre-vote its term does not grow, but the following checks must still hold.
+        // If the solution uses pre-vote, the disconnected server's term does not grow, but the
+        // following checks must still hold.
         cfg.campaigns_beyond(alone, term + 1).await;
         cfg.alive(alone).snapshot(last, cfg.snapshot_of(alone, last));
         if round % 2 == 1 {
@@ -216,6 +217,8 @@ async fn snapshot_then_leader_dies_2d(sim: Sim) {
     cfg.end("");
 }
 
+/// Makes one attempt at the steps of `snapshot_then_leader_dies_2d`. Returns `None` if the server
+/// `away` did not receive a snapshot.
 async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bool) -> Option<()> {
     let others = [1, 2].map(|k| (away + k) % 3);
     cfg.crash(away);
@@ -256,7 +259,8 @@ async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bo
     cfg.connect(away);
     cfg.require_leader(&[away, third]).await;
     cfg.one(cfg.big(), 2, true).await;
-    // Expect only two servers, because the old leader has restarted from its own snapshot.
+    // Expect only two servers to have delivered the entries, because the old leader has restarted
+    // from its own snapshot.
     cfg.still_there(&committed, 2, "two servers");
     Some(())
 }

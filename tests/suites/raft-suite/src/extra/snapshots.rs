@@ -27,6 +27,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// snapshot.
 /// Error: a snapshot is delivered only if the service is free when it arrives.
 async fn snapshot_while_busy_2d(sim: Sim) {
+    /// The server whose service is slow.
     const BUSY: usize = 2;
     let pace: Paces =
         |i| Pace { interval: 2, before_message: if i == BUSY { 500 } else { 0 }, ..Pace::OFFICIAL };
@@ -88,6 +89,7 @@ async fn only_snapshots_arrive_2d(sim: Sim) {
 /// second.
 const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
+/// Checks for 1.5 s that `behind` is in the leader's term whenever it has just received a snapshot.
 /// Returns how many requests `behind` has received.
 async fn check_snapshots_act_as_heartbeats(
     cfg: &Config,
@@ -106,8 +108,8 @@ async fn check_snapshots_act_as_heartbeats(
             (heard, heard_at) = (count, Some(Instant::now()));
         }
         let known = cfg.alive(behind).get_state().0;
-        // If it has received nothing for a while, it may start an election, and the check no longer
-        // applies.
+        // If the lagging server has received nothing for a while, it may start an election, and the
+        // check no longer applies.
         let Some(at) = heard_at.filter(|at| at.elapsed() < ELECTION_TIMEOUT_MIN) else {
             if known > term {
                 break;
@@ -205,7 +207,8 @@ async fn lost_snapshot_2d(sim: Sim) {
             }
             cfg.start_server(behind);
             cfg.link(leader, behind, true);
-            // A real server contacts its peers before it takes part.
+            // Enable the link in the other direction too, because a server with a real disk
+            // contacts its peers before it takes part in Raft.
             cfg.link(behind, leader, true);
             cfg.sleep_ms(100).await;
             if cfg.alive(leader).get_state() != (term, true)

@@ -93,9 +93,11 @@ async fn vote_in_known_term_2c(sim: Sim) {
     cfg.one(cfg.big(), 3, true).await;
     cfg.must_have_played(played);
     cfg.end("");
-    watch.await.expect("the watch ends with the test");
+    watch.await.expect("the watching task runs until the test ends");
 }
 
+/// Makes one attempt at the steps of `vote_in_known_term_2c`. Returns `None` if the situation that
+/// the test needs did not arise.
 async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Option<()> {
     let net = cfg.net();
     let term = |i: usize| cfg.alive(i).get_state().0;
@@ -122,7 +124,8 @@ async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Opt
     cfg.start_server(f);
     cfg.link(b, f, true);
     net.release(cfg.end_of(b, f));
-    // Allow time for the round trip. The election safety watcher does the checking.
+    // Allow time for the round trip. If B is elected too, the task that watches Election Safety
+    // fails the test.
     cfg.sleep_ms(20).await;
     both_stand.then_some(())
 }

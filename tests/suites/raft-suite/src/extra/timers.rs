@@ -52,13 +52,13 @@ async fn deposed_heartbeats_2a(sim: Sim) {
             );
             sim.check(cfg.alive(leader).get_state() != (term, false), message);
             cfg.crash(leader);
-            // Any request to another server, whatever its name, shows that it has started an
-            // election.
+            // Any request that the remaining server sends to another server shows that it has
+            // started an election, whatever the RPC is called.
             cfg.link(left, old, true);
             let (start, asked) = (Instant::now(), cfg.rpc_count(old));
             while cfg.alive(left).get_state().0 == term && cfg.rpc_count(old) == asked {
                 let message = format!(
-                    "server {left} has not campaigned for two seconds, although its only heartbeats came from the leader of an earlier term"
+                    "server {left} has not started an election for two seconds, although its only heartbeats came from the leader of an earlier term"
                 );
                 sim.check(start.elapsed() < Duration::from_secs(2), message);
                 cfg.net().deliver_kept_all_the_same(&end, 1);
@@ -155,7 +155,7 @@ async fn vote_puts_election_off_2a(sim: Sim) {
             sim.check(
                 now == asked,
                 format!(
-                    "server {voter} campaigns in term {now}, only {ago} ms after server {candidate} has asked for its vote in term {term}"
+                    "server {voter} started an election in term {now}, only {ago} ms after server {candidate} has asked for its vote in term {term}"
                 ),
             );
         }
@@ -219,7 +219,7 @@ async fn refused_entries_2b(sim: Sim) {
                 let state = cfg.alive(leader).get_state();
                 leads = state.1;
                 let message = format!(
-                    "server {leader} led term {term}, but is now in term {}: server {behind} has campaigned, though it was sent entries all the time",
+                    "server {leader} led term {term}, but is now in term {}: server {behind} has started an election, although the leader kept sending it entries",
                     state.0
                 );
                 sim.check(state.0 == term, message);

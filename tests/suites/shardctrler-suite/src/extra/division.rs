@@ -78,6 +78,7 @@ async fn minimal_movement_4a(sim: Sim) {
     cfg.finish();
 }
 
+/// Fails unless `shards`, the shards that have moved between groups that stay, is empty.
 #[track_caller]
 fn check_none_moved(sim: &Sim, shards: &[usize], before: &ShardConfig, after: &ShardConfig) {
     let seen = format!(
@@ -86,13 +87,14 @@ fn check_none_moved(sim: &Sim, shards: &[usize], before: &ShardConfig, after: &S
     sim.check(shards.is_empty(), seen);
 }
 
+/// Checks that at most `most` shards have a different owner in `after` than in `before`.
 #[track_caller]
 fn check_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConfig, most: usize) {
     let moved = moved(before, after);
     sim.check(
         moved.len() <= most,
         format!(
-            "{} shards moved: {moved:?}; at most {most} need to\n  from {before:?}\n  to   {after:?}",
+            "{} shards moved: {moved:?}; at most {most} need to move\n  from {before:?}\n  to   {after:?}",
             moved.len()
         ),
     );
@@ -140,7 +142,7 @@ pub(crate) async fn random_change(
             ck.leave(&present.sample(rng, count)).await
         }
         2 if !before.groups.is_empty() => {
-            let gid = present.choose(rng).expect("there are groups");
+            let gid = present.choose(rng).expect("at least one group is present");
             ck.move_shard(rng.random_range(0..N_SHARDS), gid).await
         }
         _ if before.groups.len() < 20 => {

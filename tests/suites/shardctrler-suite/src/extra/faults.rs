@@ -59,7 +59,7 @@ pub(super) async fn changes(cfg: &Config, rounds: u64) -> u64 {
         })
     });
     for clerk in join_all(clerks).await {
-        clerk.expect("the clerk ends well");
+        clerk.expect("the clerk does not panic");
     }
     CLERKS * (rounds * 4 + 1)
 }
@@ -84,7 +84,7 @@ async fn stale_leader_4a(sim: Sim) {
         sim.check(!query.is_finished(), format!("round {round}: Query in minority completed"));
         cfg.connect_all();
         cfg.connect_client(number, &cfg.all());
-        let config = query.await.expect("the clerk ends well");
+        let config = query.await.expect("the clerk does not panic");
         let wanted = changed.num;
         sim.check(
             config.num == wanted,
@@ -118,7 +118,7 @@ async fn leader_crash_4a(sim: Sim) {
     stop.store(true, Ordering::Release);
     let mut changes = 0;
     for clerk in clerks {
-        changes += clerk.await.expect("the clerk ends well");
+        changes += clerk.await.expect("the clerk does not panic");
     }
     check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
     cfg.same_history(changes).await;

@@ -22,11 +22,14 @@ impl Config {
             for (num, (one, other)) in (0..).zip(histories[0].iter().zip(history)) {
                 self.sim().check(
                     one.num == num,
-                    format!("configuration {num} has the number {}", one.num),
+                    format!(
+                        "the configuration stored at position {num} has the number {}",
+                        one.num
+                    ),
                 );
                 if one != other {
                     self.sim().fail(format!(
-                        "two servers have different configurations {num}: numbers 0 and {server} among the running servers\n  {one:?}\n  {other:?}"
+                        "two servers have different configurations {num}: the servers at positions 0 and {server} in the list of running servers\n  {one:?}\n  {other:?}"
                     ));
                 }
             }
@@ -44,7 +47,7 @@ impl Config {
             }
             let in_time = self.sim().now() - since < CAUGHT_UP_WITHIN;
             let message = format!(
-                "not every living server has configuration {newest} within {CAUGHT_UP_WITHIN:?}: their newest configurations are {newest_of:?}"
+                "not every running server has configuration {newest} within {CAUGHT_UP_WITHIN:?}: their newest configurations are {newest_of:?}"
             );
             self.sim().check(in_time, message);
             tokio::time::sleep(Duration::from_millis(10)).await;

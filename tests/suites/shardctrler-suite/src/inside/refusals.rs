@@ -27,7 +27,9 @@ pub(crate) async fn refusals_4a(sim: Sim) {
             .map_or("was accepted".into(), |refusal| format!("was refused: {refusal}"));
         sim.check(
             refusal.as_ref() == Some(&wanted),
-            format!("{command:?} {got}\nit must be refused: {wanted}, and change nothing"),
+            format!(
+                "{command:?} {got}\nit must change nothing and be refused with this error: {wanted}"
+            ),
         );
         check_same_config(&sim, &before, &ck.newest().await);
     }

@@ -63,11 +63,11 @@ async fn latency(sim: Sim) {
     }
     stop.store(true, Ordering::Release);
     for client in clients {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     let longest = *longest.lock().unwrap_or_else(PoisonError::into_inner);
     let most = (2 * ROUND_TRIP_MAX).max(in_quiet + ROUND_TRIP_MAX);
-    // In real time this would measure how busy the machine is.
+    // The check is skipped on the real clock, where it would measure how busy the machine is.
     sim.check(
         longest <= most || sim.clock() == Clock::Real,
         format!("an operation on an unaffected shard took {longest:?}, but the limit is {most:?}"),
@@ -97,7 +97,8 @@ async fn time_operations(
     }
 }
 
-/// How long shards may be stored twice after many changes, each of which may take a second.
+/// How long the groups may take to delete their copies of transferred shards. It allows for many
+/// configuration changes, each of which may take a second.
 const DELETED_WITHIN: Duration = Duration::from_secs(30);
 
 /// Goal: once the groups are idle, every shard is stored once per server, with little overhead.
@@ -159,11 +160,11 @@ async fn waiting_clients(sim: Sim) {
         "a log of group 101 has grown to {size} bytes while it could only reject requests, but maxraftstate is \
          {RAFT_STATE_BYTES_MAX}: a rejected entry takes up space too, so check the size after every entry"
     );
-    // The official tests allow the same factor.
+    // The official tests also allow a log to grow to eight times `maxraftstate`.
     sim.check(size <= 8 * RAFT_STATE_BYTES_MAX, message);
     cfg.start_group(0);
     for client in clients {
-        client.await.expect("the client ends well");
+        client.await.expect("the client does not panic");
     }
     values.verify(&mut ck).await;
     cfg.end();

@@ -32,6 +32,8 @@ pub(super) const CASES: &[Case] = cases! {
 /// elections, and for one poll per configuration on each side.
 const SETTLED_WITHIN: Duration = Duration::from_secs(4);
 
+/// The background clients of these tests, which each append five characters and then pause for
+/// 5 ms.
 const EVERY: Appending = Appending { length: 5, pause: Some(ms(5)), made_by_main: true };
 
 /// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
@@ -85,11 +87,14 @@ async fn controller_crashes(sim: Sim) {
             sleep(ms(cfg.random_fault(30))).await;
             let leader = cfg.controller_leader().unwrap_or(0);
             cfg.shutdown_controller(leader);
-            let config = change.await.expect("the change ends well");
+            let config = change.await.expect("the spawned task does not panic");
             num += 1;
             sim.check(
                 config.num == num,
-                format!("change {num} has made configuration {}", config.num),
+                format!(
+                    "change {num} should create configuration {num}, but created configuration {}",
+                    config.num
+                ),
             );
             cfg.start_controller(leader);
         }
@@ -114,7 +119,9 @@ async fn dead_destination(sim: Sim) {
     let dead = cfg.group(1).gid;
     let alive: Vec<usize> =
         (0..N_SHARDS).filter(|&shard| with_dead.shards[shard] != dead).collect();
-    let Some(&moving) = alive.first() else { sim.fail("the new group has got every shard") };
+    let Some(&moving) = alive.first() else {
+        sim.fail("the new group was assigned every shard, but the other groups should keep some")
+    };
     for destination in [2, 0, 2, 0] {
         let newest = cfg.move_shard(moving, destination).await;
         // A client alone would not notice a stuck transfer, because the old group keeps serving
@@ -134,7 +141,8 @@ async fn dead_destination(sim: Sim) {
 /// Goal: a clerk finds the new owner of a shard even if the old owner cannot reject its request.
 /// Method: a clerk uses group 0. That group hands over all its shards and is shut down. Then the
 /// clerk reads again.
-/// Error: the clerk asks the controller again only after a reply that names the wrong group.
+/// Error: the clerk asks the controller again only after a reply that says that it has asked the
+/// wrong group.
 async fn silent_group(sim: Sim) {
     const ANSWERED_WITHIN: Duration = Duration::from_secs(30);
     let cfg = Config::make_fast(&sim, false, None).begun();

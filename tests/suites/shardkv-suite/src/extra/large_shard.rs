@@ -11,7 +11,8 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestLargeShard4B" large_shard "Test: groups crash while a shard moves in pieces";
 };
 
-/// A piece has about 1 MiB, so these values make three pieces.
+/// The number of values in the shard. A shard is sent in pieces of about 1 MiB, so these values
+/// make three pieces.
 const VALUES: usize = 5;
 const VALUE_BYTES: usize = 600 << 10;
 

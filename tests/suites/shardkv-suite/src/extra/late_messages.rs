@@ -48,7 +48,7 @@ async fn stale_leader(sim: Sim) {
         // The read need not be answered before the leader is reconnected.
         sleep(ms(1000)).await;
         cfg.isolate(0, leader, false);
-        let (client, value) = read.await.expect("the clerk ends well");
+        let (client, value) = read.await.expect("the clerk does not panic");
         reader = client;
         sim.check(
             value == new,

@@ -28,10 +28,10 @@ pub(super) const CASES: &[Case] = cases! {
 /// of the controller per configuration on each side, plus a margin.
 const SETTLED_WITHIN: Duration = Duration::from_secs(2);
 
-/// Goal: a group serves only its own shards, even if a client insists.
+/// Goal: a group serves only its own shards, even if a client keeps asking it for another shard.
 /// Method: the clients use a controller that knows only one of the two groups, so half of their
-/// Gets must never complete. A group that insists on its own configuration may refuse the other
-/// half too. The official test's clients never ask the wrong group.
+/// Gets must never complete. A group that requires clients to have the same configuration as itself
+/// may refuse the other half too. The official test's clients never ask the wrong group.
 async fn rejection(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, None).begun();
     let mut ck = cfg.make_client();
@@ -91,7 +91,10 @@ async fn nobody(sim: Sim) {
     let left = cfg.leave(&[0]).await;
     sim.check(
         left.shards == [NO_GROUP; N_SHARDS],
-        format!("shards after the last Leave: {:?}", left.shards),
+        format!(
+            "all shards should be unassigned after the last Leave, but their owners are {:?}",
+            left.shards
+        ),
     );
     // The group learns of the change within one poll, and must then stop serving.
     cfg.settle(&[0], SETTLED_WITHIN).await;
@@ -135,7 +138,10 @@ async fn rejoin(sim: Sim) {
             format!("a Leave of an absent group should be refused, but returned {gone:?}"),
         );
         let after = cfg.newest().await;
-        sim.check(before == after, format!("a refused change has changed {before:?} to {after:?}"));
+        sim.check(
+            before == after,
+            format!("a refused request has changed the configuration from {before:?} to {after:?}"),
+        );
     }
 
     values.verify_and_append(&cfg, &mut ck, 5).await;
@@ -196,7 +202,8 @@ async fn swap(sim: Sim) {
     cfg.end();
 }
 
-/// Goal: a shard may be reassigned before it has arrived, and then passes through.
+/// Goal: a shard may be reassigned before it has arrived, and its data then passes through each of
+/// its owners in turn.
 /// Method: the shard's first owner is down while the shard is moved several more times, and then
 /// restarts.
 async fn pass_through(sim: Sim) {
@@ -217,7 +224,7 @@ async fn pass_through(sim: Sim) {
     cfg.settle(&[0, 1, 2], 3 * SETTLED_WITHIN).await;
     for shard in 0..N_SHARDS {
         let serving = cfg.serving(shard);
-        sim.check(serving == [cfg.group(2).gid], format!("shard {shard} is served by {serving:?}"));
+        sim.check(serving == [cfg.group(2).gid], format!("shard {shard} should be served only by the third group, but is served by {serving:?}"));
     }
     values.verify(&mut ck).await;
     cfg.end();

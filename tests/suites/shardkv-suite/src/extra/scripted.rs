@@ -50,8 +50,8 @@ async fn two_directions(sim: Sim) {
     play(&sim, &steps, PAUSE).await;
 }
 
-/// Goal: a shard that is reassigned before it has arrived passes through, and no configuration is
-/// skipped.
+/// Goal: a shard that is reassigned before it has arrived passes through each of its owners in
+/// turn, and no configuration is skipped.
 /// Method: all shards rotate through three groups six times. Each configuration appears before the
 /// previous one has reached every group, so the groups see different ones as the newest.
 async fn rotation(sim: Sim) {
@@ -80,7 +80,7 @@ async fn nobody(sim: Sim) {
         sleep(Duration::from_secs(1)).await;
         sim.check(!asked.is_finished(), "a Get was answered although its shard is unassigned");
         in_force(&cfg, &script, next).await;
-        let value = asked.await.expect("the clerk ends well");
+        let value = asked.await.expect("the clerk does not panic");
         sim.check(
             value == values.0[0],
             format!(
