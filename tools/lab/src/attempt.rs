@@ -1,14 +1,14 @@
-//! Executes one job. This takes one run, two runs to compare, or one run and a repetition with
-//! tracing.
+//! Executes one job (a test with one seed). Usually the test runs once. It runs twice if
+//! determinism is being checked, or if it fails and is repeated to record a trace.
 
 use protocol::{Clock, TraceMode};
 use runner::child::Live;
 
 use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
 
-/// Executes `job`, including any repetitions.
+/// Executes `job`, and repeats the run if that is needed to check determinism or to record a trace.
 pub(crate) async fn attempt(session: &Session, job: &Job, live: Option<&Live>) -> Outcome {
-    // On the real clock no two runs are alike.
+    // Runs on the real clock always differ, so only runs on the virtual clock can be compared.
     let comparable = job.case.clock(session.plan.clock) == Clock::Virtual;
     if let Some(scratch) = session.scratch.as_ref().filter(|_| comparable) {
         let outcome = determinism::twice(session, job, scratch.path(), live).await;
@@ -21,7 +21,7 @@ pub(crate) async fn attempt(session: &Session, job: &Job, live: Option<&Live>) -
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),
         None if hangs > 1 => {
-            let note = "events: not kept, because this test has hung before; the replay command below records them";
+            let note = "events: not kept, because this test has hung before; to record the trace, run the replay command below";
             outcome.notes.push(note.to_owned());
         }
         None => replay::trace_failure(session, job, &mut outcome).await,

@@ -1,6 +1,6 @@
-//! The quick extra tests that run automatically after a part. They never change the official
-//! result. If the part passed, they reveal remaining bugs. If it failed, they show which rule is
-//! broken.
+//! The quick extra tests that run automatically after the official tests of a lab part, such as 2A.
+//! They never change the official result. If the part passed, they reveal remaining bugs. If it
+//! failed, they show which rule is broken.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +20,8 @@ use super::{
     report::Outcome,
 };
 
-/// Returns the extra tests that accompany `plan`, if any.
+/// Returns the quick extra tests to run after the tests of `plan`. The list is empty unless `plan`
+/// runs each test once, with text output and without options for debugging.
 pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
     let asked_plainly = plan.format == Format::Text
         && plan.runs == NonZeroU64::MIN
@@ -34,7 +35,7 @@ pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
     others(plan).filter(|case| case.early).collect()
 }
 
-/// Returns the tests that `plan` omits from the parts that it runs in full.
+/// For each part whose official tests are all in `plan`, returns its tests that are not in `plan`.
 fn others(plan: &Plan) -> impl Iterator<Item = TestCase> {
     let parts = whole_parts(plan);
     let all = plan.suites().into_iter().flat_map(|suite| &suite.listing.tests);
@@ -52,34 +53,36 @@ fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
     plan.cases.iter().map(|case| case.part).filter(whole).collect()
 }
 
-/// The number of failed tests that are described, after a part that passed and after one that
-/// failed. The others are only named.
+/// How many failed extra tests are described in detail: 5 if the official tests passed, and 2 if
+/// they failed. Further failed tests are listed only by name.
 const SHOWN_MAX: [usize; 2] = [5, 2];
 
-/// The number of characters for the names of the other failed tests.
+/// The maximum length, in characters, of the list of test names after `also failed:`.
 const NAMES_WIDTH: usize = 300;
 
 /// How many seeds each test is tried with, if there is time.
 pub(super) const SEEDS: u64 = 20;
-/// Returns the time allowed for these tests after all requested runs have finished. The first seed
-/// of each test is always awaited. A user whose tests passed wants to move on, while a user whose
-/// tests failed wants to know why.
+/// Returns how long the extra tests may continue after all requested runs have finished. `is_green`
+/// is true if all requested runs passed. The time is then short, because the user wants to move on,
+/// whereas after a failure the user wants to know the cause. Even after this time, every extra test
+/// finishes its first seed.
 pub(super) fn time_max(is_green: bool) -> Duration {
     Duration::from_millis(if is_green { 200 } else { 2000 })
 }
 
-/// Collects the results and summarizes them in a few lines.
+/// Collects the results of the automatic extra tests, and summarizes them in a few lines.
 #[derive(Default)]
 pub(super) struct Beyond {
-    /// Tests that have been tried.
+    /// The tests with at least one finished run, even if that run was skipped.
     tried: BTreeSet<&'static str>,
-    /// The tests that ran to a result with at least one seed.
+    /// The tests that passed or failed (and were not skipped) with at least one seed.
     played: BTreeSet<&'static str>,
     failed: Vec<Found>,
     /// Tests that were skipped with some seed, and why.
     skipped: BTreeMap<&'static str, String>,
 }
 
+/// The first failed run of an extra test.
 struct Found {
     case: TestCase,
     seed: u64,
@@ -90,6 +93,7 @@ struct Found {
 }
 
 impl Beyond {
+    /// Records a finished run of an extra test. Only the first failure of each test is kept.
     pub(super) fn add(&mut self, job: &Job, outcome: Outcome) {
         let name = job.case.name;
         self.tried.insert(name);
@@ -122,13 +126,15 @@ impl Beyond {
         });
     }
 
-    /// Returns whether all `planned` tests have been tried.
+    /// Returns whether each of the extra tests has finished at least one run. `planned` is the
+    /// number of these tests.
     pub(super) fn has_all(&self, planned: usize) -> bool {
         self.tried.len() >= planned
     }
 
-    /// Returns the lines that precede the report's closing lines. After a part that passed, there
-    /// are none unless all its extra tests finished, because the user may have interrupted them.
+    /// Returns the summary of the extra tests, which is printed before the totals. `is_green` is
+    /// true if all official tests passed. In that case the summary is empty unless every extra test
+    /// has finished a run, because the user may have interrupted the extra tests.
     pub(super) fn report(mut self, plan: &Plan, is_green: bool) -> String {
         let (all, planned) = (self.tried.len(), plan.beyond.len());
         if planned == 0 || (is_green && all < planned) || (!is_green && self.failed.is_empty()) {
@@ -139,20 +145,24 @@ impl Beyond {
             if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
         if self.failed.is_empty() {
             let slow = others(plan).filter(|case| case.kind == Kind::Extra && !case.early).count();
-            let slow =
-                (slow > 0).then(|| format!("  not run: {slow} slow; ARGS=--extra runs all\n"));
+            let slow = (slow > 0)
+                .then(|| format!("  not run: {slow} slow extra test(s); ARGS=--extra runs all\n"));
             let rest = self.skips() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
         // List failures that name a rule first, because they explain the others.
         self.failed.sort_by_key(|found| (!found.is_rule, found.case.part, found.case.name));
-        let points =
-            if is_green { " (no official point is lost, but a rule is broken)" } else { "" };
+        let points = if is_green {
+            " (the official result is not affected, but a rule is broken)"
+        } else {
+            ""
+        };
         let count = self.failed.len();
         let fail = if count == 1 { "fails" } else { "fail" };
         let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
         let (shown, others) = self.failed.split_at(count.min(SHOWN_MAX[usize::from(!is_green)]));
-        // After a part that failed, the screen already has the evidence for its first failure.
+        // If an official test failed, its report has already shown a diagnosis, so show no second
+        // one.
         let mut is_explained = !is_green;
         for Found { case, seed, message, trace, .. } in shown {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
@@ -176,7 +186,8 @@ impl Beyond {
         if is_green { text + &self.skips() } else { text }
     }
 
-    /// Returns a line for each reason for skipping, with the tests that no seed ran.
+    /// Returns one line for each reason why tests were skipped. A line lists only the tests that
+    /// were skipped with every seed.
     fn skips(&self) -> String {
         let mut reasons = BTreeMap::<&str, Vec<&str>>::new();
         for (name, why) in self.skipped.iter().filter(|(name, _)| !self.played.contains(*name)) {

@@ -1,4 +1,4 @@
-//! `lab list`.
+//! `lab list`: prints the selected tests as a table or as JSON lines.
 
 use std::io::{self, Write};
 
@@ -24,6 +24,7 @@ pub(super) fn list(args: &cli::List) -> io::Result<u8> {
     }
 }
 
+/// Formats one line per test, with aligned columns for its part, name, function and title.
 fn table(cases: &[TestCase]) -> String {
     let width = |text: fn(&TestCase) -> &'static str| {
         cases.iter().map(|case| text(case).len()).max().unwrap_or(0)
@@ -38,6 +39,7 @@ fn table(cases: &[TestCase]) -> String {
     cases.iter().map(line).collect()
 }
 
+/// One test in the output of `lab list --format jsonl`.
 #[derive(Serialize)]
 struct Line {
     part: &'static str,
@@ -49,6 +51,7 @@ struct Line {
     early: bool,
 }
 
+/// Formats each test as one line of JSON.
 fn lines(cases: &[TestCase]) -> String {
     let line = |case: &TestCase| {
         let (function, kind) = (case.function_name(), case.kind.name());

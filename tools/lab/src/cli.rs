@@ -1,4 +1,4 @@
-//! The command line.
+//! Defines and parses the command line of `lab`.
 
 mod help;
 
@@ -53,7 +53,8 @@ pub(super) enum Command {
     /// Check this machine, and show how to install what is missing
     #[command(after_help = DOCTOR)]
     Doctor,
-    /// Act out a question from the lectures, and save the run as a trace and a diagram
+    /// Run a scenario that answers a question from the lectures, and save it as a trace and a
+    /// diagram
     #[command(after_help = SCENARIOS)]
     Scenario(Scenario),
 }
@@ -61,7 +62,7 @@ pub(super) enum Command {
 /// How results are written.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Format {
-    /// Text for people; a single pass looks like the output of the course's tests
+    /// Text for people; with one run per test, it looks like the output of the course's tests
     Text,
     /// One JSON object per line, for programs
     Jsonl,
@@ -85,7 +86,8 @@ pub(super) struct Choice {
 }
 
 impl Choice {
-    /// Returns the chosen tests among `all`. `extra` takes the place of the option `--extra`.
+    /// Returns the tests in `all` that the options select. The caller passes `extra`, which is used
+    /// instead of `self.extra`.
     pub(super) fn select(&self, all: &[TestCase], extra: bool) -> Result<Vec<TestCase>, Unmatched> {
         let cases = select(all, &self.patterns, extra)?;
         match &self.run {
@@ -95,7 +97,7 @@ impl Choice {
     }
 }
 
-/// `lab list`.
+/// The arguments of `lab list`.
 #[derive(Args)]
 pub(super) struct List {
     #[command(flatten)]
@@ -105,14 +107,14 @@ pub(super) struct List {
     pub(super) format: Format,
 }
 
-/// `lab hint`.
+/// The arguments of `lab hint`.
 #[derive(Args)]
 pub(super) struct Hint {
     /// A test's name (with its part if the name is ambiguous: 4A/TestBasic), or any pattern of `lab
     /// test`
     #[arg(value_name = "PATTERN", required = true)]
     pub(super) patterns: Vec<String>,
-    /// How much to show
+    /// Which level of the hint to show
     #[arg(long, value_enum, ignore_case = true, default_value_t = Level::One)]
     pub(super) level: Level,
 }
@@ -123,7 +125,7 @@ pub(super) enum Level {
     /// What the test checks, and how
     #[value(name = "1")]
     One,
-    /// Which rule is usually broken when it fails
+    /// Which rule is usually broken when the test fails
     #[value(name = "2")]
     Two,
     /// Which section or page states the requirement
@@ -134,7 +136,7 @@ pub(super) enum Level {
 }
 
 impl Level {
-    /// Returns whether this setting includes level number `level`.
+    /// Returns whether hint level number `level` (1 to 3) is shown with this setting.
     pub(super) fn includes(self, level: usize) -> bool {
         self == Self::All || self.number() == level
     }
@@ -153,7 +155,7 @@ impl Level {
     }
 }
 
-/// `lab test`.
+/// The arguments of `lab test`.
 #[derive(Args)]
 pub(super) struct Test {
     #[command(flatten)]
@@ -164,8 +166,8 @@ pub(super) struct Test {
     /// First seed [default: a random one, which is printed]
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(super) seed: Option<u64>,
-    /// Number of parallel runs; the tests on real threads mostly wait, and do not count [default:
-    /// the number of cores]
+    /// Maximum number of parallel runs, not counting tests on real threads, which mostly wait
+    /// [default: the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     pub(super) jobs: Option<NonZeroUsize>,
     /// Whether to run in virtual or in real time
@@ -178,7 +180,8 @@ pub(super) struct Test {
     /// Execute every run twice and compare all events (virtual clock only)
     #[arg(long, conflicts_with = "trace")]
     pub(super) check_determinism: bool,
-    /// Fail official tests on warnings too, as extra tests do; implied by --figure2 and --schedule
+    /// Let warnings fail official tests, as they always fail extra tests; implied by --figure2 and
+    /// --schedule
     #[arg(long)]
     pub(super) strict: bool,
     /// Write all events of the run to FILE, as JSON lines; only for a single run of a single test
@@ -196,7 +199,7 @@ pub(super) struct Test {
     pub(super) figure2: bool,
 }
 
-/// `lab logs`.
+/// The arguments of `lab logs`.
 #[derive(Args)]
 pub(super) struct Logs {
     /// A trace from `lab test --trace FILE` or from a failed run; at most 256 MB
@@ -233,7 +236,8 @@ pub(super) struct Logs {
     /// Also show messages: every send, delivery, reply, return and drop
     #[arg(long)]
     pub(super) messages: bool,
-    /// Show the first event that breaks an invariant, or else where the test failed, and what led to it
+    /// Show the first event that breaks an invariant (or, if there is none, the test's failure) and
+    /// the events that led to it
     #[arg(long, conflicts_with = "diff")]
     pub(super) first_bad: bool,
     /// Show only what is wrong with the key or shard of the failure (used by `lab shrink` and `lab
@@ -254,7 +258,7 @@ pub(super) struct Logs {
     pub(super) unfolded: bool,
 }
 
-/// `lab view`.
+/// The arguments of `lab view`.
 #[derive(Args)]
 pub(super) struct View {
     /// A trace from `lab test --trace FILE` or from a failed run
@@ -268,7 +272,7 @@ pub(super) struct View {
     pub(super) whole: bool,
 }
 
-/// `lab why`.
+/// The arguments of `lab why`.
 #[derive(Args)]
 pub(super) struct Why {
     /// The server, by its name in the trace
@@ -280,13 +284,13 @@ pub(super) struct Why {
     /// The log index of the entry, starting at 1
     #[arg(long, value_name = "N", required_if_eq("not", "committed"))]
     pub(super) index: Option<NonZeroU64>,
-    /// The time in the run [default: its end]
+    /// The time in the run that the question is about [default: the end of the run]
     #[arg(long, value_name = "SECONDS", value_parser = window)]
     pub(super) at: Option<f64>,
-    /// Run this test, with --seed
+    /// Run this test and explain that run, instead of reading a trace; requires --seed
     #[arg(long, value_name = "NAME", requires = "seed", conflicts_with = "file")]
     pub(super) test: Option<String>,
-    /// The seed of that run
+    /// The seed with which --test is run
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(super) seed: Option<u64>,
     /// Read this trace instead of running a test
@@ -302,7 +306,7 @@ pub(super) enum Role {
     Committed,
 }
 
-/// `lab debug`.
+/// The arguments of `lab debug`.
 #[derive(Args)]
 pub(super) struct Debug {
     /// A test's name, with its part if the name is ambiguous: 4A/TestBasic
@@ -317,7 +321,7 @@ pub(super) struct Debug {
     pub(super) build_only: bool,
 }
 
-/// `lab scenario`.
+/// The arguments of `lab scenario`.
 #[derive(Args)]
 pub(super) struct Scenario {
     /// The scenario; without a name, all scenarios are listed
@@ -337,6 +341,7 @@ pub(super) fn parse() -> Command {
         .command
 }
 
+/// Parses a finite, non-negative number of seconds, for the options `--window` and `--at`.
 fn window(text: &str) -> Result<f64, InvalidSeconds> {
     let seconds: f64 = text.parse().map_err(|_| InvalidSeconds::NotANumber)?;
     if seconds >= 0.0 && seconds.is_finite() {
@@ -351,7 +356,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_definition_is_consistent() {
+    fn clap_accepts_the_command_line_definition() {
         Cli::command().debug_assert();
     }
 }

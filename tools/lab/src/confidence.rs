@@ -1,14 +1,16 @@
-//! Computes the upper bound on the failure rate that a number of runs supports.
+//! Computes a statistical upper bound on a test's failure rate, from how many of its runs failed.
 
 use runner::output::grouped;
 
-/// The confidence level. The bound is too low for at most one soak in twenty.
+/// The confidence level. There is at most a 5 % chance that the true failure rate is above the
+/// computed bound.
 const CONFIDENCE: f64 = 0.95;
-/// The number of bisection steps, which exhausts the precision of an `f64`.
+/// The number of bisection steps. More steps would not help, because an `f64` is not more precise.
 const STEPS: usize = 60;
 
-/// Returns the highest failure rate (0 to 1) that is consistent with `failed` of `runs` at 95 %
-/// confidence. This is the exact one-sided Clopper-Pearson bound. Returns 1 if there were no runs.
+/// Returns the highest failure rate (0 to 1) that is consistent with `failed` failures in `runs`
+/// runs, at 95 % confidence. This is the exact one-sided Clopper-Pearson bound. Returns 1 if there
+/// were no runs.
 pub(super) fn rate_below(failed: u64, runs: u64) -> f64 {
     if failed >= runs {
         return 1.0;
@@ -25,7 +27,8 @@ pub(super) fn rate_below(failed: u64, runs: u64) -> f64 {
 /// Returns the probability of at most `failed` failures in `runs`, if each fails with probability
 /// `rate`.
 fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
-    // Work with logarithms, because one term may underflow although the next does not.
+    // Add up the binomial terms as logarithms, because an early term may be too small for an `f64`
+    // although later terms are not.
     let odds = rate.ln() - (-rate).ln_1p();
     let mut term = runs as f64 * (-rate).ln_1p();
     let (mut largest, mut sum) = (term, 1.0);
@@ -41,7 +44,8 @@ fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
     largest.exp() * sum
 }
 
-/// Returns the sentence at the end of a soak, without a line break.
+/// Returns the sentence that states the number of failed runs and the bound on the failure rate. It
+/// is printed after many runs, and has no line break.
 pub(super) fn sentence(failed: u64, runs: u64) -> String {
     let found = format!("{} of {} failed", grouped(failed), grouped(runs));
     if failed >= runs {
@@ -53,12 +57,13 @@ pub(super) fn sentence(failed: u64, runs: u64) -> String {
     )
 }
 
-/// Formats a rate as a percentage, rounded up to two significant digits so that "below" stays true.
+/// Formats a rate as a percentage with two significant digits. It rounds up, so that the statement
+/// "failure rate below X" stays true.
 pub(super) fn percent(rate: f64) -> String {
     let percent = 100.0 * rate;
     let exponent = percent.log10().floor();
     let unit = 10_f64.powf(exponent - 1.0);
-    // Do not round up a value that has two digits except for a floating-point error.
+    // Subtract 1e-9, so that a floating-point error does not round 12.0000000001 up to 13.
     let rounded = (percent / unit - 1e-9).ceil() * unit;
     let places = if exponent >= 1.0 { 0 } else { (1.0 - exponent) as usize };
     let text = format!("{rounded:.places$}");
@@ -73,7 +78,7 @@ mod tests {
     /// The bound is exact. Without failures it is 1 - 0.05^(1/n). With failures it is compared with
     /// values that were computed to sixty decimal digits.
     #[test]
-    fn the_bound_is_the_exact_one() {
+    fn the_bound_matches_the_exact_clopper_pearson_value() {
         for runs in [1_u64, 2, 10, 59, 1000, 3000, 1_000_000] {
             let exact = -(0.05_f64.ln() / runs as f64).exp_m1();
             assert!((rate_below(0, runs) - exact).abs() < 1e-12 + 1e-9 * exact, "{runs}");

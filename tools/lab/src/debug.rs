@@ -24,8 +24,8 @@ use tokio::runtime::Builder;
 
 use super::{cli, hints, plan::Refusal};
 
-/// A folder inside the usual target folder. The usual folder remains the build directory, so
-/// third-party crates are not compiled again.
+/// The subfolder of cargo's target folder that receives the programs built for a debugger. The
+/// build directory stays the same, so third-party crates are not compiled again.
 const TARGET: &str = "debugger";
 /// The functions that get breakpoints. A failing run calls the first, and every panic calls the
 /// second.
@@ -79,6 +79,8 @@ fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
     Builder::new_current_thread().enable_all().build()?.block_on(building)
 }
 
+/// Replaces this process with a debugger that runs `case` with `seed` in the suite `program`.
+/// Returns only if no debugger can be started.
 fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u8> {
     let Some((debugger, is_lldb)) = debugger() else {
         note("error: no debugger was found: neither gdb nor lldb can be started");
@@ -86,7 +88,7 @@ fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u
         return Ok(HARNESS_FAULT);
     };
     note(&format!(
-        "--- {debugger}: type `run` to start; it stops at your breakpoints, and where the test fails or panics"
+        "--- {debugger}: type `run` to start; the debugger stops at your breakpoints, and where the test fails or panics"
     ));
     let mut command = Command::new(&debugger);
     command.current_dir(root);

@@ -14,7 +14,7 @@ use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 /// Events longer than this are truncated in messages.
 const EVENT_CHARS_MAX: usize = 400;
 
-/// What the seed does not control, for the report of a run that does not repeat.
+/// The note that is printed when two runs with the same seed differ. It lists the usual causes.
 pub(super) const USUAL_CAUSES: &str = "the seed does not control threads, std::time, or random bytes that are read \
     from /dev/urandom or the CPU: see docs/src/determinism.md";
 
@@ -49,7 +49,8 @@ pub(super) async fn twice(
     outcome
 }
 
-/// Saves a run's trace, or adds a note that says why it could not.
+/// Copies the trace `file` to the folder of kept traces, and returns the path of the copy. Returns
+/// `None` if enough traces are kept already, or after an error, which is added to `notes`.
 fn keep(
     session: &Session,
     job: &Job,
@@ -63,7 +64,7 @@ fn keep(
     })?;
     let copied = fs::copy(file, &kept);
     copied
-        .map_err(|error| notes.push(format!("its events could not be kept: {error}")))
+        .map_err(|error| notes.push(format!("the run's events could not be kept: {error}")))
         .ok()
         .map(|_| kept)
 }
@@ -72,10 +73,10 @@ fn keep(
 fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     let hung = |record: &RunRecord| record.failure.as_ref().is_some_and(is_hang);
     if hung(first) || hung(second) {
-        // How far a run gets before it is stopped as hung depends on the machine.
-        return (hung(first) != hung(second)).then(|| {
-            "one of them was stopped for taking too long, but the other was not".to_owned()
-        });
+        // If both runs hung, do not compare them, because the point at which a hung run is stopped
+        // depends on the machine's speed.
+        return (hung(first) != hung(second))
+            .then(|| "one run was stopped for taking too long, but the other was not".to_owned());
     }
     if first.failure != second.failure {
         return Some(format!("one {}, the other {}", ending(first), ending(second)));
@@ -92,9 +93,10 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     }
     let results = |record: &RunRecord| (record.sections.clone(), record.seconds.to_bits());
     (results(first) != results(second))
-        .then(|| "the same events but different statistics".to_owned())
+        .then(|| "both runs had the same events, but different statistics".to_owned())
 }
 
+/// Describes how a run ended: `passed`, or `failed` with the kind, time and message of the failure.
 fn ending(record: &RunRecord) -> String {
     record.failure.as_ref().map_or_else(
         || "passed".to_owned(),
@@ -107,12 +109,15 @@ fn ending(record: &RunRecord) -> String {
     )
 }
 
+/// Builds the failure that reports two different runs with one seed. `place` describes the first
+/// event that differs.
 fn fault(difference: &str, place: &str, record: &RunRecord) -> Failure {
     let message =
         format!("not deterministic: same seed, two different runs: {difference}\n{place}");
     Failure::new(FailureKind::Harness, message, record.seconds)
 }
 
+/// Compares two trace files, and describes the first line in which they differ.
 fn first_difference(first: &Path, second: &Path) -> String {
     let open = |file: &Path| File::open(file).map(BufReader::new);
     let found = open(first).and_then(|first| differing_line(first, open(second)?));
@@ -127,7 +132,8 @@ fn first_difference(first: &Path, second: &Path) -> String {
     }
 }
 
-/// Returns the number (from 1) and both versions of the first line in which two streams differ.
+/// Finds the first line in which two streams differ. Returns its line number (from 1) and its text
+/// in each stream, or `None` if the streams are equal.
 fn differing_line(
     first: impl BufRead,
     second: impl BufRead,
@@ -144,6 +150,8 @@ fn differing_line(
     Ok(None)
 }
 
+/// Formats a trace line for a message, truncated if it is long. `None` stands for the end of the
+/// trace.
 fn shown(line: Option<Vec<u8>>) -> String {
     let Some(line) = line else { return "(no more events)".to_owned() };
     trace::cut(&String::from_utf8_lossy(&line), EVENT_CHARS_MAX)
@@ -153,6 +161,7 @@ fn shown(line: Option<Vec<u8>>) -> String {
 mod tests {
     use super::*;
 
+    /// Calls `differing_line` on two strings.
     fn differ(first: &str, second: &str) -> Option<(u64, String, String)> {
         differing_line(first.as_bytes(), second.as_bytes()).expect("memory can be read")
     }

@@ -20,7 +20,8 @@ use super::{last_events, plan::Job, replay, report::Outcome};
 const SCREEN_LINES: usize = 25;
 /// The number of lines that a failure message may have on the screen.
 const MESSAGE_LINES_MAX: usize = 7;
-/// The number of characters that one of those lines may have. Some are whole explanations.
+/// The maximum number of characters in one line of a failure message. It is high because one line
+/// may hold a whole explanation.
 const MESSAGE_WIDTH: usize = 400;
 /// The number of source lines that are shown with the diagnosis of a hang.
 const PLACES_MAX: usize = 3;
@@ -34,15 +35,18 @@ const CONTEXT: (usize, usize) = (30, 50);
 pub(super) struct Report {
     /// The report for the terminal, beginning with Go's `--- FAIL` line.
     pub(super) screen: String,
-    /// Only the lines that the course's tests print before the message.
+    /// The first lines of `screen`: the `--- FAIL` line, and the `apply error` line if there is
+    /// one.
     pub(super) heading: String,
-    /// The first line of the message, unless the heading has it, and the lines of Lab 1's script.
+    /// The short form of the failure message: its first line (unless `heading` already contains
+    /// it), and any verdict lines in the format of the course's Lab 1 script.
     pub(super) message: String,
     /// The lines that name the cause, if it is known.
     pub(super) cause: Option<String>,
 }
 
-/// Builds the report of a run and saves its full version. It is empty for a run that passed.
+/// Builds the report of a failed run, and writes the full version to a file. Returns an empty
+/// report if the run passed.
 pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     let notes: String = outcome.notes.iter().map(|note| indented(note, 4)).collect();
     let replay = format!("    replay: {}\n", replay_line(job, outcome));
@@ -91,7 +95,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     }
     let heading: String =
         screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
-    // An apply error has its message in the heading, as in the course.
+    // For an apply error, the heading already contains the message, as in the course's tests.
     let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
     let mut message = message.map_or_else(String::new, |line| cut(line, 2 * WIDTH) + "\n");
     let verdicts = failure.message.lines().skip(1).filter(|line| is_in_test_script(line));
@@ -129,8 +133,8 @@ fn commands(
     commands.into_iter().filter_map(|(name, line)| Some((name, line?))).collect()
 }
 
-/// Writes the full report next to the traces. Returns `None` if that fails, which costs the user
-/// only the details.
+/// Writes the full report into the folder of traces, and returns its path. Returns `None` if it
+/// cannot be written. That is not an error, because the short report is still printed.
 fn save(job: &Job, text: &str) -> Option<PathBuf> {
     let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
     let file = trace::folder().join(name).with_extension("txt");
@@ -147,7 +151,7 @@ pub(super) fn diagnosis_text(diagnosis: &Diagnosis) -> String {
         + &cause_text(diagnosis.cause.as_deref().unwrap_or(Diagnosis::UNKNOWN))
 }
 
-/// Wraps a cause into indented lines.
+/// Formats the cause of a failure as a `cause:` paragraph, indented and wrapped.
 pub(super) fn cause_text(cause: &str) -> String {
     let (mut text, mut line) = (String::new(), "    cause:".to_owned());
     for word in cause.split(' ') {
@@ -164,7 +168,8 @@ fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> F
     let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
     short.step = cut(&failure.step, 2 * WIDTH);
     if let Some(diagnosis) = diagnosis {
-        // The diagnosis replaces guesses and the servers' states.
+        // A diagnosis is more precise than the guessed causes and the servers' states, so omit
+        // those.
         let lines = short
             .message
             .lines()
@@ -174,7 +179,7 @@ fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> F
         short.places.truncate(PLACES_MAX);
         short.servers.clear();
     }
-    // Besides the message, there are the `--- FAIL` line, the kind and the step.
+    // Reserve room for the message and three more lines: `--- FAIL`, `kind:` and `during:`.
     let room = room.saturating_sub(short.message.lines().count() + 3);
     if diagnosis.is_none() && short.places.len() + short.servers.len() > room {
         short.places.truncate(room.saturating_sub(short.servers.len()).max(room / 2));
@@ -184,8 +189,8 @@ fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> F
 }
 
 /// Returns whether a line such as `server 1 waits at kvraft/src/server.rs:7` shows where one of the
-/// `blocked` servers waits in the student's code. A line at which many servers wait is an idle
-/// loop.
+/// `blocked` servers waits in the student's code. If many servers wait at the same source line, the
+/// result is false, because that line is probably an idle loop.
 fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
     let Some((owners, place)) =
         line.split_once(" waits at ").or_else(|| line.split_once(" wait at "))
@@ -228,7 +233,8 @@ fn shortened_message(message: &str) -> String {
             lines[at] = if skipped > 0 { format!("…{rest}") } else { rest };
         }
     }
-    // Lab 1 has no trace, so its message is its evidence, and it ends with the course's own lines.
+    // Never truncate a message of Lab 1. That lab has no trace, so the message is the only
+    // evidence, and its last lines are the verdict in the format of the course's script.
     if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_in_test_script(line)) {
         let hidden = lines.len() - (MESSAGE_LINES_MAX - 1);
         lines.truncate(MESSAGE_LINES_MAX - 1);
@@ -281,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_hang_shows_only_the_students_lines_that_take_part() {
+    fn a_hang_shows_only_student_source_lines_of_blocked_servers() {
         let blocked = ["server-100-1".to_owned(), "2".to_owned()];
         for (line, is_shown) in [
             ("server-100-1 (3 tasks) waits at shardkv/src/server.rs:7", true),

@@ -1,4 +1,5 @@
-//! Shows progress through Figure 2 by listing each rule and what the runs showed about it.
+//! `lab test --figure2`: lists each rule of Figure 2 of the Raft paper, and whether the runs obeyed
+//! it, broke it or never exercised it.
 
 mod page;
 
@@ -26,10 +27,10 @@ pub(super) struct Figure2<W> {
     unexplained: Option<String>,
 }
 
-/// One rule of the figure.
+/// One rule of Figure 2, with its results from all runs so far.
 struct Row {
     sentence: Sentence,
-    /// The first run that broke it.
+    /// The first run that broke this rule, if any.
     broken: Option<Run>,
 }
 
@@ -38,7 +39,7 @@ struct Run {
     message: String,
     /// If true, the test failed for another reason, and a heuristic only suspects this rule.
     is_guess: bool,
-    /// The command that repeats it.
+    /// The command that replays this run.
     replay: String,
     /// The command that shows the run in the browser, if it can be replayed there.
     stage: Option<String>,
@@ -125,6 +126,7 @@ impl<W: Write> Reporter for Figure2<W> {
     }
 }
 
+/// Formats the state of every rule as a table for the terminal, followed by a summary line.
 fn table(rows: &[Row]) -> String {
     let mut text = "    kept  sentence\n".to_owned();
     let details = |run: &Run| format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay);
@@ -139,12 +141,13 @@ fn table(rows: &[Row]) -> String {
     }
     text += &(count(rows) + "\n");
     if rows.iter().all(|row| matches!(row.state(), State::Untested)) {
-        text +=
-            "no request was sent, or none has the fields of Figure 2: see docs/src/debugging.md\n";
+        text += "no request was sent, or no request had the RPC fields of Figure 2: see docs/src/debugging.md\n";
     }
     text
 }
 
+/// Returns the summary line, which counts the rules that were obeyed, broken, suspected and
+/// untested.
 fn count(rows: &[Row]) -> String {
     let broken = rows.iter().filter(|row| matches!(row.state(), State::Broken(_))).count();
     let kept = rows.iter().filter(|row| matches!(row.state(), State::Obeyed(_))).count();
@@ -173,6 +176,7 @@ fn save_page(rows: &[Row]) -> String {
 mod tests {
     use super::*;
 
+    /// Returns three sample rules: one obeyed, one broken and one untested.
     fn rows() -> [Row; 3] {
         let row = |says: &str, place: &str, kept, broken| Row {
             sentence: Sentence {
@@ -215,8 +219,8 @@ mod tests {
         );
     }
 
-    /// The page shows the same results box by box, includes the `make play` command, and escapes a
-    /// student's text.
+    /// The HTML page groups the rules by their box in Figure 2, includes the `make play` command,
+    /// and escapes HTML in failure messages.
     #[test]
     fn the_page_has_a_colour_for_each_state() {
         let page = page::page(&rows(), "");

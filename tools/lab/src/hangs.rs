@@ -1,5 +1,5 @@
-//! Skips tests that hang repeatedly. Each such run lasts until its time limit, and all report the
-//! same.
+//! Skips the remaining runs of a test that hangs repeatedly. Each of these runs would last until
+//! its time limit, and would only report the same hang again.
 
 use std::{
     collections::BTreeMap,
@@ -40,7 +40,8 @@ impl Hangs {
     }
 }
 
-/// Returns whether a run wasted real time by waiting or working until its limit.
+/// Returns whether a run hung or was too slow, and so took real time until its time limit stopped
+/// it.
 fn is_hang(record: &RunRecord) -> bool {
     record.failure.as_ref().is_some_and(|failure| match failure.kind {
         FailureKind::Hang | FailureKind::Slow => true,

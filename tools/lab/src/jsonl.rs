@@ -22,6 +22,7 @@ pub(super) struct Jsonl<W> {
     seed: u64,
 }
 
+/// The JSON line for one run.
 #[derive(Serialize)]
 struct Run<'a> {
     /// `passed` or `failed`.
@@ -46,12 +47,13 @@ struct Run<'a> {
     output: String,
 }
 
+/// The last JSON line, with the totals of all runs.
 #[derive(Serialize)]
 struct Summary {
     /// `passed`, `failed`, `fault` or `interrupted`.
     summary: &'static str,
     passed: u64,
-    /// How many of the passed runs were skipped.
+    /// How many of the runs counted in `passed` were actually skipped.
     skipped: u64,
     failed: u64,
     planned: u64,
@@ -72,7 +74,8 @@ impl<W: Write> Jsonl<W> {
         let mut bytes = serde_json::to_vec(line)?;
         bytes.push(b'\n');
         let out = &mut self.out;
-        // Write the line in one piece, so that neither a reader nor a kill leaves half a line.
+        // Write the line with one call, so that a reader never sees half a line, even if this
+        // process is killed.
         self.bar.suspend(|| out.write_all(&bytes).and_then(|()| out.flush()))
     }
 }
@@ -85,7 +88,7 @@ impl<W: Write> Reporter for Jsonl<W> {
     fn finished(&mut self, job: &Job, mut outcome: Outcome, totals: &Totals) -> io::Result<()> {
         let passed = outcome.passed();
         let output = std::mem::take(&mut outcome.output).text();
-        // Only `--figure2` shows the rules.
+        // Omit the results for Figure 2's rules from the JSON, because only `--figure2` shows them.
         outcome.record.sentences.clear();
         let line = Run {
             status: if passed { "passed" } else { "failed" },
@@ -126,6 +129,7 @@ impl<W: Write> Reporter for Jsonl<W> {
     }
 }
 
+/// Returns the word for the overall result, for the JSON field `summary`.
 fn verdict(totals: &Totals) -> &'static str {
     match totals.code() {
         exit::PASSED => "passed",

@@ -11,17 +11,18 @@ const NO_LEADER: &str = "expected one leader, got none";
 /// The maximum number of events per server, which is about as many as a reader can keep in mind.
 const PER_SERVER_MAX: usize = 10;
 
-/// A restart at most this long before a server's last events is shown with them.
+/// If a server restarted at most this many microseconds before its last events, the restart is
+/// shown with them.
 const RECENT_MICROS: u64 = 500_000;
 
-/// The number of lines of a key's history.
+/// The number of lines shown of the history of the key that the failure is about.
 const HISTORY_LINES: usize = 30;
 
 /// The maximum number of characters in a line.
 const WIDTH: usize = 120;
 
-/// Returns the details for a full report: the history of the failure's key, if there are shards,
-/// and the last events of every server.
+/// Returns the details for a full report: the last events of every server and, in a run with
+/// shards, the history of the key that the failure is about.
 pub(super) fn details(trace: &Trace) -> String {
     key_history(trace).unwrap_or_default() + &last_server_events(trace, usize::MAX)
 }
@@ -33,11 +34,13 @@ pub(super) fn last_server_events(trace: &Trace, room: usize) -> String {
     servers.iter().map(|server| last(trace, server, each)).collect()
 }
 
-/// If there is no leader, returns the command that explains why one of the servers is not the
-/// leader. This requires that their messages can be decoded.
+/// If `report` states that there is no leader, returns a `make why` command that explains why one
+/// of the servers is not the leader. Returns `None` for other failures, or if the servers' messages
+/// cannot be decoded.
 pub(super) fn why_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<String> {
     let servers = trace.servers();
-    // Prefer a connected server, because being cut off is already an explanation.
+    // Ask about a connected server if possible, because it is obvious why a disconnected server is
+    // not the leader.
     let is_connected = |server: &&String| {
         let mut own =
             trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::what);
@@ -52,7 +55,8 @@ pub(super) fn why_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<
     server.map(|server| format!("make why SERVER={server} FILE={}", shell::path(file)))
 }
 
-/// Returns the history of the failure's key, in a run with shards.
+/// Formats the history of the key that the failure is about. Returns `None` if there is no such
+/// history, as in a run without shards.
 fn key_history(trace: &Trace) -> Option<String> {
     let way = trace::history::way(trace, HISTORY_LINES)?;
     let cut = |line: &Line| {
@@ -70,11 +74,13 @@ fn key_history(trace: &Trace) -> Option<String> {
 pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
     let found =
         suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
-    // The failure message already describes an answer that is not linearizable.
+    // Skip a client's result that is not linearizable, because the failure message already
+    // describes it.
     let found = found.filter(|found| suspect::misfit(trace).as_ref() != Some(found));
     found.map_or_else(String::new, |found| {
-        // An invariant that was checked during the run is already the failure message, although it
-        // may quote a different part of a long value.
+        // If the invariant was checked during the run, the report already contains this violation.
+        // Compare only the start of the text, because the two may quote different parts of a long
+        // value.
         if report.contains(found.why.split(" without \"").next().unwrap_or_default()) {
             return String::new();
         }
@@ -83,14 +89,17 @@ pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
     })
 }
 
+/// Formats the last `count` events of `server`, not counting network messages, under a heading.
 fn last(trace: &Trace, server: &str, count: usize) -> String {
     let of_server = |event: &&Event| event.server() == server && !event.is_of_message();
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
-    // If the server has only started, its status line already says so.
+    // Show nothing if the server has no events after time 0, because its status line in the report
+    // is enough.
     if events.first().is_none_or(|last| last.micros() == 0) {
         return String::new();
     }
-    // A recent restart explains the last events.
+    // If the server restarted shortly before these events, show the restart in place of the oldest
+    // event, because it explains the others.
     let is_start = |event: &&Event| of_server(event) && event.what() == What::Starts;
     let oldest = events.last_mut().expect("there is one");
     if let Some(start) = trace.events.iter().rfind(is_start)
@@ -103,13 +112,18 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
     }
     events.reverse();
     let lines = events.into_iter().map(line).collect::<String>();
-    // Such an event is a change in `status()`, which is sampled only when there is a message.
+    // A `LogEnds` event records a change in `status()`, which is sampled only when there is a
+    // message. Its time may therefore be later than the change.
     let is_late = |event: &Event| of_server(&event) && matches!(event.what(), What::LogEnds { .. });
-    let when =
-        if trace.events.iter().any(is_late) { ", each dated at its next message" } else { "" };
+    let when = if trace.events.iter().any(is_late) {
+        ", each with the time of the server's next message"
+    } else {
+        ""
+    };
     format!("    last events of {server}{when}:\n{lines}")
 }
 
+/// Formats an event as one indented line that starts with its time in seconds.
 fn line(event: &Event) -> String {
     let text = format!("      {:>10.6} {}", event.micros() as f64 / 1e6, event.log_line());
     text.chars().take(WIDTH).chain(['\n']).collect()
@@ -121,6 +135,7 @@ mod tests {
 
     use super::*;
 
+    /// The first line of a trace file.
     const HEADER: &str =
         "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n";
 
@@ -150,7 +165,7 @@ mod tests {
 
     /// A report of a missing leader includes the command that explains it.
     #[test]
-    fn a_report_without_a_leader_says_how_to_ask_why() {
+    fn a_report_of_no_leader_suggests_the_why_command() {
         let folder = tempfile::tempdir().expect("a folder can be made");
         let file = folder.path().join("t.jsonl");
         let trace = "{\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\

@@ -20,9 +20,9 @@
 //! the wording of the `trace` crate. `why` explains why a server is not the leader.
 //!
 //! This program contains no lab or test code. The tests are separate programs, the suites, which
-//! the `runner` crate finds and starts. `lab` therefore compiles whatever state a student's code is
-//! in, and is not rebuilt when that code changes. Some commands are separate programs
-//! (`subcommands`), because their dependencies take long to compile. Start reading at `plan`.
+//! the `runner` crate finds and starts. `lab` therefore compiles even if a student's code does not,
+//! and is not rebuilt when that code changes. Some commands are separate programs (`subcommands`),
+//! because their dependencies take long to compile. Start reading at `plan`.
 
 mod attempt;
 mod beyond;
@@ -79,6 +79,7 @@ fn main() -> ExitCode {
     code.unwrap_or_else(|error| complain(&error)).into()
 }
 
+/// Runs `lab test`, and returns its exit status.
 fn test(args: cli::Test) -> io::Result<u8> {
     match plan::Plan::new(args) {
         Ok(plan) => workers::run(plan),

@@ -1,5 +1,5 @@
-//! Writes a single pass in the format of `go test`, so that scripts made for the course's tests can
-//! read it.
+//! Writes the results when each test runs once. The format is that of `go test`, so that scripts
+//! made for the course's tests can read it.
 
 use std::io::{self, Write};
 
@@ -29,13 +29,13 @@ pub(super) struct Official<W> {
     /// The index of the first unfinished run.
     current: usize,
     package: Package,
-    /// Packages whose official tests are all run.
+    /// The Go packages, such as `6.824/raft`, whose official tests are all in the plan.
     whole: Vec<&'static str>,
     /// The number of lines that have been written for the runs.
     lines: usize,
     /// The number of failures that have been written.
     failures: usize,
-    /// Whether one of those failures has named its cause.
+    /// Whether the cause of one of the failures has already been written.
     has_cause: bool,
 }
 
@@ -43,11 +43,12 @@ pub(super) struct Official<W> {
 struct Slot {
     case: TestCase,
     text: String,
-    /// The report that follows the text, if the run has failed.
+    /// The failure report, which is written after `text`. `None` unless the run has failed.
     report: Option<Report>,
     end: Option<End>,
 }
 
+/// The result and the duration of a finished run.
 #[derive(Clone, Copy)]
 struct End {
     passed: bool,
@@ -55,12 +56,12 @@ struct End {
     seconds: f64,
 }
 
-/// The tests since the last `ok` or `FAIL` line.
+/// The totals of the current Go package: its tests since the last `ok` or `FAIL` line.
 #[derive(Default)]
 struct Package {
     seconds: f64,
     failed: bool,
-    /// Whether at least one of them was not skipped.
+    /// Whether at least one of the package's tests was not skipped.
     is_played: bool,
 }
 
@@ -73,12 +74,15 @@ impl<W: Write> Official<W> {
         Self { out, slots, current: 0, package, whole, lines: 0, failures: 0, has_cause: false }
     }
 
+    /// Returns the output buffer of the run at `index` in the plan.
     fn slot(&mut self, index: u64) -> &mut Slot {
-        let index = usize::try_from(index).expect("one run per test fits into memory");
+        let index =
+            usize::try_from(index).expect("each test runs once, so the index fits into a usize");
         &mut self.slots[index]
     }
 
-    /// Writes all output that is not waiting for an earlier run.
+    /// Writes the buffered output in the order of the plan, up to and including the first
+    /// unfinished run.
     fn catch_up(&mut self) -> io::Result<()> {
         while self.current < self.slots.len() {
             self.write_slot(self.current)?;
@@ -96,7 +100,8 @@ impl<W: Write> Official<W> {
     fn write_slot(&mut self, index: usize) -> io::Result<()> {
         let mut text = std::mem::take(&mut self.slots[index].text);
         if let Some(Report { screen, heading, message, cause }) = self.slots[index].report.take() {
-            // Each remaining test needs its title and its result.
+            // Count the lines that the whole output needs at least. Each remaining test takes two:
+            // its title and its result.
             let needed =
                 self.lines + text.lines().count() + 2 * (self.slots.len() - index) + CLOSING_LINES;
             let is_first_cause = !self.has_cause && cause.is_some();
@@ -116,7 +121,8 @@ impl<W: Write> Official<W> {
         self.out.write_all(text.as_bytes())
     }
 
-    /// Closes the package if the run just written was its last.
+    /// Writes the package's result line (`ok`, `FAIL` or `SKIP`) if the run just written was the
+    /// last of its package.
     fn end_package(&mut self) -> io::Result<()> {
         let package = self.slots[self.current - 1].case.package();
         if self.slots.get(self.current).is_some_and(|next| next.case.package() == package) {
@@ -131,7 +137,8 @@ impl<W: Write> Official<W> {
         )
     }
 
-    /// Flushes the output that is buffered behind a run that will never finish.
+    /// Writes all output that is still buffered, without waiting for unfinished runs, as after
+    /// Ctrl-C.
     fn give_up(&mut self) -> io::Result<()> {
         (self.current..self.slots.len()).try_for_each(|index| self.write_slot(index))
     }
@@ -164,7 +171,8 @@ impl<W: Write> Reporter for Official<W> {
         let skipped = outcome.why_skipped().is_some();
         let report = (!passed).then(|| report(job, &outcome));
         let mut text = without_panics(&outcome.output.text(), outcome.record.failure.as_ref());
-        // A skipped run has already reported that as its last step.
+        // Print no `--- PASS` line for a skipped run, which has already printed that it was
+        // skipped.
         if passed && !skipped {
             text += &pass_line(job.case.title, job.case.name, seconds);
         }
@@ -193,8 +201,8 @@ impl<W: Write> Reporter for Official<W> {
     }
 }
 
-/// Returns the run's output without the panic message that the report repeats, and without the
-/// panics that other servers have at the same line.
+/// Removes the failure's panic message from the run's output, because the report shows it. Also
+/// removes other servers' panics at the same source line.
 fn without_panics(printed: &str, failure: Option<&Failure>) -> String {
     let Some(Failure { file, line, message, .. }) = failure else { return printed.to_owned() };
     let start = format!("panic at {file}:{line}: ");
@@ -202,6 +210,8 @@ fn without_panics(printed: &str, failure: Option<&Failure>) -> String {
     printed.split_inclusive('\n').filter(|line| !line.starts_with(&start)).collect()
 }
 
+/// Returns the line to print when a section of a test begins or passes. Other messages give an
+/// empty string.
 fn step_line(message: &Message) -> String {
     match message {
         Message::Begin(title) => title_line(title),

@@ -26,10 +26,10 @@ use super::{
     cli::{self, Format},
 };
 
-/// Why nothing will be run.
+/// The reason why the request is refused before any test runs.
 #[derive(Debug)]
 pub(super) enum Refusal {
-    /// No such test.
+    /// A pattern is invalid or matches no test.
     Unmatched(Unmatched),
     /// The options do not fit together, or the trace file cannot be written.
     Usage(String),
@@ -68,7 +68,7 @@ impl fmt::Display for Refusal {
 pub(super) struct Plan {
     /// The tests, grouped by package.
     pub(super) cases: Vec<TestCase>,
-    /// The packages whose official tests are all included.
+    /// The Go packages, such as `6.824/raft`, whose official tests are all in `cases`.
     pub(super) whole: Vec<&'static str>,
     /// Runs per test.
     pub(super) runs: NonZeroU64,
@@ -81,7 +81,8 @@ pub(super) struct Plan {
     pub(super) timeout: Option<Duration>,
     pub(super) trace: Option<PathBuf>,
     pub(super) check_determinism: bool,
-    /// The schedule that replaces random faults. Like the tests, it lives until the process exits.
+    /// The schedule file whose faults replace the random ones. The path is leaked, so that `Job`
+    /// can be `Copy`.
     pub(super) schedule: Option<&'static Path>,
     pub(super) format: Format,
     /// If true, warnings fail official tests too.
@@ -98,7 +99,7 @@ pub(super) struct Job {
     pub(super) index: u64,
     pub(super) case: TestCase,
     pub(super) seed: u64,
-    /// The plan's schedule.
+    /// The schedule file whose faults replace the random ones, copied from the plan.
     pub(super) schedule: Option<&'static Path>,
     /// If true, a warning fails the run.
     pub(super) strict: bool,
@@ -133,14 +134,15 @@ impl Plan {
         Ok(plan)
     }
 
-    /// Returns the number of runs. It saturates, since that many runs would never finish anyway.
+    /// Returns the number of requested runs. On overflow it returns `u64::MAX`, which is harmless
+    /// because so many runs would never finish anyway.
     pub(super) fn len(&self) -> u64 {
         self.runs.get().saturating_mul(self.cases.len() as u64)
     }
 
     /// Returns the run at `index`. Every test runs once before any test runs with the next seed, so
-    /// that a test that always fails shows up in the first minute of a long soak. The unrequested
-    /// extra tests come last.
+    /// that a test that always fails shows up in the first minute of a long series of runs. The
+    /// unrequested extra tests come last.
     pub(super) fn job(&self, index: u64) -> Option<Job> {
         let (tests, asked) = (self.cases.len() as u64, self.len());
         let (cases, place, round) = match index.checked_sub(asked) {
@@ -169,21 +171,22 @@ impl Plan {
         job.index < self.len()
     }
 
-    /// Returns whether this run is exempt from the limit on parallel runs. It mostly waits, so the
-    /// others need not wait for it.
+    /// Returns whether this run is exempt from the limit on parallel runs. Tests on real threads
+    /// are exempt, because they mostly wait and should not delay other runs.
     pub(super) fn ignores_job_limit(&self, job: &Job) -> bool {
         self.jobs > NonZeroUsize::MIN
             && self.runs == NonZeroU64::MIN
             && job.case.kind == Kind::Threaded
     }
 
-    /// Returns whether this is a soak: many runs whose results are read later.
+    /// Returns whether this is a soak run: each test runs with many seeds, and the results are
+    /// written as text.
     pub(super) fn is_soak(&self) -> bool {
         self.runs.get() > 1 && self.format == Format::Text && !self.check_determinism
     }
 
-    /// Returns the clock that the tests use, which is the real one if none of them supports
-    /// another.
+    /// Returns the clock to name in the report: the real clock if all tests require it, and
+    /// otherwise the requested clock.
     pub(super) fn clock_of_all(&self) -> Clock {
         if self.cases.iter().all(|case| case.real_clock) { Clock::Real } else { self.clock }
     }
@@ -211,6 +214,8 @@ impl Plan {
         }
     }
 
+    /// Checks that the options fit together, that the schedule can be read, and that the trace can
+    /// be written.
     fn check(&self) -> Result<(), Refusal> {
         let refuse = |reason: &str| Err(Refusal::Usage(reason.to_owned()));
         if self.check_determinism && self.clock == Clock::Real {
@@ -255,8 +260,8 @@ fn check_writable(file: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Removes the threaded tests, which take a second of real time per run, as long as a thousand
-/// other runs together.
+/// Removes the tests on real threads, unless all of `cases` use the real clock. One run of such a
+/// test takes a second, which is as long as a thousand runs of other tests.
 fn without_threaded(mut cases: Vec<TestCase>) -> Vec<TestCase> {
     if cases.iter().any(|case| !case.real_clock) {
         cases.retain(|case| case.kind != Kind::Threaded);
@@ -290,6 +295,7 @@ fn whole(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
     packages
 }
 
+/// Returns the number of CPU cores, or 1 if it is unknown.
 fn cores() -> NonZeroUsize {
     thread::available_parallelism().unwrap_or(NonZeroUsize::MIN)
 }

@@ -1,10 +1,11 @@
-//! The progress bar of many runs.
+//! The progress bar that is shown when each test runs many times.
 
 use runner::bar::Bar;
 
 use super::{plan::Plan, report::Totals};
 
-/// Returns a bar for all runs of a plan. It is hidden for a single pass, which is over quickly.
+/// Returns a progress bar for all runs of a plan. It is hidden if each test runs only once, because
+/// that takes little time.
 pub(crate) fn bar(plan: &Plan) -> Bar {
     if plan.runs.get() == 1 { Bar::hidden() } else { Bar::of(plan.len(), "runs") }
 }

@@ -10,7 +10,8 @@ use runner::{child::Ended, failure::is_to_be_written};
 
 use super::{determinism, hints, plan::Job, report::Outcome, session::Session, view};
 
-/// Returns the command that replays the run.
+/// Returns the `make` command that replays the run. If `twice` is true, the command also checks
+/// determinism.
 pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
@@ -23,8 +24,8 @@ pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
     format!("make test-{part} TEST={pattern} SEED={}{clock}{check}{arguments}{raft}", job.seed)
 }
 
-/// Returns the command that opens the run in a debugger, if that helps to find where it is stuck
-/// and the run would be the same there.
+/// Returns the command that opens the run in a debugger. Returns `None` unless the failure is a
+/// hang, a deadlock or a panic, and the run would be the same in the debugger.
 pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let is_stuck =
         matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
@@ -47,8 +48,9 @@ pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String
     })
 }
 
-/// Returns the command that tries all faults during a shard move. In Lab 4B it finds most causes in
-/// seconds, and with fewer steps than a shrunk run of a whole test.
+/// For a failure in Lab 4B, returns the `make explore-4B` command, which tries all faults during a
+/// shard move. That finds most causes in seconds, and in fewer steps than shrinking the run of a
+/// whole test would leave.
 pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
     let is_relevant =
         job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
@@ -68,8 +70,8 @@ pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<Strin
     })
 }
 
-/// Returns whether the run can be shrunk, which requires that its message and server faults were
-/// random and that it does not take minutes.
+/// Returns whether `lab shrink` can reduce this failed run to fewer faults. That requires a run
+/// whose message and server faults were chosen at random, and that does not take minutes.
 pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
     let has_network = course::lab_of(job.case.part).programs.is_empty()
         && !["labgob", "labrpc"].contains(&job.case.part);
@@ -90,19 +92,22 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
     if job.case.clock(session.plan.clock) == Clock::Real || failure.kind.is_fault() {
         return;
     }
-    // A repetition would take as long again, and no single event is to blame.
+    // Do not repeat a run that was too slow. The repetition would be just as slow, and its trace
+    // would not help, because no single event causes slowness.
     if failure.kind == FailureKind::Slow {
         return;
     }
     let file = match session.traces.reserve(job, "") {
         Ok(Some(file)) => file,
         Ok(None) => return,
-        // The verdict is valid without a trace.
+        // The trace file cannot be created. That is only a note, because the test's result does not
+        // depend on it.
         Err(lost) => return outcome.notes.push(lost.to_string()),
     };
     let Ended { record, output } = session.run(job, TraceMode::File(file.clone()), None).await;
     let again = record.failure;
-    // The second run printed this note, but only the first run's output is shown.
+    // If the traced run could not write its whole trace, it printed a note. Copy that note, because
+    // only the first run's output is shown.
     let lost = output
         .text()
         .lines()
@@ -111,17 +116,18 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         format!("the trace is incomplete, because its last events could not be written: {why}")
     }));
     if let Some(difference) = difference(failure, again.as_ref()) {
-        // Whether a run is stopped as hung depends on the machine. Nothing else may differ.
+        // A difference is a fault of the framework, unless one of the runs was stopped for taking
+        // too long, which depends on the machine's speed.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
         outcome.notes.push(format!(
-            "NOT DETERMINISTIC: when it was repeated with the same seed, {difference}"
+            "NOT DETERMINISTIC: when the run was repeated with the same seed, {difference}"
         ));
         outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
-        // A traced run knows more source locations.
+        // Use the source locations from the traced run, which records more of them.
         failure.places = again.places;
     }
-    // The history page links to the view, so the view must exist.
+    // If there is a page with the clients' history, also write the diagram that it links to.
     if let Some(Err(lost)) = view::with_history(&file) {
         outcome.notes.push(lost.to_string());
     }
@@ -133,11 +139,12 @@ pub(super) fn is_hang(failure: &Failure) -> bool {
     failure.kind.is_by_the_guard()
 }
 
-/// Describes how the second failure differs from the first.
+/// Describes how the repeated run (`second`, which is `None` if it passed) differs from the first
+/// failure. Returns `None` if both failed in the same way.
 fn difference(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let Some(second) = second else { return Some("it passed".to_owned()) };
     let place = |failure: &Failure| (failure.file.clone(), failure.line, failure.seconds.to_bits());
-    // A hang is ended by the wall clock, at a different point each time.
+    // Two hangs always count as equal, because a real-time limit stops each at a different point.
     let same = first.kind == second.kind
         && (is_hang(first) || (first.message == second.message && place(first) == place(second)));
     (!same).then(|| {

@@ -26,7 +26,8 @@ use super::{
 
 /// What the workers report.
 pub(super) enum Event {
-    /// A run made progress. This is sent only if the writer wants steps.
+    /// A section of the run with this index began or ended. Sent only if [`Reporter::wants_steps`]
+    /// returns true.
     Step(u64, Box<Step>),
     /// A run was left out because its test has hung too often.
     LeftOut(Job),
@@ -37,13 +38,14 @@ pub(super) enum Event {
 /// A finished run, including its repetitions.
 pub(super) struct Outcome {
     pub(super) record: RunRecord,
-    /// What it printed since its last [`Step`].
+    /// What the run printed after its last [`Step`].
     pub(super) output: Output,
-    /// The path of its trace.
+    /// The path of the run's trace, if one was kept.
     pub(super) trace: Option<PathBuf>,
     /// Additional notes for the user.
     pub(super) notes: Vec<String>,
-    /// The test framework is at fault, whatever the record says.
+    /// If true, the test framework is at fault (the run was not deterministic), whatever `record`
+    /// contains.
     pub(super) fault: bool,
 }
 
@@ -70,19 +72,21 @@ impl Outcome {
         self.record.sections.iter().find_map(Section::why_skipped).filter(|_| self.passed())
     }
 
+    /// Returns whether the test framework or the machine is at fault, rather than the code under
+    /// test.
     fn is_fault(&self) -> bool {
         self.fault || self.record.failure.as_ref().is_some_and(|failure| failure.kind.is_fault())
     }
 }
 
-/// All results together.
+/// The combined results of all runs.
 pub(super) struct Totals {
     started: Instant,
     /// The number of planned runs.
     pub(super) planned: u64,
     /// Runs that have not failed.
     pub(super) passed: u64,
-    /// How many of the passed runs were skipped.
+    /// How many of the runs counted in `passed` were actually skipped.
     pub(super) skipped: u64,
     pub(super) failed: u64,
     pub(super) faults: u64,
@@ -155,6 +159,7 @@ impl Totals {
         self.left_out.values().sum()
     }
 
+    /// Returns the number of runs that have finished or have been left out.
     fn settled(&self) -> u64 {
         self.done() + self.left_out()
     }
@@ -164,6 +169,7 @@ impl Totals {
         self.settled() == self.planned
     }
 
+    /// Returns the number of finished runs, whether they passed, failed or were skipped.
     pub(super) fn done(&self) -> u64 {
         self.passed + self.failed
     }
@@ -180,6 +186,7 @@ impl Totals {
         format!("{} passed, {} failed{skipped}", self.passed - self.skipped, self.failed)
     }
 
+    /// Returns the wall time of all runs, or the time so far if they are not over yet.
     pub(super) fn wall(&self) -> Duration {
         self.took.unwrap_or_else(|| self.started.elapsed())
     }
@@ -190,11 +197,12 @@ impl Totals {
     }
 
     /// Returns the exit status. An error of the test framework takes precedence over failures,
-    /// because it makes them doubtful.
+    /// because it may have caused them.
     pub(super) fn code(&self) -> u8 {
         match self.interrupted {
             Some(code) => code,
-            // If a run is missing without an interruption, a bug of ours has lost it.
+            // If a planned run has no result although nothing was interrupted, `lab` itself has a
+            // bug.
             None if self.faults > 0 || self.settled() < self.planned => HARNESS_FAULT,
             None if self.failed > 0 => FAILED,
             None => PASSED,
@@ -217,7 +225,7 @@ impl Totals {
         }
         if self.compared {
             text += &format!(
-                "determinism: {} runs done twice, {} not alike\n",
+                "determinism: {} runs were repeated, and {} of them differed\n",
                 self.done(),
                 self.faults
             );
@@ -227,7 +235,8 @@ impl Totals {
     }
 }
 
-/// A writer of results. An error stops all runs, because their results could not be delivered.
+/// Writes the results in one output format. If a method returns an error, all runs are stopped,
+/// because their results could not be written.
 pub(super) trait Reporter {
     /// Called before the first run.
     fn start(&mut self, plan: &Plan) -> io::Result<()>;

@@ -18,15 +18,16 @@ use super::{
     traces::Traces,
 };
 
-/// A folder that is removed on drop. The `tempfile` crate does this better, but would take a tenth
-/// of the time of a first build.
+/// A temporary folder that is removed on drop. The `tempfile` crate does this better, but compiling
+/// it would take a tenth of the time of a first build.
 pub(crate) struct Scratch(PathBuf);
 
 impl Scratch {
     fn new() -> io::Result<Self> {
         let folder =
             env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
-        // This fails if the folder exists, in which case it is not ours.
+        // `create_dir` fails if the folder exists, so someone else's folder is never used or
+        // removed.
         fs::create_dir(&folder)?;
         Ok(Self(folder))
     }
@@ -60,7 +61,7 @@ impl Session {
 
     /// Executes one run.
     pub(crate) async fn run(&self, job: &Job, trace: TraceMode, live: Option<&Live>) -> Ended {
-        let suite = suites::of(&job.case).expect("a plan is made of tests that suites have");
+        let suite = suites::of(&job.case).expect("every test in the plan belongs to a suite");
         child::run(suite.command().into(), &self.plan.spec(job, trace), live).await
     }
 }

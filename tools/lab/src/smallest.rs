@@ -1,5 +1,6 @@
-//! Shrinks the first failure after a soak. A soak finishes unattended, and the student who comes
-//! back wants the cause rather than a seed.
+//! After a soak run (many seeds per test), reduces the first failure to as few faults as possible.
+//! A soak run finishes unattended, and the student who comes back needs the cause rather than only
+//! a seed.
 
 use std::{io, process::Stdio};
 
@@ -8,7 +9,7 @@ use tokio::process::Command;
 
 use super::{plan::Job, subcommands};
 
-/// The time limit for shrinking, which is added to the soak.
+/// The time limit for `lab shrink`, in seconds. Shrinking starts after all runs have finished.
 const SECONDS: &str = "30";
 
 /// Returns the output of `lab shrink`. Returns an empty string if it finds nothing, if its program

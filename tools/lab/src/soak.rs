@@ -15,7 +15,8 @@ use super::{
     report::{Outcome, Reporter, Totals},
 };
 
-/// How many failures are printed in full. The rest are probably the same.
+/// How many failures are printed in full. Later failures get one line each, because they probably
+/// have the same cause.
 const REPORTS_MAX: u64 = 10;
 /// How many lines of a failed run's output are shown. `make test-… SEED=…` shows all of it.
 const OUTPUT_LINES_MAX: usize = 20;
@@ -73,11 +74,13 @@ impl<W: Write> Reporter for Soak<W> {
     }
 }
 
+/// Returns the end of a failed run's output, followed by its failure report.
 fn in_full(job: &Job, outcome: Outcome) -> String {
     let report = failure::report(job, &outcome).screen;
     last_lines(&outcome.output.text()) + &report
 }
 
+/// Returns the last `OUTPUT_LINES_MAX` lines of `text`, after a note if earlier lines are omitted.
 fn last_lines(text: &str) -> String {
     let lines: Vec<&str> = text.lines().collect();
     let hidden = lines.len().saturating_sub(OUTPUT_LINES_MAX);

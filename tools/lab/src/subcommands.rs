@@ -1,5 +1,5 @@
-//! Subcommands that are separate programs next to this one, such as `watch` and the staff's
-//! commands.
+//! Subcommands that are implemented by separate programs in the same folder as `lab`, such as
+//! `watch` and the staff's commands.
 
 use std::{
     env, ffi::OsString, fs, io, os::unix::process::CommandExt, path::PathBuf, process::Command,
@@ -25,7 +25,7 @@ const PROGRAMS: [(&str, &str); 14] = [
     ("zoo", "lab-staff"),
 ];
 
-/// Returns the expected path of a program next to this one.
+/// Returns the path that `program` would have in the folder of the running executable.
 pub(crate) fn program_path(program: &str) -> io::Result<PathBuf> {
     Ok(env::current_exe()?.with_file_name(program))
 }
@@ -44,8 +44,8 @@ pub(crate) fn help() -> String {
     format!("More commands, each with its own --help: lab {}\n\n", subcommands.join(", lab "))
 }
 
-/// Replaces an installed `lab`, which has no tests next to it, with the one that `make` has built
-/// in the current workspace.
+/// If this `lab` is an installed copy, without test suites in its folder, replaces this process
+/// with the `lab` that `make` has built in the current workspace.
 pub(crate) fn exec_workspace_lab() {
     let Some(built) = workspace_lab() else { return };
     let error = Command::new(&built).args(env::args_os().skip(1)).exec();
@@ -53,27 +53,28 @@ pub(crate) fn exec_workspace_lab() {
     std::process::exit(USAGE.into());
 }
 
+/// Returns the path of the workspace's `lab` if that program should run instead of this process.
 fn workspace_lab() -> Option<PathBuf> {
     let program = env::current_exe().ok()?;
     let folder = program.parent()?;
-    // A program that cargo has built has a dependency list next to it, even before the first suite
-    // is built.
+    // Cargo writes `lab.d` next to the `lab` that it builds, so a build folder is recognized even
+    // before the first suite is built.
     let is_build_artifact =
         |name: OsString| name == "lab.d" || name.to_string_lossy().ends_with("-suite");
     let has_suites =
         fs::read_dir(folder).ok()?.flatten().any(|entry| is_build_artifact(entry.file_name()));
-    // The caller may have specified another folder for the suites.
+    // Also keep running this `lab` if `LAB_SUITES` names another folder for the suites.
     if has_suites || suites::folder().ok()? != folder {
         return None;
     }
     let built = build::directories(&workspace::find()?).ok()?.target_dir.join("debug/lab");
-    // If this is that program, it must not replace itself forever.
+    // If the workspace's `lab` is the running program, executing it again would loop forever.
     if built.canonicalize().is_ok_and(|built| built == program) {
         return None;
     }
     if !built.is_file() {
         note(
-            "note: nothing is built in this workspace; `make test-2A` builds what that part needs",
+            "note: nothing is built in this workspace; `make test-2A` builds the programs that Lab 2A needs",
         );
     }
     built.is_file().then_some(built)

@@ -1,4 +1,4 @@
-//! One row per test, for many runs.
+//! The summary table that is printed after many runs, with one row per test.
 
 use std::{collections::BTreeSet, fmt::Write};
 
@@ -42,6 +42,7 @@ impl Row {
         }
     }
 
+    /// Formats the smallest failing seeds, followed by the number of further failures.
     fn failing_seeds(&self) -> String {
         let mut text = self.seeds.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
         let more = self.failed.saturating_sub(self.seeds.len() as u64);
@@ -51,6 +52,7 @@ impl Row {
         text
     }
 
+    /// Returns the text of each column of this row.
     fn cells(&self) -> [String; 7] {
         if let Some(reason) = self.skipped.as_ref().filter(|_| self.passed + self.failed == 0) {
             let nothing = || "-".to_owned();
@@ -165,7 +167,7 @@ mod tests {
         let mut table = Table::new(Clock::Virtual, tests.into_iter());
         table.add(true, &record("TestA", 1, 0.012, 3.5));
         table.add(true, &record("TestA", 2, 0.020, 3.1));
-        // Runs end in no particular order.
+        // Add the seeds in reverse, because runs may finish in any order.
         for seed in (10..18).rev() {
             table.add(seed % 8 == 7, &record("TestLonger", seed, 1.5, 120.0));
         }
@@ -175,7 +177,7 @@ mod tests {
             true,
             &RunRecord { sections: vec![skipped], ..record("TestNeeds", 1, 0.001, 0.0) },
         );
-        // A skipped run does not hide the test's other runs.
+        // If only one run of a test is skipped, the table must still show its other runs.
         let skipped = Section::skipped("TestLonger".into(), why, 0.0);
         table.add(
             true,

@@ -46,12 +46,16 @@ impl Traces {
         }
         let file =
             self.folder.join(trace::file_name(job.case.part, job.case.name, job.seed, suffix));
-        may_replace(&file, TRACE)
-            .map_err(|error| io::Error::other(format!("its events could not be kept: {error}")))?;
+        may_replace(&file, TRACE).map_err(|error| {
+            io::Error::other(format!("the run's events could not be kept: {error}"))
+        })?;
         // Truncate the file, so that an earlier trace is not mistaken for this run's.
         let made = fs::create_dir_all(&self.folder).and_then(|()| fs::File::create(&file));
         made.map_err(|error| {
-            io::Error::other(format!("its events could not be kept in {}: {error}", file.display()))
+            io::Error::other(format!(
+                "the run's events could not be kept in {}: {error}",
+                file.display()
+            ))
         })?;
         Ok(Some(file))
     }

@@ -18,7 +18,7 @@ use super::cli;
 /// The maximum number of damaged lines that are listed.
 const BROKEN_MAX: usize = 5;
 
-/// `lab view FILE [--out FILE.html]`.
+/// Runs `lab view FILE [--out FILE.html]`, and returns its exit status.
 pub(super) fn view(args: &cli::View) -> io::Result<u8> {
     Ok(write(args).unwrap_or_else(|error| {
         output::note(&format!("error: {error}"));
@@ -36,7 +36,8 @@ pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Re
         .map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
 }
 
-/// Writes the view next to this trace's history page. Returns `None` if there is no history page.
+/// If the trace `file` has a page with its clients' history, writes the trace's diagram next to
+/// that page. Returns `None` if there is no history page.
 pub(super) fn with_history(file: &Path) -> Option<io::Result<()>> {
     if !history_page(file).exists() {
         return None;
@@ -46,6 +47,7 @@ pub(super) fn with_history(file: &Path) -> Option<io::Result<()>> {
     Some(draw(&trace, &view_page(file), Some(&history)))
 }
 
+/// Reads the trace, writes its diagram, and prints the path of the page.
 fn write(args: &cli::View) -> io::Result<u8> {
     let file = &trace_to_show(args);
     let page = args.out.clone().unwrap_or_else(|| view_page(file));
@@ -63,7 +65,8 @@ fn write(args: &cli::View) -> io::Result<u8> {
     Ok(PASSED)
 }
 
-/// Returns the trace to show, which is the shrunk trace if the run has since been shrunk.
+/// Returns the path of the trace to show. If `lab shrink` has since saved a smaller version of the
+/// run, that version is chosen, unless `--whole` is given.
 fn trace_to_show(args: &cli::View) -> PathBuf {
     let (whole, small) = (&args.file, trace::shrunk(&args.file));
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();

@@ -21,8 +21,10 @@ pub(super) struct Warnings {
     unchecked: Option<(u64, String)>,
 }
 
+/// A warning from a run that passed, with the command that replays the run.
 struct Warning {
-    /// The run's index in the plan. The order in which runs finish depends on the machine.
+    /// The run's index in the plan. Warnings are sorted by it, because the order in which runs
+    /// finish depends on the machine.
     index: u64,
     message: String,
     replay: String,

@@ -28,9 +28,9 @@ use super::{
     writers::reporter,
 };
 
-/// How many events the runs may be ahead of the report. If the report is not being read
-/// (`lab test | less`), new runs wait. Runs in progress are still served, because one run never
-/// sends this many events.
+/// The capacity of the channel from the workers to the reporter. If nobody reads the report (as in
+/// `lab test | less`), the channel fills up and new runs wait. Runs in progress are still
+/// supervised, because one run never sends this many events.
 const EVENTS_AHEAD_MAX: usize = 1024;
 /// Runs are separate processes, so a few threads are enough to watch them.
 const THREADS_MAX: usize = 4;
@@ -61,7 +61,7 @@ fn warning(plan: &Plan) -> Option<&'static str> {
             Some("only one CPU, which may conceal locking bugs")
         }
         Clock::Virtual if !plan.is_seedable() => Some(
-            "hash maps and rand::rng() do not follow the seed on this system; --check-determinism shows it",
+            "hash maps and rand::rng() do not follow the seed on this system; use --check-determinism to see whether your runs are affected",
         ),
         _ => None,
     }
@@ -92,8 +92,8 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     Ok(totals.code())
 }
 
-/// Starts one worker per parallel run. Each takes the next job when it has finished one. A run that
-/// is exempt from the limit gets its own worker.
+/// Starts as many workers as runs may execute in parallel. Each worker takes the next job when it
+/// has finished one. A run that is exempt from this limit gets its own worker.
 fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bool) -> JoinSet<()> {
     let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
     let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
@@ -121,7 +121,7 @@ struct Worker {
 }
 
 impl Worker {
-    /// Executes runs one after another, until none is left or the receiver is gone.
+    /// Executes jobs one after another, until none is left or the event channel is closed.
     async fn work(self, next: Arc<AtomicU64>) {
         while let Some(job) = self.session.plan.job(next.fetch_add(1, Ordering::Relaxed)) {
             if !self.session.plan.ignores_job_limit(&job) && !self.run(job).await {
@@ -130,7 +130,8 @@ impl Worker {
         }
     }
 
-    /// Executes this run, and returns whether the receiver is still there.
+    /// Executes `job` and sends its result. Returns false if the event channel is closed, so that
+    /// the worker should stop.
     async fn run(&self, job: Job) -> bool {
         let event = if self.session.hangs.should_skip(&job) {
             Event::LeftOut(job)
@@ -147,7 +148,7 @@ impl Worker {
 fn live(index: u64, events: mpsc::Sender<Event>) -> Box<Live> {
     Box::new(move |step| {
         let events = events.clone();
-        // If the receiver is gone, the run is about to be killed.
+        // Ignore a send error, because a closed channel means that the run is about to be killed.
         Box::pin(async move { drop(events.send(Event::Step(index, Box::new(step))).await) })
     })
 }
@@ -177,7 +178,7 @@ async fn collect(
         }
         tokio::select! {
             code = signals.next() => {
-                // If all requested runs are done, their result stands.
+                // A signal counts as an interruption only if requested runs are still unfinished.
                 totals.interrupted = (!totals.are_complete()).then_some(code);
                 break;
             }

@@ -5,11 +5,12 @@ use std::{fs, os::unix::fs::PermissionsExt};
 
 use test_support::{Lab, contains, expect, text};
 
+/// The name of a quick extra test of part 2A.
 const EXTRA: &str = "TestNewerTermInAppendReply2A";
 
 /// Checks that a student whose tests pass sees the results of the extra tests, and that scripts
-/// still find the usual summary line. The test runs a part, a single test, and a part with many
-/// runs.
+/// still find the usual summary line. Also checks that no extra tests follow a single test, a part
+/// with many runs, or a run with `--extra`.
 #[test]
 fn a_part_that_passes_is_followed_by_the_extra_tests() {
     let printed = expect(0, &["test", "2A", "--seed", "1"]);
@@ -54,7 +55,8 @@ fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
 }
 
 /// Checks that a failed extra test is reported with its message and replay command, and does not
-/// affect the official result. The suite lists a test that it cannot run.
+/// affect the official result. To cause the failure, the suite is made to list a test that it
+/// cannot run.
 #[test]
 fn an_extra_test_that_fails_is_reported_and_not_counted() {
     let (code, printed) = without(&[EXTRA], "2A");
@@ -63,7 +65,7 @@ fn an_extra_test_that_fails_is_reported_and_not_counted() {
         &printed,
         &[
             "beyond the course: 1 of ",
-            "no official point is lost",
+            "the official result is not affected",
             "  2A TestAbsentNewerTermInAppendReply2A: ",
             "    make test-2A TEST=TestAbsentNewerTermInAppendReply2A SEED=1 RAFT=mine\n",
         ],
@@ -83,12 +85,12 @@ fn extra_tests_that_did_not_run_are_named() {
     let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
     contains(&listed_by(&failing, "2A").1, &["beyond the course: 1 of ", skipped]);
     let slow = extra.replace("2true", "2false");
-    contains(&listed_by(&slow, "2A").1, &[" slow; ARGS=--extra runs all\n"]);
+    contains(&listed_by(&slow, "2A").1, &[" slow extra test(s); ARGS=--extra runs all\n"]);
 }
 
 /// Checks that failed extra tests are also reported when official tests fail, because they may show
-/// the cause. The part has tests on threads, which last long enough for all extra tests to finish.
-/// It runs with and without a failing extra test.
+/// the cause. Part 2B is used because its tests on real threads last long enough for all extra
+/// tests to finish. The part is run with and without a failing extra test.
 #[test]
 fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
     let (code, printed) = without(&["TestBasicAgree2B"], "2B");
@@ -99,7 +101,7 @@ fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
     let (code, printed) = without(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
     assert_eq!(code, Some(1), "{printed}");
     contains(&printed, &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "]);
-    assert!(!printed.contains("no official point is lost"), "{printed}");
+    assert!(!printed.contains("the official result is not affected"), "{printed}");
 }
 
 /// A whole lab in which every test fails, the extra tests included, prints at most 120 lines. Only

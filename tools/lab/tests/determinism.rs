@@ -7,6 +7,7 @@ use std::{
 
 use serde_json::Value;
 
+/// Runs `lab test` with these arguments in a temporary folder.
 fn lab(arguments: &[&str]) -> Output {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let mut command = Command::new(test_support::lab());
@@ -25,15 +26,16 @@ fn records(code: i32, arguments: &[&str]) -> Vec<Value> {
     lines.filter(|record: &Value| record.get("test").is_some()).collect()
 }
 
+/// Returns the distinct trace hashes of these runs.
 fn hashes(records: &[Value]) -> HashSet<&str> {
     records.iter().map(|record| record["trace_hash"].as_str().expect("a trace hash")).collect()
 }
 
-/// A run replays even if the code iterates over hash maps, uses an unbiased `select!` and calls
-/// `rand::rng()`. Different seeds must still give different runs.
+/// The same seed gives the same run even if the code iterates over hash maps, uses an unbiased
+/// `select!` and calls `rand::rng()`. Different seeds must still give different runs.
 #[cfg(target_os = "linux")]
 #[test]
-fn careless_code_replays() {
+fn code_that_uses_system_randomness_is_deterministic() {
     let records =
         records(0, &["TestCarelessCode", "--runs", "10", "--seed", "1", "--check-determinism"]);
     assert_eq!(records.len(), 10);
@@ -61,7 +63,7 @@ fn seeds_differ_even_on_a_reliable_network() {
 /// The hard tests of Lab 2 give the same events when they are run twice.
 #[cfg(target_os = "linux")]
 #[test]
-fn lab_2_replays() {
+fn the_tests_of_lab_2_are_deterministic() {
     let records = records(0, &["2", "--seed", "1", "--check-determinism"]);
     assert_eq!(records.len(), 25);
 }

@@ -1,4 +1,5 @@
-//! The crate `trace` knows every event that the framework and the reference solution emit.
+//! Checks that the crate `trace` can decode every event that the framework and the reference
+//! solution emit.
 
 use std::collections::BTreeSet;
 
@@ -26,10 +27,14 @@ fn every_event_of_every_part_can_be_decoded() {
             topics.insert(event.topic().to_owned());
         }
     }
-    // Events without a topic come from a student's code.
+    // Count NOTE as covered. It is the topic of events that have none, which only a student's code
+    // emits.
     topics.insert("NOTE".to_owned());
     let missing: Vec<_> = TOPICS.iter().filter(|topic| !topics.contains(**topic)).collect();
-    assert!(missing.is_empty() && parts.len() >= 8, "{missing:?} never come up in {parts:?}");
+    assert!(
+        missing.is_empty() && parts.len() >= 8,
+        "the topics {missing:?} occur in no trace of the parts {parts:?}"
+    );
 }
 
 /// A client has the same number in the events and in the values that it appends, even in tests that

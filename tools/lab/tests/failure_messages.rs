@@ -2,6 +2,7 @@
 
 use test_support::{contains, expect};
 
+/// Runs a test that must fail, and returns the output.
 fn report(test: &str) -> String {
     expect(1, &["test", test, "--seed", "1"])
 }
@@ -40,7 +41,7 @@ fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
 /// Checks that the report of a wrong index shows which command is at which index. The fixture
 /// expects its first command at index 5.
 #[test]
-fn a_wrong_index_is_reported_with_what_is_at_which_index() {
+fn the_report_of_a_wrong_index_shows_where_each_command_is() {
     contains(
         &report("TestFixtureIndex2B"),
         &[
@@ -55,5 +56,8 @@ fn a_wrong_index_is_reported_with_what_is_at_which_index() {
 fn a_broken_invariant_is_reported_without_a_source_location() {
     let report = report("TestFixtureTwice3A");
     contains(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
-    assert!(!report.contains("Passed"), "its last Get shows the error: {report}");
+    assert!(
+        !report.contains("Passed"),
+        "the final Get should fail, so nothing may be reported as passed: {report}"
+    );
 }

@@ -1,5 +1,5 @@
-//! A single pass is printed exactly as `go test` prints the course's tests, so that scripts written
-//! for the course can read it.
+//! Checks that with one run per test, the output is exactly what `go test` prints for the course's
+//! tests, so that scripts written for the course can read it.
 
 use std::{
     io::{BufRead, BufReader},
@@ -67,7 +67,8 @@ runs: 1 passed, 1 failed
     reads(&expect(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]), shown);
 }
 
-/// The test never ends, so its title must appear before the report of its time limit.
+/// Checks that a title is printed when its test starts. The fixture never ends, so the title must
+/// appear before the report that its time limit was exceeded.
 #[test]
 fn a_title_is_printed_when_its_test_starts() {
     let lab = Lab::new();

@@ -1,4 +1,5 @@
-//! A soak gives up on a test that has hung twice, reports that, and fails.
+//! Checks that `lab test --runs N` stops running a test that has hung twice, reports the omitted
+//! runs, and fails.
 
 use serde_json::Value;
 use test_support::{contains, expect};

@@ -23,7 +23,8 @@ fn build() {
     );
 }
 
-/// Runs the test `wc` with these programs, and returns what it prints.
+/// Runs the test `wc` with these shell scripts as the coordinator and the worker, and returns its
+/// output.
 fn wc(coordinator: &str, worker: &str) -> String {
     build();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
@@ -31,7 +32,7 @@ fn wc(coordinator: &str, worker: &str) -> String {
         fs::copy(test_support::folder().join(program), folder.path().join(program))
             .expect("it can be copied");
     }
-    // An environment variable names the journal.
+    // The script writes its events to the journal file that `MR_JOURNAL` names.
     script(&folder.path().join("mrcoordinator"), &format!("now=$(date +%s)\n{coordinator}"));
     script(&folder.path().join("mrworker"), worker);
     let lab = Lab::new();
@@ -43,11 +44,14 @@ fn wc(coordinator: &str, worker: &str) -> String {
     printed
 }
 
+/// Writes an executable shell script.
 fn script(file: &Path, lines: &str) {
     fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
+/// A shell command that writes the journal's first event: a job with 8 map and 10 reduce tasks has
+/// begun.
 const BEGAN: &str = r#"echo '{"at":'$now',"worker":null,"event":{"Began":{"maps":8,"reduces":10,"done":[]}}}' >> "$MR_JOURNAL""#;
 
 /// Panics unless `text` contains the parts in this order.
@@ -63,7 +67,7 @@ fn in_order(text: &str, parts: &[&str]) {
 }
 
 #[test]
-fn an_early_reduce_task_is_named() {
+fn the_report_names_a_reduce_task_that_was_assigned_too_early() {
     let coordinator = format!(
         r#"{BEGAN}
 echo '{{"at":'$now',"worker":7,"event":{{"Reported":{{"Map":0}}}}}}' >> "$MR_JOURNAL"
@@ -86,11 +90,15 @@ echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
         ],
     );
     let message = printed.split("wc output is not").next().unwrap_or_default();
-    assert_eq!(message.matches("cannot read mr-1-0").count(), 1, "each reason once:\n{printed}");
+    assert_eq!(
+        message.matches("cannot read mr-1-0").count(),
+        1,
+        "the reason should be printed once:\n{printed}"
+    );
 }
 
 #[test]
-fn an_unassigned_task_is_named() {
+fn the_report_names_a_task_that_was_never_reassigned() {
     let coordinator = format!(
         r#"{BEGAN}
 echo '{{"at":'$now',"worker":7,"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNAL"

@@ -88,8 +88,8 @@ fn an_installed_lab_finds_the_tests_of_its_workspace() {
     );
 }
 
-/// If the workspace's own `lab` has no suites next to it, it must not replace itself with itself
-/// forever.
+/// If the workspace's own `lab` has no suites in its folder, it must not execute itself in an
+/// endless loop.
 #[test]
 fn a_lab_without_suites_does_not_exec_itself() {
     let target = tempfile::tempdir().expect("a folder can be made");
@@ -106,7 +106,7 @@ fn a_lab_without_suites_does_not_exec_itself() {
 /// The replay command repeats the variables that `make` has passed on, so that it gives the same
 /// run.
 #[test]
-fn a_replay_has_the_variables_of_the_run() {
+fn the_replay_command_repeats_the_make_variables() {
     let lab = Lab::new();
     let mut command = lab.command(&["test", "TestFixtureCheck", "--seed", "42"]);
     let output =
@@ -148,7 +148,7 @@ fn blocking_or_looping_code_is_stopped() {
 }
 
 #[test]
-fn a_forged_success_on_standard_output_is_only_text() {
+fn printing_a_success_message_does_not_make_a_test_pass() {
     let text = expect(1, &["test", "TestFixtureForge", "--timeout", "2"]);
     contains(&text, &["a forged result ...\n  ... Passed --", "--- FAIL: TestFixtureForge"]);
     assert_eq!(last_line(&text), "runs: 0 passed, 1 failed");
@@ -176,7 +176,7 @@ fn unseeded_randomness_is_a_framework_fault() {
 }
 
 #[test]
-fn careless_code_is_deterministic() {
+fn the_determinism_check_accepts_code_that_uses_system_randomness() {
     let text = expect(0, &["test", "TestCarelessCode", "--check-determinism", "--runs", "3"]);
     assert_eq!(last_line(&text), "runs: 3 passed, 0 failed");
 }
@@ -248,10 +248,10 @@ fn the_events_of_a_failure_are_kept_and_their_file_is_named() {
     assert!(lab.folder.path().join(file).is_file(), "{}", file.display());
 }
 
-/// A trace that cannot be written does not change the verdict. The test tries a file in place of
-/// the trace folder, and a full disk.
+/// A trace that cannot be written does not change the verdict. In the first case, a plain file is
+/// at the path of the trace folder. In the second case, the disk is full.
 #[test]
-fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
+fn an_unwritable_trace_causes_a_note_but_does_not_change_the_result() {
     let lab = Lab::new();
     fs::write(lab.folder.path().join("lab"), "").expect("it can be written");
     for arguments in
@@ -260,7 +260,7 @@ fn a_trace_that_cannot_be_kept_is_a_note_and_the_verdict_stands() {
         let output = lab.run(arguments);
         let printed = text(&output.stdout);
         assert_eq!(output.status.code(), Some(1), "{printed}");
-        contains(&printed, &["--- FAIL: TestFixtureCheck", "its events could not be kept"]);
+        contains(&printed, &["--- FAIL: TestFixtureCheck", "events could not be kept"]);
         assert!(
             !printed.contains("NOT DETERMINISTIC")
                 && !printed.contains("fault of the test framework"),
@@ -377,14 +377,15 @@ fn run_filters_names_like_go_test() {
 }
 
 #[test]
-fn the_list_names_what_can_be_run() {
+fn lab_list_shows_extra_tests_but_no_fixtures() {
     contains(&expect(0, &["list", "--extra"]), &["sim", "TestCarelessCode", "careless_code"]);
     let lines = json_lines(&expect(0, &["list", "--format", "jsonl", "sim"]));
     assert!(lines.iter().any(|line| line["name"] == "TestCarelessCode"), "{lines:?}");
     assert!(!expect(0, &["list", "--extra"]).contains("Fixture"));
 }
 
-/// Starts `lab` and closes its standard output, as `lab … | head -0` does.
+/// Runs `lab` with its standard output closed, as `lab … | head -0` does. Returns its exit status
+/// and its standard error.
 fn unread(arguments: &[&str]) -> (Option<i32>, String) {
     let lab = Lab::new();
     let mut command = lab.command(arguments);
@@ -403,6 +404,7 @@ fn a_closed_pipe_does_not_cause_a_panic() {
     assert_eq!((code, complaint.as_str()), (Some(141), ""));
 }
 
+/// Sends `signal` to the process with this PID.
 #[cfg(target_os = "linux")]
 fn send(signal: Signal, process: u32) {
     let process = Pid::from_raw(i32::try_from(process).expect("process numbers are small"));
@@ -419,8 +421,11 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         let child =
             lab.command(&arguments).stdout(Stdio::piped()).spawn().expect("lab can be started");
         let process = child.id();
-        // The quick run has finished once the endless one has been the only run for a while.
-        eventually("the endless run is alone", || (descendants(process).len() == 1).then_some(()));
+        // Wait until only the endless run is left, and then a little longer, so that the quick run
+        // has surely finished.
+        eventually("only the endless run is left", || {
+            (descendants(process).len() == 1).then_some(())
+        });
         thread::sleep(Duration::from_millis(500));
         let runs = descendants(process);
         send(signal, process);

@@ -24,6 +24,8 @@ fn examine(programs: &[(&str, &str)]) -> Output {
         .expect("lab can be started")
 }
 
+/// Creates a folder of mock programs, each of which prints the given version, and returns it for
+/// use as `PATH`.
 fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
     let path = lab.folder.path().join("path");
     fs::create_dir(&path).expect("it is not there yet");
@@ -35,7 +37,8 @@ fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
     path
 }
 
-/// Returns the line about `what`, and its fix, which may be empty.
+/// Finds the check called `what` in the doctor's output. Returns its line and the suggested fix,
+/// which is empty if there is none.
 fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
     let mut lines =
         text.lines().skip_while(|line| line.get(10..).is_none_or(|rest| !rest.starts_with(what)));
@@ -46,15 +49,17 @@ fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
     )
 }
 
+/// Asserts that the check called `what` has this state and suggests this fix.
 #[track_caller]
 fn expect_line(text: &str, state: &str, what: &str, fix: &str) {
     let (line, found) = judged(text, what);
     assert!(
         line.starts_with(&format!("{state} ")) && found == fix,
-        "{what}: {state}, {fix}?\n{line}\n{found}"
+        "{what}: expected `{state}` with the fix `{fix}`, but got:\n{line}\n{found}"
     );
 }
 
+/// The command that installs Rust.
 const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
 #[test]
@@ -66,12 +71,15 @@ fn every_check_prints_its_state_and_any_fix() {
     assert_eq!(output.status.code(), Some(i32::from(missing)), "{text}");
     for (line, next) in text.lines().zip(text.lines().skip(1)) {
         let judged = line.starts_with("missing ") || line.starts_with("optional ");
-        assert!(!judged || next.trim_start().starts_with("fix: "), "nothing fixes this:\n{line}");
+        assert!(
+            !judged || next.trim_start().starts_with("fix: "),
+            "no fix follows this line:\n{line}"
+        );
     }
 }
 
 #[test]
-fn an_empty_machine_lacks_everything() {
+fn with_an_empty_path_every_program_is_reported_as_absent() {
     let output = examine(&[]);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
@@ -97,7 +105,7 @@ fn fixes_use_the_installed_package_manager() {
 }
 
 #[test]
-fn versions_that_are_too_old_or_of_another_kind_are_missing() {
+fn an_old_rustc_and_a_non_gnu_make_count_as_missing() {
     let present = [
         ("rustc", "rustc 1.60.0 (old)"),
         ("make", "bmake 2024"),
@@ -132,7 +140,7 @@ fn missing_optional_tools_are_not_an_error() {
 }
 
 #[test]
-fn limits_and_folders_are_examined() {
+fn a_low_file_limit_and_a_missing_temporary_folder_are_reported() {
     let lab = Lab::new();
     let script = "ulimit -n 512; ulimit -S -n 200; exec \"$0\" doctor";
     let mut command = Command::new("/bin/sh");
@@ -159,6 +167,7 @@ fn make_says_that_cargo_is_missing() {
     contains(&text, &["missing   cargo: nothing can be built without it\n", "fix: curl "]);
 }
 
+/// Searches `PATH` for a program.
 fn program(name: &str) -> Option<PathBuf> {
     let path: OsString = env::var_os("PATH")?;
     env::split_paths(&path).map(|folder| folder.join(name)).find(|program| program.is_file())

@@ -9,7 +9,7 @@ use protocol::{
 use test_support::{Lab, contains, expect, refused, text};
 
 #[test]
-fn hints_come_level_by_level() {
+fn a_hint_is_shown_one_level_at_a_time() {
     let first = expect(0, &["hint", "TestGOB"]);
     contains(
         &first,
@@ -60,7 +60,7 @@ fn the_hint_of_an_extra_test_is_its_goal() {
 
 /// Compares the hints with the suites' tests, part by part and function by function.
 #[test]
-fn every_official_test_has_its_hint_and_every_hint_its_test() {
+fn hints_and_official_tests_correspond_one_to_one() {
     let all = test_support::cases();
     let official: Vec<_> = all.iter().filter(|case| case.kind == Kind::Official).collect();
     let parts: BTreeSet<&str> = official.iter().map(|case| case.part).collect();
@@ -71,7 +71,8 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
         let of_part = official.iter().filter(|case| case.part == part);
         assert_eq!(hinted, of_part.map(|case| format!("{part} {}", case.name)).collect::<Vec<_>>());
     }
-    // The hints of 2026 are found by the test's name only.
+    // Look up only the hints of 2022 by function name, because those of 2026 can be found only by
+    // the test's name.
     for case in official.iter().filter(|case| edition_of(case.part) == Edition::Spring2022) {
         contains(
             &expect(0, &["hint", case.function_name()]),
@@ -85,7 +86,7 @@ fn every_official_test_has_its_hint_and_every_hint_its_test() {
 fn every_extra_test_has_a_hint() {
     let hint = |pattern: &str| {
         let mut command = Lab::new().command(&["hint", pattern]);
-        // Their goals are read from the sources.
+        // Run inside the workspace, because the hints of extra tests are read from the sources.
         let output =
             command.current_dir(env!("CARGO_MANIFEST_DIR")).output().expect("lab can be started");
         (output.status.code(), text(&output.stdout))
@@ -106,5 +107,5 @@ fn every_extra_test_has_a_hint() {
         assert!(printed.len() > 120, "{}: {printed}", case.name);
     }
     assert_eq!(hint("careless_code"), hint("TestCarelessCode"));
-    assert_eq!(hint("TestCarelessCod").0, Some(4), "nothing of ours is called so");
+    assert_eq!(hint("TestCarelessCod").0, Some(4), "no extra test has this name");
 }

@@ -6,6 +6,7 @@ use std::{
     process::{Command, Output},
 };
 
+/// The first line of a trace file.
 const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestBackup2B","seed":7,"clock":"virtual"}"#;
 
 /// Writes a trace file with these lines, and returns its path.
@@ -15,6 +16,7 @@ fn trace(folder: &Path, name: &str, lines: &[&str]) -> String {
     path.display().to_string()
 }
 
+/// Runs `lab logs` with these arguments, without colours.
 fn logs(arguments: &[&str]) -> Output {
     let lab = test_support::lab();
     Command::new(lab)
@@ -40,6 +42,8 @@ fn event(t: u64, server: u64, term: u64, topic: &str, name: &str, more: &str) ->
     )
 }
 
+/// Returns the trace line in which `server` votes for `candidate` in term 3. `theirs` and `ours`
+/// are the index and term of the last log entry of the candidate and of the voter.
 fn vote(t: u64, server: u64, candidate: u64, theirs: (u64, u64), ours: (u64, u64)) -> String {
     let ends = format!(
         r#","candidate_last_index":{},"candidate_last_term":{},"last_index":{},"last_term":{}"#,
@@ -70,8 +74,8 @@ fn a_run_can_be_recorded_and_looked_at() {
     assert_eq!(logs(&[&file, "--diff", &file]).status.code(), Some(0));
 }
 
-/// Checks that a trace reads the same however an editor saves it, and that only the last line is
-/// lost if a killed run left that line unfinished.
+/// Checks that a trace can be read in every form in which an editor may save it. Also checks that
+/// if a killed run left its last line unfinished, only that line is lost.
 #[test]
 fn a_trace_is_read_however_it_is_saved() {
     let folder = tempfile::tempdir().expect("a folder can be made");
@@ -160,7 +164,7 @@ fn diff_shows_where_two_traces_first_differ() {
 }
 
 #[test]
-fn a_request_that_cannot_be_shown_gets_an_explanation() {
+fn invalid_files_and_options_are_explained() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let good = event(1, 0, 1, "TIMER", "election timeout", "");
     let file = trace(folder.path(), "good.jsonl", &[HEADER, &good, "{broken", &good]);
@@ -208,10 +212,10 @@ fn a_failed_check_is_found_in_its_trace() {
     assert!(page.contains("FAILURE: one is not two") && !page.contains("\"failure\":null"));
 }
 
-/// Checks that a finding is shown even if the servers' columns do not fit. A trace of Lab 4B has
+/// Checks that `--first-bad` works even if the servers' columns do not fit. A trace of Lab 4B has
 /// twelve servers, which is too many for any terminal.
 #[test]
-fn a_finding_is_shown_even_if_the_columns_do_not_fit() {
+fn first_bad_works_even_if_the_columns_do_not_fit() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let run = Command::new(test_support::lab())
@@ -221,14 +225,14 @@ fn a_finding_is_shown_even_if_the_columns_do_not_fit() {
     let found = logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(0), "{}", stderr(&found));
     let narrow = logs(&["--first-bad", "--width", "100", &file]);
-    assert_eq!(narrow.status.code(), Some(2), "a width that was asked for must do");
+    assert_eq!(narrow.status.code(), Some(2), "a --width that is too narrow must be an error");
 }
 
 /// Checks that the reason for a refused vote appears in its event, in the columns and on the page.
 /// The test uses a real run with crashes and restarts, which has stale candidates, split votes and
 /// outdated logs.
 #[test]
-fn a_refused_vote_says_why() {
+fn a_refused_vote_is_shown_with_its_reason() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let file = folder.path().join("trace.jsonl").display().to_string();
     let lab = |arguments: &[&str]| {
@@ -248,13 +252,16 @@ fn a_refused_vote_says_why() {
     }
     assert_eq!(lab(&["view", &file]).status.code(), Some(0));
     let page = fs::read_to_string(folder.path().join("trace.html")).expect("the page is there");
-    assert!(page.contains("no vote for 2: its term 4 is older than 5"), "the page says so too");
+    assert!(
+        page.contains("no vote for 2: its term 4 is older than 5"),
+        "the page should show the reason too"
+    );
 }
 
 /// Checks that the reason why a leader steps down appears in the columns and on the page. The test
 /// uses a real run in which a leader is disconnected and reconnected.
 #[test]
-fn a_leader_that_steps_down_says_why() {
+fn the_reason_why_a_leader_steps_down_is_shown() {
     let lab = test_support::Lab::new();
     let run = lab.run(&["test", "TestReElection2A", "--seed=1", "--trace=run.jsonl"]);
     assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
@@ -267,7 +274,7 @@ fn a_leader_that_steps_down_says_why() {
     );
     assert_eq!(lab.run(&["view", "run.jsonl"]).status.code(), Some(0));
     let page = fs::read_to_string(lab.folder.path().join("run.html")).expect("the page is there");
-    assert!(page.contains(&format!("steps down: {why}")), "the page says so too");
+    assert!(page.contains(&format!("steps down: {why}")), "the page should show the reason too");
 }
 
 /// Checks that the history of a key, shard or client covers all groups in time order. The test uses

@@ -10,12 +10,14 @@ use protocol::Kind;
 use regex_lite::Regex;
 use tempfile::TempDir;
 
+/// Runs `lab scenario` with these arguments in `folder`.
 fn scenario(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(test_support::lab());
     command.arg("scenario").args(arguments).current_dir(folder).env("TMPDIR", folder);
     command.output().expect("lab can be run")
 }
 
+/// Creates a temporary folder.
 fn folder() -> TempDir {
     tempfile::tempdir().expect("a folder can be made")
 }
@@ -29,7 +31,10 @@ fn names() -> Vec<String> {
     let output = scenario(folder().path(), &[]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let list = text(&output.stdout);
-    assert!(list.lines().all(|line| line.contains(['?'])), "a line asks nothing:\n{list}");
+    assert!(
+        list.lines().all(|line| line.contains(['?'])),
+        "every line should contain a question:\n{list}"
+    );
     list.lines().filter_map(|line| line.split_whitespace().next()).map(str::to_owned).collect()
 }
 

@@ -4,14 +4,17 @@ use std::fs;
 
 use test_support::{contains, expect, refused};
 
+/// The first line of a trace file.
 const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestMine2B","seed":7,"clock":"virtual"}"#;
 
-/// The requests in which a leader sends its first entry and announces that it is committed.
+/// The request in which a leader sends its first entry.
 const FIRST: &str =
     "Term=1 PrevLogIndex=0 PrevLogTerm=0 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0";
+/// The heartbeat in which the leader then announces that this entry is committed.
 const AGAIN: &str = "Term=1 PrevLogIndex=1 PrevLogTerm=1 Entries[] LeaderCommit=1";
 
-/// A handwritten run of three servers. Times are in milliseconds.
+/// A synthetic trace of three servers, which a test builds event by event. Times are in
+/// milliseconds.
 struct Run {
     lines: Vec<String>,
     calls: u64,
@@ -25,6 +28,7 @@ impl Run {
         run
     }
 
+    /// Adds an event at time `ms`. `more` contains its other JSON fields.
     fn event(&mut self, ms: u64, topic: &str, event: &str, more: &str) {
         self.lines
             .push(format!(r#"{{"t":{},"topic":"{topic}","event":"{event}",{more}}}"#, ms * 1000));
@@ -52,14 +56,16 @@ impl Run {
         }
     }
 
-    /// The names differ from the reference solution's, and the servers emit no events.
+    /// Adds a vote request and its reply. The method and field names differ from the reference
+    /// solution's, and the servers emit no events, so `lab why` must rely on the messages alone.
     fn vote(&mut self, ms: u64, between: [u64; 2], term: u64, last: (u64, u64), reply: &str) {
         let request =
             format!("term={term} candidate=9 lastLogIndex={} lastLogTerm={}", last.0, last.1);
         self.exchange(ms, between, ["Peer.ask", &request], reply);
     }
 
-    /// Adds a request with one entry of this term after `prev`.
+    /// Adds an accepted AppendEntries request with one entry of `term`. `prev` is the index and
+    /// term of the preceding entry.
     fn append(&mut self, ms: u64, between: [u64; 2], term: u64, prev: (u64, u64)) {
         let request = format!(
             "Term={term} PrevLogIndex={} PrevLogTerm={} Entries[(Term={term} Cmd=<3 bytes>)] LeaderCommit=0",
@@ -80,7 +86,8 @@ impl Run {
         let file = folder.path().join("trace.jsonl").display().to_string();
         fs::write(&file, self.lines.join("\n") + "\n").expect("a file can be written");
         let text = expect(0, &[&["why", "--server", "2", &file], more].concat());
-        let (answer, look) = text.split_once("look: ").expect("it says where to look");
+        let (answer, look) =
+            text.split_once("look: ").expect("the answer ends with a `look:` line");
         assert!(look.starts_with("make logs FILE="), "{look}");
         answer.to_owned()
     }
@@ -127,12 +134,12 @@ fn no_reason_is_given_without_evidence_in_the_trace() {
         "server 2 is not the leader at 0.300 s: it stood for election in term 1 at 0.200 s, and had 1 of 3 votes\n  \
          server 0 refused at 0.201 s: the messages do not show why\n  \
          server 1 was not asked\n  \
-         1 request between it and others is not like those of Figure 2, so this answer may be incomplete\n"
+         1 request to or from this server does not match the RPCs of Figure 2, so this answer may be incomplete\n"
     );
 }
 
 #[test]
-fn a_solution_with_other_names_is_not_explained() {
+fn rpcs_with_unknown_field_names_get_a_note_instead_of_an_answer() {
     let mut run = Run::new();
     run.exchange(200, [2, 1], ["Peer.canvass", "term=1 tip=0"], "term=1 yes=false");
     let answer = run.answer(300);
@@ -146,7 +153,7 @@ fn a_solution_with_other_names_is_not_explained() {
 /// Checks that an old election is not given as the reason. Server 2 loses an election, follows
 /// server 0, and then refuses a candidate.
 #[test]
-fn an_old_election_is_left_out() {
+fn an_election_lost_long_ago_is_not_given_as_the_reason() {
     let lost = || {
         let mut run = Run::new();
         run.vote(50, [2, 0], 1, (0, 0), "");
@@ -159,8 +166,8 @@ fn an_old_election_is_left_out() {
     run.vote(200, [1, 2], 3, (0, 0), "term=3 granted=false");
     assert_eq!(
         run.answer(2000),
-        "server 2 is not the leader at 2.000 s: it follows server 0, heard from last at 0.101 s; it has not stood for election since\n  \
-         since then it has refused 1 vote, last at 0.201 s; refusing a vote must not reset its election timer (Followers 2; §5.2)\n"
+        "server 2 is not the leader at 2.000 s: it follows server 0, and last heard from it at 0.101 s; it has not stood for election since\n  \
+         since then it has refused 1 vote, most recently at 0.201 s; refusing a vote must not reset its election timer (Followers 2; §5.2)\n"
     );
 }
 
@@ -174,11 +181,11 @@ fn a_server_that_never_campaigned_is_reported_as_following_or_down() {
         run
     };
     let follows =
-        "it follows server 0, heard from last at 0.101 s; it has never stood for election\n";
+        "it follows server 0, and last heard from it at 0.101 s; it has never stood for election\n";
     assert_eq!(follower().answer(300), format!("server 2 is not the leader at 0.300 s: {follows}"));
     let mut run = follower();
     run.event(150, "NET", "disconnect", r#""server":"2""#);
-    assert!(run.answer(300).ends_with(&format!("{follows}  it is cut off since 0.150 s\n")));
+    assert!(run.answer(300).ends_with(&format!("{follows}  it has been cut off since 0.150 s\n")));
     let mut run = follower();
     run.event(150, "CRASH", "crash", r#""server":"2""#);
     assert_eq!(run.answer(300), "server 2 is not the leader at 0.300 s: it crashed at 0.150 s\n");
@@ -198,8 +205,8 @@ fn a_stale_leader_is_reported_as_stale() {
     assert_eq!(
         run.answer(300),
         "server 2 does lead at 0.300 s: it has led term 1 since 0.110 s\n  \
-         it is cut off since 0.150 s\n  \
-         server 0 has led term 2 since 0.210 s, which it has not heard of\n"
+         it has been cut off since 0.150 s\n  \
+         server 0 has led term 2 since 0.210 s, but the old leader has not learned of that term\n"
     );
 }
 
@@ -220,12 +227,12 @@ fn an_uncommitted_entry_is_explained_by_a_missing_majority_or_leader() {
     assert_eq!(
         why(alone, "1"),
         "no message shows that entry 1 is committed on server 2 at 0.300 s: it leads term 1\n  \
-         1 of 3 servers can have accepted it, as far as server 2 has heard\n  \
+         1 of 3 servers may have accepted the entry, judging by the replies that server 2 has received\n  \
          server 0 was cut off from 0.105 s on\n  \
-         server 1 has not answered that it accepts it\n"
+         server 1 has not acknowledged the entry\n"
     );
     assert!(why(leader(&[1]), "1").ends_with(
-        "  that is a majority, but server 2 has not said since then that it is committed\n"
+        "  that is a majority, but server 2 has not yet announced that the entry is committed\n"
     ));
     assert!(why(leader(&[1]), "2").ends_with("  server 2 has sent no entry 2\n"));
     let mut both = leader(&[1]);
@@ -252,14 +259,14 @@ fn repeated_refusals_explain_an_uncommitted_entry() {
         }
         run
     };
-    let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: the previous index has gone from 9 to 7, at most one entry per refusal (§5.3)\n";
+    let slow = "has refused 3 requests in a row, from 0.201 s to 0.401 s: prevLogIndex has gone from 9 to 7, at most one entry per refusal (§5.3)\n";
     contains(&why(refused([2, 1], &[9, 8, 7])), &[&format!("  server 1 {slow}")]);
     contains(&why(refused([1, 2], &[9, 8, 7])), &[&format!("  server 2 {slow}")]);
     contains(
         &why(refused([2, 1], &[9, 9])),
-        &["the previous index stays 9: the leader does not go back"],
+        &["prevLogIndex stays 9: the leader does not lower nextIndex"],
     );
-    contains(&why(refused([2, 1], &[9, 3])), &["the previous index has gone from 9 to 3\n"]);
+    contains(&why(refused([2, 1], &[9, 3])), &["prevLogIndex has gone from 9 to 3\n"]);
     let mut over = refused([2, 1], &[9, 8, 7]);
     over.append(600, [2, 1], 2, (6, 1));
     assert!(!why(over).contains("refused"));
@@ -273,8 +280,8 @@ fn a_run_can_be_selected_by_test_and_seed() {
     let asked = |more: &[&'static str]| [&run, more].concat();
     contains(&expect(0, &asked(&["1", "--at", "4.6"])), &["the log of server 1 ends with entry"]);
     for (more, said) in [
-        (&["1", "--at", "1000"][..], "the run has ended at "),
-        (&["9"], "there is no server `9` in this run; there are 0, 1, 2, 3, 4"),
+        (&["1", "--at", "1000"][..], "the run ended at "),
+        (&["9"], "there is no server `9` in this run; the servers are 0, 1, 2, 3, 4"),
         (&["1", "--not", "king"], "[possible values: leader, committed]"),
     ] {
         contains(&refused(2, &asked(more)), &[said]);

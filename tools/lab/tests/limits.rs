@@ -1,4 +1,4 @@
-//! Slow code, endless loops and a lack of resources are each reported as what they are.
+//! Checks that reports distinguish between slow code, endless loops and a lack of resources.
 //!
 //! A student should not search for an endless loop in code that is only slow, or for a bug when the
 //! machine is at fault. These tests run the real program on fixtures, and under `ulimit`.
@@ -13,7 +13,8 @@ use std::{
 use nix::unistd::geteuid;
 use test_support::{Lab, contains, expect, text};
 
-/// An unprivileged user without any processes. The process limit does not apply to root.
+/// The UID of an unprivileged user without any processes. It is needed because the process limit
+/// does not apply to root.
 const NOBODY: &str = "64117";
 
 #[test]
@@ -53,8 +54,8 @@ fn a_busy_loop_is_distinguished_from_a_blocking_call() {
 /// Blocking calls are also detected in a graded submission, which cannot read `/proc`.
 #[test]
 fn a_blocking_call_is_detected_without_proc() {
-    let below = Below::new();
-    let suite = below.lab.folder.path().join("ground-suite");
+    let limited = LimitedLab::new();
+    let suite = limited.lab.folder.path().join("ground-suite");
     let real = suite.with_extension("real");
     fs::rename(&suite, &real).expect("it is ours");
     let start = "mount -t tmpfs tmpfs /proc && exec \"$0\" \"$@\"";
@@ -63,13 +64,13 @@ fn a_blocking_call_is_detected_without_proc() {
     fs::write(&suite, script).expect("it is ours");
     fs::set_permissions(&suite, Permissions::from_mode(0o755)).expect("it is ours");
     if !geteuid().is_root() {
-        return eprintln!("SKIPPED: only root can close /proc");
+        return eprintln!("SKIPPED: only root can hide /proc");
     }
     for (fixture, why) in [
         ("TestFixtureDeadlock", "time stands still at 0.000 s: a blocking call that never returns"),
         ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
     ] {
-        let output = below.run(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
+        let output = limited.run(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
         contains(&text(&output.stdout), &[why]);
     }
 }
@@ -92,9 +93,10 @@ fn slow_code_is_not_reported_as_an_endless_loop() {
     expect(1, &["test", "TestFixtureWork", "--timeout", "1", "--seed", "1", "--check-determinism"]);
 }
 
-/// Even with one CPU each, the three servers would need 36 ms per operation.
+/// Checks that the speed test also counts CPU work on the virtual clock. The fixture is so slow
+/// that its three servers would need 36 ms per operation even with one CPU each.
 #[test]
-fn the_test_of_speed_counts_work_on_the_virtual_clock() {
+fn the_speed_test_counts_cpu_work_on_the_virtual_clock() {
     let printed = expect(1, &["test", "TestFixtureSlowOperations3A", "--seed", "1"]);
     contains(
         &printed,
@@ -106,7 +108,8 @@ fn the_test_of_speed_counts_work_on_the_virtual_clock() {
     );
 }
 
-/// The checker may run much longer than the time after which a busy task counts as hung.
+/// The linearizability checker may run much longer than the time after which a busy task counts as
+/// hung.
 #[test]
 fn a_slow_history_check_is_not_reported_as_a_hang() {
     let printed = expect(5, &["test", "TestFixtureHardHistory3A", "--timeout", "0.2"]);
@@ -114,13 +117,13 @@ fn a_slow_history_check_is_not_reported_as_a_hang() {
     contains(&printed, &[sentence, "kind: fault of the test framework"]);
 }
 
-/// A copy of `lab` that any user can run, under a `ulimit`.
-struct Below {
+/// A copy of `lab` and of one suite that any user can execute, for tests under a `ulimit`.
+struct LimitedLab {
     lab: Lab,
     program: PathBuf,
 }
 
-impl Below {
+impl LimitedLab {
     fn new() -> Self {
         let lab = Lab::new();
         let folder = lab.folder.path();
@@ -133,6 +136,7 @@ impl Below {
         Self { lab, program }
     }
 
+    /// Executes the shell command `limit`, and then `lab` with these arguments in the same shell.
     fn run(&self, limit: &str, arguments: &[&str]) -> Output {
         let script = format!("{limit}; exec \"$@\"");
         let mut command = Command::new("bash");
@@ -141,7 +145,8 @@ impl Below {
         command.output().expect("there is a bash")
     }
 
-    /// With each limit, the run must pass or blame the machine. At least one limit must be too low.
+    /// Runs a test under each of `limits`. Each run must either pass, or report that the machine
+    /// lacks `what` and suggest one of `fixes`. At least one limit must be too low.
     #[track_caller]
     fn sweep(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
         let mut blamed = 0;
@@ -159,14 +164,17 @@ impl Below {
                 other => panic!("{limit}: {other:?}\n{printed}"),
             }
         }
-        assert!(blamed > 0, "all of these were enough: {limits:?}");
+        assert!(
+            blamed > 0,
+            "expected a failure, but the test passed under all of these limits: {limits:?}"
+        );
     }
 }
 
 #[test]
 fn too_few_open_files_are_the_machines_fault() {
     let limits: Vec<String> = (6..24).map(|count| format!("ulimit -n {count}")).collect();
-    Below::new().sweep(
+    LimitedLab::new().sweep(
         &limits,
         "open files",
         ["fix: ulimit -n 1024", "fix: sudo prlimit --pid $$ --nofile=1024"],
@@ -185,7 +193,7 @@ fn too_few_processes_are_the_machines_fault() {
         format!("ulimit -u {count}; set -- bash -c 'exec \"$@\"' bash \"$@\"; {other} \"$@\"")
     };
     let limits: Vec<String> = (1..12).map(limit).collect();
-    Below::new().sweep(
+    LimitedLab::new().sweep(
         &limits,
         "processes and threads",
         ["fix: ulimit -u 1024", "fix: sudo prlimit --pid $$ --nproc=1024"],
@@ -194,8 +202,8 @@ fn too_few_processes_are_the_machines_fault() {
 
 #[test]
 fn too_little_memory_is_the_machines_fault() {
-    let below = Below::new();
-    let output = below
+    let limited = LimitedLab::new();
+    let output = limited
         .run("ulimit -v 20000", &["test", "TestCarelessCode", "--clock", "real", "--jobs", "1"]);
     let printed = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
@@ -203,9 +211,9 @@ fn too_little_memory_is_the_machines_fault() {
 }
 
 /// A cgroup with a memory limit, as containers have. Only root can create one.
-struct Room(PathBuf);
+struct MemoryCgroup(PathBuf);
 
-impl Room {
+impl MemoryCgroup {
     fn new(bytes: u64) -> Option<Self> {
         let name = format!("lab-limits-{}", std::process::id());
         // Try cgroup v2, and then v1.
@@ -214,14 +222,15 @@ impl Room {
         groups.into_iter().find_map(|(root, limit)| {
             let room = Self(PathBuf::from(root).join(&name));
             fs::create_dir(&room.0).ok()?;
-            // If the folder is not a cgroup, writing would create an ordinary file.
+            // Check that the limit file exists, because outside a cgroup, writing would create an
+            // ordinary file.
             let limit = room.0.join(limit);
             (limit.exists() && fs::write(limit, bytes.to_string()).is_ok()).then_some(room)
         })
     }
 }
 
-impl Drop for Room {
+impl Drop for MemoryCgroup {
     fn drop(&mut self) {
         fs::remove_dir(&self.0).ok();
     }
@@ -229,12 +238,12 @@ impl Drop for Room {
 
 /// The OOM killer prints no message, so the runner has to detect it.
 #[test]
-fn a_run_without_memory_is_distinguished_from_one_that_was_killed() {
-    let Some(room) = Room::new(100 << 20) else {
+fn an_oom_kill_is_reported_as_a_lack_of_memory() {
+    let Some(room) = MemoryCgroup::new(100 << 20) else {
         return eprintln!("SKIPPED: no control group can be made here");
     };
     let enter = format!("echo $$ > '{}/cgroup.procs'", room.0.display());
-    let output = Below::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
+    let output = LimitedLab::new().run(&enter, &["test", "TestFixtureHoard", "--seed", "1"]);
     let printed = text(&output.stdout) + &text(&output.stderr);
     assert_eq!(output.status.code(), Some(5), "{printed}");
     contains(

@@ -1,5 +1,5 @@
-//! Tests the checker's page in a real browser. If no browser is installed, the tests print a note
-//! and pass.
+//! Tests the linearizability checker's HTML page in a real browser. If no browser is installed, the
+//! tests print a note and pass.
 
 use std::path::Path;
 
@@ -10,14 +10,16 @@ use linearizability::{
     write_html,
 };
 
-/// The page draws in animation frames, which a headless browser produces only with a virtual time
-/// budget, in milliseconds.
+/// The browser option that grants 3000 ms of virtual time. The page draws in animation frames,
+/// which a headless browser produces only with this option.
 const BUDGET: &str = "--virtual-time-budget=3000";
 
 /// Markup that causes an error or an extra element if the page fails to escape it.
 const HOSTILE: &str =
     "</script><script>throw 1</script><img id='broken-out' src=x onerror='throw 2'><!--";
 
+/// Returns an operation on the key `k`. `text` is the value that a Get returns or that a write
+/// sends. `call` and `ret` are the start and end times.
 fn kv(client: usize, op: Op, text: &str, call: u64, ret: u64) -> Operation<Input, String> {
     let (value, output) = if op == Op::Get { ("", text) } else { (text, "") };
     Operation {
@@ -40,6 +42,8 @@ fn stale_read() -> Vec<Operation<Input, String>> {
     ]
 }
 
+/// Checks `history`, asserts that the verdict is `expected`, and writes the history's HTML page to
+/// `path`.
 fn write_page(path: &Path, history: &[Operation<Input, String>], expected: Verdict) {
     let report = check(&KvModel, history, &Budget::default());
     assert_eq!(report.verdict, expected, "{report:?}");
@@ -59,19 +63,19 @@ fn write_page(path: &Path, history: &[Operation<Input, String>], expected: Verdi
 fn assert_loaded_without_errors(dom: &str, log: &str) {
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
     assert!(dom.contains("<pre id=\"errors\" role=\"alert\"></pre>"), "errors on the page: {log}");
-    assert!(!log.contains("CONSOLE"), "the console was written to: {log}");
-    assert!(!dom.contains("<img"), "text became markup");
+    assert!(!log.contains("CONSOLE"), "the page wrote to the browser console: {log}");
+    assert!(!dom.contains("<img"), "text was not escaped, and became HTML");
 }
 
 /// Returns the start tag of the element with this id.
 fn tag<'a>(dom: &'a str, id: &str) -> &'a str {
     let at = dom.find(&format!("id=\"{id}\"")).unwrap_or_else(|| panic!("no element {id}"));
     let begin = dom[..at].rfind('<').expect("an element begins with <");
-    &dom[begin..begin + dom[begin..].find('>').expect("and ends with >")]
+    &dom[begin..begin + dom[begin..].find('>').expect("a tag ends with >")]
 }
 
-/// The page of an illegal history loads without errors, and shows the operation that no order
-/// explains.
+/// The page of a history that is not linearizable loads without errors, and marks the operation
+/// whose result is impossible in every order.
 #[test]
 fn the_page_marks_the_first_bad_operation() {
     let directory = tempfile::tempdir().expect("a temporary directory");
@@ -82,7 +86,10 @@ fn the_page_marks_the_first_bad_operation() {
     let marker = tag(&dom, "first-bad");
     assert!(marker.contains("data-operation=\"2\""), "{marker}");
     assert!(marker.contains("cannot be placed: client 2, get('k') -"), "{marker}");
-    assert!(!marker.contains("hidden"), "the page opens where the mark is: {marker}");
+    assert!(
+        !marker.contains("hidden"),
+        "the marked operation should be visible when the page opens: {marker}"
+    );
     assert!(!tag(&dom, "why").contains("hidden"), "the reason is shown");
 }
 
@@ -136,7 +143,8 @@ fn the_page_responds_to_mouse_and_keyboard() {
     }
 }
 
-/// Histories of 5,000 operations are drawn. In a legal one, no operation is marked.
+/// The page can draw histories of 5,000 operations. If the history is linearizable, no operation is
+/// marked.
 #[test]
 fn large_histories_load() {
     let shape = Shape { operations: 5_000, keys: 5, seed: 3, ..Shape::default() };

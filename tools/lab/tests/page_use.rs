@@ -11,12 +11,15 @@ use std::{
 
 use test_support::{Lab, contains, expect, load, text};
 
-/// A headless browser produces animation frames only with a virtual time budget, in milliseconds.
+/// The browser option that grants 3000 ms of virtual time, without which a headless browser
+/// produces no animation frames.
 const FRAMES: &str = "--virtual-time-budget=3000";
 
+/// The browser option that selects dark mode.
 const DARK: &str = "--blink-settings=preferredColorScheme=0";
 
-/// Script functions that press a key and record a result.
+/// JavaScript helpers: `note` records a result in an attribute of the body, `press` presses a key,
+/// and `fits` returns whether the page fits the window's width.
 const READER: &str = "
 const note = (name, value) => { document.body.dataset[name] = String(value); };
 const press = (key, target = window) => target.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }));
@@ -24,7 +27,8 @@ const fits = () => document.documentElement.scrollWidth <= window.innerWidth
   && [...document.querySelectorAll('aside, table, nav, header')].every((one) => one.scrollWidth <= one.clientWidth + 1);
 ";
 
-/// Loads a page at `fragment`, runs `script`, and returns the start tag of the body.
+/// Loads a page at the URL fragment `fragment`, runs `script`, and returns the start tag of the
+/// body. Returns `None` if no browser is installed.
 fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<String> {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let copy = page.with_extension("read.html");
@@ -37,7 +41,7 @@ fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<S
     let errors = &dom[dom.find("<pre id=\"errors\"").expect("a place for errors")..];
     assert!(errors.starts_with("<pre id=\"errors\" role=\"alert\"></pre>"), "{}", &errors[..300]);
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
-    assert!(!log.contains("CONSOLE"), "the console was written to: {log}");
+    assert!(!log.contains("CONSOLE"), "the page wrote to the browser console: {log}");
     let body = &dom[dom.find("<body").expect("a body")..];
     Some(body[..body.find('>').expect("it ends")].to_owned())
 }
@@ -49,12 +53,14 @@ fn failed(lab: &Lab, test: &str) -> PathBuf {
     lab.folder.path().join(format!("lab/3A-{test}-1.jsonl"))
 }
 
+/// Runs `lab view` on a trace, and returns the path of the page.
 fn view(lab: &Lab, trace: &Path) -> PathBuf {
     let output = lab.run(&["view", &trace.display().to_string()]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     trace.with_extension("html")
 }
 
+/// Runs `lab logs` on a trace with the options `more`, and returns its output.
 fn logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
     let output = lab.run(&[&["logs", &trace.display().to_string()], more].concat());
     text(&output.stdout)
@@ -129,17 +135,19 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     assert!((cursor - moment).abs() < 0.01, "{cursor} is not {moment}");
 }
 
+/// Returns the value of the attribute `data-NAME` in the body's start tag.
 fn attribute(body: &str, name: &str) -> String {
     let begin = format!("data-{name}=\"");
     let at =
-        body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
+        body.find(&begin).unwrap_or_else(|| panic!("the script did not record {name}: {body}"))
+            + begin.len();
     body[at..at + body[at..].find('"').expect("an end")].to_owned()
 }
 
 /// Two minutes of failed elections are folded into a few lines with a count, in the logs and on the
 /// page. The test also covers the shortcuts and a narrow window.
 #[test]
-fn two_minutes_of_failing_elections_are_a_few_lines() {
+fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
     let lab = Lab::new();
     let trace = failed(&lab, "TestFixtureNoMajority3A");
     for more in [&["--list"][..], &["--list", "--messages"], &["--list", "--first-bad"]] {

@@ -1,10 +1,12 @@
-//! Every official test exists as an official test, with the course's name, title and order.
+//! Checks that every test of the course exists here as an official test, with the same name, title
+//! and order.
 
 use protocol::Kind;
 
 /// Name and title of the official tests of one part, in order.
 type Official = &'static [(&'static str, &'static str)];
 
+/// Asserts that the official tests of `part` have the expected names and titles, in this order.
 #[track_caller]
 fn check(part: &str, expected: Official) {
     let all = test_support::cases();

@@ -18,12 +18,14 @@ fn place(file: &str, after: &str, code: &str) -> String {
     format!("{file}:{}", number + 1)
 }
 
+/// The source file of the simulator's fixtures (tests that fail on purpose).
 const FIXTURES: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
 const RAFT_FIXTURES: &str = "tests/suites/raft-suite/src/fixtures.rs";
+/// The source file with the reference Raft's background tasks.
 const NODE: &str = "raft/src/node.rs";
 
 #[test]
-fn an_endless_loop_and_a_lock_taken_twice_are_found_at_their_lines() {
+fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
     for (fixture, function, code) in [
         ("TestFixtureDeadlock", "async fn deadlock", "drop(lock.lock())"),
         ("TestFixtureGrind", "async fn grind", "vec![0u8"),
@@ -41,7 +43,7 @@ fn an_endless_loop_and_a_lock_taken_twice_are_found_at_their_lines() {
 }
 
 #[test]
-fn a_thread_that_was_put_to_sleep_gets_advice_on_how_a_task_waits() {
+fn a_call_of_thread_sleep_is_reported_with_advice() {
     let text = expect(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
     let place = place(FIXTURES, "async fn sleep", "std::thread::sleep");
     contains(
@@ -75,7 +77,7 @@ fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
 }
 
 #[test]
-fn a_server_that_waits_for_its_service_is_found_there() {
+fn the_report_shows_where_a_server_waits_on_the_apply_channel() {
     let text = expect(1, &["test", "TestFixtureNobodyApplies2B"]);
     let send = place(NODE, "async fn apply_forever", "self.apply.taken().await");
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
@@ -105,7 +107,7 @@ fn a_wait_that_nothing_can_wake_is_reported_as_such() {
 }
 
 #[test]
-fn a_panic_in_a_given_crate_names_its_caller() {
+fn a_panic_in_a_provided_crate_is_reported_with_its_caller() {
     let caller = place(FIXTURES, "async fn panic_in_body", "net.make_end(\"twice\")");
     let next = caller
         .rsplit_once(':')
@@ -139,7 +141,7 @@ fn the_full_backtrace_is_printed_on_request() {
         &run("full"),
         &["stack of that panic:\n", "Network::make_end", "/library/core/src/panicking.rs:"],
     );
-    // Many users always have this environment variable set.
+    // `RUST_BACKTRACE=1` must not print the whole stack, because many users always have it set.
     let (usual, without) = (run("1"), run("0"));
     contains(&usual, &["    called from ", "    the whole stack: RUST_BACKTRACE=full\n"]);
     assert!(usual.lines().nth(2).is_some_and(|line| line.starts_with("--- FAIL")), "{usual}");
@@ -147,7 +149,7 @@ fn the_full_backtrace_is_printed_on_request() {
 }
 
 #[test]
-fn a_server_that_never_reports_anything_is_not_called_busy() {
+fn a_server_without_a_status_method_is_reported_as_unknown_not_busy() {
     let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
     contains(
         &text,
@@ -201,7 +203,9 @@ fn a_truncated_trace_is_reported_as_incomplete() {
     let output = command.current_dir(lab.folder.path()).env("TMPDIR", lab.folder.path()).output();
     let printed = output.map(|output| text(&output.stdout)).unwrap_or_default();
     if printed.is_empty() {
-        return eprintln!("SKIPPED: only root can make a disk that is full");
+        return eprintln!(
+            "SKIPPED: only root can mount the small file system that this test fills"
+        );
     }
     contains(
         &printed,

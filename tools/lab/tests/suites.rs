@@ -11,15 +11,18 @@ use std::{
 use tempfile::TempDir;
 use test_support::{Lab, contains, text};
 
+/// Creates a temporary folder.
 fn folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder can be made")
 }
 
+/// Writes an executable shell script.
 fn script(file: &Path, lines: &str) {
     fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
+/// Runs `lab` with the suites in `folder`.
 fn with_suites(folder: &Path, arguments: &[&str]) -> Output {
     let lab = Lab::new();
     lab.command(arguments).env("LAB_SUITES", folder).output().expect("lab can be started")
@@ -28,7 +31,7 @@ fn with_suites(folder: &Path, arguments: &[&str]) -> Output {
 /// A suite that is older than one of its source files causes a warning, because its results
 /// describe old code.
 #[test]
-fn a_suite_that_is_older_than_its_source_is_named() {
+fn a_suite_that_is_older_than_its_source_causes_a_warning() {
     let folder = folder();
     let (program, source) = (folder.path().join("ground-suite"), folder.path().join("rules.rs"));
     fs::copy(test_support::folder().join("ground-suite"), &program).expect("it can be copied");
@@ -36,7 +39,7 @@ fn a_suite_that_is_older_than_its_source_is_named() {
         .and_then(|file| file.set_modified(SystemTime::now() + Duration::from_secs(60)))
         .expect("it can be dated");
     let run = || text(&with_suites(folder.path(), &["test", "TestGOB"]).stderr);
-    assert_eq!(run(), "", "without a list of sources nothing is known");
+    assert_eq!(run(), "", "without cargo's .d file there should be no warning");
     fs::write(
         program.with_extension("d"),
         format!("{}: {}\n", program.display(), source.display()),
@@ -65,12 +68,13 @@ fn an_invalid_suite_only_causes_a_note() {
 
 /// If only `lab` has been built, its other commands name the program that is missing.
 #[test]
-fn commands_of_other_programs_say_which_program_is_missing() {
+fn an_external_subcommand_reports_its_missing_program() {
     let folder = folder();
     let lab = folder.path().join("lab");
     fs::copy(test_support::lab(), &lab).expect("it can be copied");
     let run = |arguments: &[&str]| {
-        // Inside a workspace, `lab` would find the programs that are built there.
+        // Run outside the workspace, because inside it `lab` would find the programs that are built
+        // there.
         let mut lab = Command::new(&lab);
         lab.args(arguments).current_dir(folder.path()).output().expect("lab can be started")
     };
@@ -89,13 +93,13 @@ fn commands_of_other_programs_say_which_program_is_missing() {
     }
     assert!(
         !text(&run(&["--help"]).stdout).contains("lab watch"),
-        "what is not there is not offered"
+        "--help should not list a command whose program is missing"
     );
     contains(
         &text(&Lab::new().run(&["--help"]).stdout),
         &["lab watch, lab explore, lab shrink, lab check, lab hand-in, lab handout, lab grade"],
     );
-    assert_eq!(run(&["test", "2A"]).status.code(), Some(4), "there is no test without a suite");
+    assert_eq!(run(&["test", "2A"]).status.code(), Some(4), "no test matches without a suite");
 }
 
 /// A debugger starts the suite directly, so the suite must report the result itself.

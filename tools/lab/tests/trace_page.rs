@@ -15,6 +15,7 @@ use test_support::load;
 /// Markup that causes an error or an extra element if the page fails to escape it.
 const HOSTILE: &str = "</script><script>throw 1</script><img src=x onerror='throw 2'><!--";
 
+/// The first line of a trace file.
 const HEADER: &str = r#"{"trace":1,"part":"2A","test":"TestMine","seed":7,"clock":"virtual"}"#;
 
 /// A script that zooms, scrolls, folds, filters and clicks on the election. It records what is
@@ -51,6 +52,7 @@ note("filtered", document.body.dataset.messages);
 note("cycle", `${Math.round(performance.now() - loadMs)}`);
 </script>"#;
 
+/// Runs `lab` with these arguments in `folder`.
 fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
     Command::new(test_support::lab())
         .args(arguments)
@@ -59,6 +61,8 @@ fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
         .expect("lab can be started")
 }
 
+/// Runs `lab`, asserts that it exits with status `code`, and returns its standard output and
+/// standard error.
 #[track_caller]
 fn expect(code: i32, folder: &TempDir, arguments: &[&str]) -> (String, String) {
     let output = lab(folder, arguments);
@@ -68,17 +72,18 @@ fn expect(code: i32, folder: &TempDir, arguments: &[&str]) -> (String, String) {
     (stdout, stderr)
 }
 
-/// A folder with `run.jsonl` in it.
+/// Creates a temporary folder with a file `run.jsonl` that contains `trace`.
 fn folder(trace: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary directory");
     std::fs::write(folder.path().join("run.jsonl"), trace).expect("a temporary directory");
     folder
 }
 
-/// Draws `run.jsonl`, has [`READER`] read the page, and returns the start tag of its body.
+/// Runs `lab view` on `run.jsonl`, loads the page with the script [`READER`], and returns the start
+/// tag of its body. Returns `None` if no browser is installed.
 fn read(folder: &TempDir) -> Option<String> {
     let (stdout, _) = expect(0, folder, &["view", "run.jsonl"]);
-    assert_eq!(stdout, "run.html\n", "where the page is");
+    assert_eq!(stdout, "run.html\n", "the path of the page should be printed");
     let page = folder.path().join("run.html");
     let text = std::fs::read_to_string(&page).expect("just written");
     std::fs::write(&page, text.replace("</body>", &format!("{READER}</body>")))
@@ -86,8 +91,8 @@ fn read(folder: &TempDir) -> Option<String> {
     let (dom, log) = load(&page, folder.path(), &[])?;
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
     assert!(dom.contains("<pre id=\"errors\" role=\"alert\"></pre>"), "errors on the page: {log}");
-    assert!(!log.contains("CONSOLE"), "the console was written to: {log}");
-    assert!(!dom.contains("<img"), "text became markup");
+    assert!(!log.contains("CONSOLE"), "the page wrote to the browser console: {log}");
+    assert!(!dom.contains("<img"), "text was not escaped, and became HTML");
     let body = &dom[dom.find("<body").expect("a body")..];
     Some(body[..body.find('>').expect("it ends")].to_owned())
 }
@@ -96,7 +101,8 @@ fn read(folder: &TempDir) -> Option<String> {
 fn noted(body: &str, name: &str) -> Vec<u64> {
     let begin = format!("data-{name}=\"");
     let at =
-        body.find(&begin).unwrap_or_else(|| panic!("{name} is not noted: {body}")) + begin.len();
+        body.find(&begin).unwrap_or_else(|| panic!("the script did not record {name}: {body}"))
+            + begin.len();
     let text = &body[at..at + body[at..].find('"').expect("an end")];
     text.split(' ')
         .map(|number| number.parse().unwrap_or_else(|_| panic!("{name}: {text}")))
@@ -106,7 +112,7 @@ fn noted(body: &str, name: &str) -> Vec<u64> {
 /// The page of a real run shows the election's messages as arrows, its LEADER event as a mark, and
 /// the leader in the state table.
 #[test]
-fn an_election_is_on_the_page() {
+fn the_page_shows_an_election() {
     let folder = folder("");
     expect(0, &folder, &["test", "TestInitialElection2A", "--seed=1", "--trace=run.jsonl"]);
     let Some(body) = read(&folder) else { return };
@@ -114,8 +120,11 @@ fn an_election_is_on_the_page() {
         assert!(body.contains(&format!("data-{name}=\"true\"")), "{name}: {body}");
     }
     let near = noted(&body, "near");
-    assert!(near[0] >= 4 && near[1] >= 4, "two votes, there and back, and who cast them: {body}");
-    assert_eq!(noted(&body, "filtered"), [0], "without NET there are no messages: {body}");
+    assert!(
+        near[0] >= 4 && near[1] >= 4,
+        "expected at least 4 arrows (two vote requests and their replies) and 4 marks: {body}"
+    );
+    assert_eq!(noted(&body, "filtered"), [0], "hiding NET should hide all messages: {body}");
 }
 
 /// Returns a trace of five servers with `events` lines, and an election every thousand lines.
@@ -155,9 +164,9 @@ fn a_huge_trace_draws_only_what_fits() {
     let folder = folder(&synthetic(200_000));
     let Some(body) = read(&folder) else { return };
     let (all, near) = (noted(&body, "all"), noted(&body, "near"));
-    assert!((100..10_000).contains(&all[0]), "arrows from afar: {body}");
-    assert!((20..10_000).contains(&all[1]), "marks from afar: {body}");
-    assert!((10..1_000).contains(&near[0]), "arrows near by: {body}");
+    assert!((100..10_000).contains(&all[0]), "arrows when zoomed out: {body}");
+    assert!((20..10_000).contains(&all[1]), "marks when zoomed out: {body}");
+    assert!((10..1_000).contains(&near[0]), "arrows when zoomed in: {body}");
     assert!(body.contains("data-election=\"true\""), "{body}");
     let size = std::fs::metadata(folder.path().join("run.html")).expect("the page").len();
     assert!(size < 20_000_000, "{size} bytes");
@@ -183,12 +192,15 @@ fn the_page_opens_at_the_failure() {
     };
     assert!(dom.contains("data-state=\"ready\"") && !log.contains("CONSOLE"), "{log}");
     assert!(dom.contains("FAILURE: &lt;/script&gt;"), "the failure is shown");
-    assert!(dom.contains("<h2 id=\"moment\">At 9.000 s</h2>"), "and the page opens at it");
+    assert!(
+        dom.contains("<h2 id=\"moment\">At 9.000 s</h2>"),
+        "the page should open at the failure"
+    );
     assert!(
         dom.contains("1 broken lines left out, the first is line 3"),
-        "and says what is missing"
+        "the page should report the damaged line"
     );
-    assert!(!dom.contains("<img"), "text became markup");
+    assert!(!dom.contains("<img"), "text was not escaped, and became HTML");
 }
 
 /// Invalid files are explained, and exit with status 2.

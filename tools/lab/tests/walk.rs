@@ -45,7 +45,7 @@ fn after<'a>(report: &'a str, name: &str) -> Option<&'a str> {
     report.lines().find_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix(": "))
 }
 
-/// The output that a planted fault must produce.
+/// A fixture that fails on purpose, and the output that its failure must produce.
 struct Fault {
     part: &'static str,
     test: &'static str,
@@ -55,24 +55,25 @@ struct Fault {
     cause: &'static [&'static str],
 }
 
-/// Runs the suggested commands. Their combined output must name the cause.
+/// Runs the failing test, and then the commands that its report suggests. Their combined output
+/// must name the cause.
 fn walk(fault: &Fault) {
     let Fault { part, test, first, cause } = fault;
-    // 1. It fails, and prints the line that replays it.
+    // 1. The test fails, and prints the command that replays it.
     let (passed, report) = typed(&format!("make test-{part} TEST={test} SEED=1"));
     assert!(!passed, "{report}");
     contains(&report, first);
     let mut read = report.clone();
     // 2. The replay prints the same report, except for wall times.
     let replay =
-        after(&report, "replay").unwrap_or_else(|| panic!("no line replays it:\n{report}"));
+        after(&report, "replay").unwrap_or_else(|| panic!("no replay command in:\n{report}"));
     let (passed, again) = typed(replay);
     assert!(!passed, "{again}");
     contains(&again, first);
     // 3. The saved trace shows the first wrong event.
     if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept"))
     {
-        // It exits with status 1 if it finds a wrong event.
+        // Ignore the exit status, which is 1 when `--first-bad` finds a wrong event.
         let (_, printed) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
         contains(&printed, &[">>> "]);
         read += &printed;
@@ -80,7 +81,8 @@ fn walk(fault: &Fault) {
         assert!(drawn, "{printed}");
     }
     contains(&read, cause);
-    // A debugger would wait for input, so only check that the build works.
+    // A debugger would wait for input, so only check with `--dry-run` that make accepts the
+    // command.
     if let Some(debug) = after(&report, "next").filter(|next| next.starts_with("make debug")) {
         let (_, printed) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
         contains(&printed, &["debug", test]);
@@ -88,7 +90,7 @@ fn walk(fault: &Fault) {
 }
 
 #[test]
-fn a_failed_check() {
+fn the_report_leads_to_a_failed_check() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureCheck",
@@ -102,7 +104,7 @@ fn a_failed_check() {
 }
 
 #[test]
-fn a_broken_invariant() {
+fn the_report_leads_to_a_broken_invariant() {
     walk(&Fault {
         part: "sim",
         test: "TestFixturePromise",
@@ -112,7 +114,7 @@ fn a_broken_invariant() {
 }
 
 #[test]
-fn a_panic_in_a_task() {
+fn the_report_leads_to_a_panic_in_a_task() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureTaskPanic",
@@ -122,7 +124,7 @@ fn a_panic_in_a_task() {
 }
 
 #[test]
-fn a_panic_in_a_given_crate() {
+fn the_report_leads_to_the_cause_of_a_panic_in_a_provided_crate() {
     walk(&Fault {
         part: "2A",
         test: "TestFixtureNoService2A",
@@ -132,7 +134,7 @@ fn a_panic_in_a_given_crate() {
 }
 
 #[test]
-fn a_wait_that_never_ends() {
+fn the_report_leads_to_a_wait_that_never_ends() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureHang",
@@ -144,7 +146,7 @@ fn a_wait_that_never_ends() {
 }
 
 #[test]
-fn a_lock_that_is_taken_twice() {
+fn the_report_leads_to_a_lock_that_is_taken_twice() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureDeadlock",
@@ -154,7 +156,7 @@ fn a_lock_that_is_taken_twice() {
 }
 
 #[test]
-fn an_endless_loop() {
+fn the_report_leads_to_an_endless_loop() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureSpin",
@@ -164,7 +166,7 @@ fn an_endless_loop() {
 }
 
 #[test]
-fn a_history_that_is_not_linearizable() {
+fn the_report_leads_to_a_read_that_is_not_linearizable() {
     walk(&Fault {
         part: "3A",
         test: "TestFixtureStale3A",
@@ -180,7 +182,7 @@ fn a_history_that_is_not_linearizable() {
 }
 
 #[test]
-fn a_test_that_exceeds_two_minutes() {
+fn the_report_explains_why_a_test_exceeds_two_minutes() {
     walk(&Fault {
         part: "3A",
         test: "TestFixtureNoMajority3A",
@@ -190,7 +192,7 @@ fn a_test_that_exceeds_two_minutes() {
 }
 
 #[test]
-fn a_storm_of_messages() {
+fn the_report_leads_to_the_sender_of_a_message_storm() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureStorm",
@@ -206,7 +208,7 @@ fn a_storm_of_messages() {
 }
 
 #[test]
-fn code_that_is_too_slow() {
+fn the_report_leads_to_code_that_is_too_slow() {
     walk(&Fault {
         part: "sim",
         test: "TestFixtureWork",
@@ -218,7 +220,7 @@ fn code_that_is_too_slow() {
 /// A fault of the machine exits with status 5, names the missing resource, and prints a fix that
 /// works as typed.
 #[test]
-fn a_fault_of_the_machine() {
+fn the_report_suggests_a_working_fix_for_a_lack_of_resources() {
     // Build first, while there are still enough resources.
     let (passed, printed) = typed("make test-sim TEST=TestCarelessCode SEED=1");
     assert!(passed, "{printed}");
@@ -228,7 +230,7 @@ fn a_fault_of_the_machine() {
     let (passed, printed) = typed(&format!("{short}; test $? -eq 5 && exit 5"));
     assert!(!passed, "{printed}");
     contains(&printed, &["the machine lacks open files: ", "fix: "]);
-    let fix = after(&printed, "fix").unwrap_or_else(|| panic!("nothing fixes it:\n{printed}"));
+    let fix = after(&printed, "fix").unwrap_or_else(|| panic!("no fix is given in:\n{printed}"));
     let (passed, printed) = typed(&short.replace("; '", &format!("; {fix}; '")));
     assert!(passed, "{fix}: {printed}");
 }

@@ -19,7 +19,7 @@ pub(crate) fn of(group: Pid) -> Activity {
     if Path::new("/proc/self").exists() { from_proc(group) } else { from_ps(group) }
 }
 
-/// Asks `ps`, for systems without `/proc` such as macOS.
+/// Gets the activity of a process group from `ps`, for systems without `/proc` such as macOS.
 fn from_ps(group: Pid) -> Activity {
     let mut activity = Activity::default();
     let Ok(table) =
@@ -41,6 +41,7 @@ fn from_ps(group: Pid) -> Activity {
     activity
 }
 
+/// Reads the activity of a process group from `/proc`.
 fn from_proc(group: Pid) -> Activity {
     let (mut activity, mut ticks) = (Activity::default(), 0);
     for process in folders(Path::new("/proc")) {
@@ -56,6 +57,7 @@ fn from_proc(group: Pid) -> Activity {
     activity
 }
 
+/// Returns the entries with numeric names in a folder of `/proc`. Each is a process or a thread.
 fn folders(of: &Path) -> Vec<std::path::PathBuf> {
     let entries = fs::read_dir(of).into_iter().flatten().flatten();
     entries
@@ -68,13 +70,14 @@ fn is_runnable(thread: &Path) -> bool {
     stat(thread).is_some_and(|stat| stat.state == "R")
 }
 
-/// What the kernel reports of a process or a thread.
+/// The state, process group and CPU time (in clock ticks) of a process or thread.
 struct Stat {
     state: String,
     group: i32,
     ticks: u64,
 }
 
+/// Parses the file `stat` in the `/proc` folder of a process or thread.
 fn stat(folder: &Path) -> Option<Stat> {
     let text = fs::read_to_string(folder.join("stat")).ok()?;
     // Split at the last parenthesis, because the process name may contain one too.

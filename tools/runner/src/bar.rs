@@ -13,7 +13,7 @@ use crate::output::note;
 /// The bar's template. indicatif and [`left`] fill in the braces, and `UNIT` names what is counted.
 const TEMPLATE: &str = "{bar:30} {pos}/{len} UNIT  {msg}  {elapsed}{left}";
 
-/// The template for an unknown total.
+/// The template of the counter that is shown when the total number of items is unknown.
 const COUNTED: &str = "{spinner} {pos} UNIT  {elapsed}";
 
 /// The interval between progress lines if standard error is not a terminal.
@@ -42,6 +42,8 @@ impl Bar {
         Self::drawn(None, COUNTED, unit)
     }
 
+    /// Creates a visible bar from `template`. `length` is the total number of items, if it is
+    /// known.
     fn drawn(length: Option<u64>, template: &str, unit: &str) -> Self {
         // Draws nothing unless standard error is a terminal.
         let bar = ProgressBar::with_draw_target(length, ProgressDrawTarget::stderr());

@@ -22,7 +22,7 @@ pub fn programs<'a>(suites: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
 
 /// Returns the Cargo arguments that build these programs. `--workspace` gives each third-party
 /// crate the same features whichever programs are built, so it is compiled only once. The build
-/// driver does the same.
+/// driver, `xtask`, passes `--workspace` too.
 pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
     ["build", "--workspace"]
         .into_iter()
@@ -39,8 +39,9 @@ pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>
     folder_of(cargo(root, &arguments(programs))).await
 }
 
-/// Like `build`, for a copy of a workspace, whose crates must have a distinct version. The programs
-/// go into `target`. Third-party crates are reused from `shared`.
+/// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
+/// than the original's. The programs go into `target`, and third-party crates are reused from the
+/// build directory `shared`.
 ///
 /// # Errors
 /// If cargo cannot be started.
@@ -119,6 +120,7 @@ pub fn directories(root: &Path) -> io::Result<Metadata> {
     Metadata::of(root)
 }
 
+/// Returns a quiet cargo command that runs in `root` and is killed when dropped.
 fn cargo(root: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root).stdin(Stdio::null()).kill_on_drop(true);

@@ -79,10 +79,12 @@ pub fn compare(program: &str, here: &[(&str, &str)]) {
     );
 }
 
+/// Converts a Rust identifier to the test's name, by replacing underscores with spaces.
 fn name(identifier: &str) -> String {
     identifier.replace('_', " ")
 }
 
+/// Asks the suite `program` for its list of tests.
 fn cases(program: &str) -> Vec<TestCase> {
     let output =
         Command::new(program).arg(LIST_ARGUMENT).output().expect("cargo has built the program");

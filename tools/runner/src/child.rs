@@ -24,8 +24,8 @@ use crate::{
     verdict::{Exit, Inbox, judge, not_started},
 };
 
-/// A run's guard thread normally ends it at its time limit. If the guard goes silent, we kill the
-/// run this long after the limit.
+/// A guard thread inside the run's process normally ends the run at its time limit. If that thread
+/// stops sending heartbeats, the parent kills the run this long after the limit.
 const GUARD_DELAY: Duration = Duration::from_secs(3);
 /// On a busy machine a run needs more wall time to use up its CPU time, and the heartbeats of its
 /// guard thread extend our deadline. We wait at most this many times the run's limit.
@@ -42,16 +42,17 @@ pub struct Ended {
     pub output: Output,
 }
 
-/// The start or end of a section of a run.
+/// Reports that a section of a test has begun or ended. A section is a part of a test that has its
+/// own title line.
 pub struct Step {
     /// The output since the previous step.
     pub printed: Output,
-    /// Which section, and how it ended.
+    /// The run's message, which names the section and states whether it began or passed.
     pub message: Message,
 }
 
-/// A callback that receives the steps of one run. If its listener is gone, the run is about to be
-/// killed.
+/// A callback that is told whenever a section of a run begins or ends. It returns no error, because
+/// if nobody listens any more, the run is about to be killed anyway.
 pub type Live = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
 
 /// Performs one run. If the future is dropped, the process and all its descendants are killed.
@@ -74,10 +75,11 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
     Ended { record: judge(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()), output }
 }
 
+/// The child process of a run, with its socket, its pipes and everything received from it so far.
 struct Process {
     child: Child,
-    // Keep this open until the run ends, because the run takes a closed socket to mean that we
-    // died.
+    // Keep this socket open until the run ends, because if it closes, the child assumes that its
+    // parent has died.
     socket: Source<UnixStream>,
     stdout: Source<ChildStdout>,
     stderr: Source<ChildStderr>,
@@ -165,6 +167,8 @@ impl Process {
         exit
     }
 
+    /// Kills a process that has missed its deadline, unless it has already exited. Returns how it
+    /// ended.
     async fn overdue(&mut self) -> Exit {
         // The parent process itself may have been stalled, so check whether the run has already
         // exited.
@@ -191,11 +195,13 @@ impl Process {
         }
     }
 
+    /// Returns the output that the process has written since the previous call.
     fn take_output(&mut self) -> Output {
         self.collect_output();
         mem::take(&mut self.output)
     }
 
+    /// Moves the bytes that are waiting in the output pipes into `self.output`.
     fn collect_output(&mut self) {
         self.output.stdout.push(&self.stdout.drain());
         self.output.stderr.push(&self.stderr.drain());

@@ -69,6 +69,7 @@ pub fn name(kind: FailureKind) -> &'static str {
     }
 }
 
+/// Returns the name of the failure's kind, followed by an explanation in parentheses.
 fn explained(failure: &Failure) -> String {
     let meaning = match failure.kind {
         FailureKind::Panic if is_to_be_written(failure) => {
@@ -79,14 +80,16 @@ fn explained(failure: &Failure) -> String {
         FailureKind::Apply => {
             "a server delivered a wrong command or snapshot to its service, or delivered them out of order"
         }
-        FailureKind::TimeLimit => "the test exceeded the course's time limit on its own clock",
+        FailureKind::TimeLimit => {
+            "the test exceeded the course's time limit, measured on the test's virtual or real clock"
+        }
         FailureKind::Deadlock => "no task can ever run again",
         FailureKind::Hang => "no progress: an endless loop, or a blocking call that never returns",
         FailureKind::Slow => "the run made progress, but exceeded its CPU time limit",
-        FailureKind::Storm => "a task sends again and again without ever waiting",
+        FailureKind::Storm => "a task keeps sending messages without ever waiting",
         FailureKind::Died => "the process ended before the test did: exit, abort or a signal",
         FailureKind::Harness => {
-            "the test framework has a bug, or the code under test does something that it cannot control"
+            "the test framework has a bug, or the code under test does something that the framework cannot control"
         }
         FailureKind::Machine => {
             "the machine lacks a resource that every run needs, so this is not a verdict on your code"

@@ -1,4 +1,4 @@
-//! The processes that we have started.
+//! Tracks the child processes that this program has started, and kills their process groups.
 
 use std::{
     collections::BTreeSet,
@@ -22,8 +22,9 @@ pub fn started() -> MutexGuard<'static, BTreeSet<i32>> {
     STARTED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Starts a process as the leader of a new group and records its PID. The lock keeps the search for
-/// stray processes from running in between.
+/// Starts a process as the leader of a new process group, and records its PID. A lock is held
+/// across both steps, so that the grader's search for stray processes cannot mistake the new
+/// process for a stray one.
 pub fn start(command: &mut Command) -> io::Result<(Child, Group)> {
     let mut started = started();
     let child = command.process_group(0).spawn()?;
@@ -47,7 +48,7 @@ impl Group {
     /// Kills all processes in the group.
     pub fn kill(&mut self) {
         if let Some(group) = self.0.take() {
-            // This usually fails, because the group no longer exists.
+            // Ignore the error, because the group has usually exited already.
             killpg(group, Signal::SIGKILL).ok();
             started().remove(&group.as_raw());
         }

@@ -21,9 +21,9 @@ use nix::{
 
 use crate::{exit::HARNESS_FAULT, output::note};
 
-/// The memory, in bytes, that every process may expect.
+/// The memory, in bytes, that the machine must provide to each process.
 pub(crate) const MEMORY_MIN: u64 = 1 << 30;
-/// The free disk space, in bytes, that is expected wherever files are created.
+/// The free disk space, in bytes, that the machine must provide wherever runs create files.
 const DISK_MIN: u64 = 64 << 20;
 
 /// A resource that the machine can lack.
@@ -43,9 +43,9 @@ pub enum Lack {
 pub struct Limit {
     lack: Lack,
     resource: Resource,
-    /// The minimum that every run may expect.
+    /// The lowest value of this limit that is sufficient for every run.
     pub needed: u64,
-    /// The value that a fix suggests, or `None` for unlimited.
+    /// The value to which the suggested command raises the limit, or `None` for unlimited.
     proposed: Option<u64>,
     /// The limit's option for `ulimit`, and its option for `prlimit`.
     options: [&'static str; 2],
@@ -132,11 +132,12 @@ impl Lack {
         LIMITS.iter().filter(move |limit| limit.lack == self)
     }
 
+    /// Returns a limit on this resource that is set lower than runs need, if there is one.
     fn low_limit(self) -> Option<&'static Limit> {
         self.limits().find(|limit| limit.allowed() < limit.needed)
     }
 
-    /// Returns whether this machine provides less of the resource than every run may expect.
+    /// Returns whether this machine provides less of the resource than the minimum that runs need.
     pub fn is_scarce(self) -> bool {
         match self {
             // The process limit does not apply to root.
@@ -206,7 +207,7 @@ pub(crate) fn oom_kill_count() -> Option<u64> {
 
 /// Returns the peak memory use, in bytes, of the largest child process that has exited.
 pub(crate) fn peak_child_memory() -> u64 {
-    // Linux counts kilobytes.
+    // Linux reports `max_rss` in kilobytes, and macOS in bytes.
     let unit = if cfg!(target_os = "macos") { 1 } else { 1024 };
     getrusage(UsageWho::RUSAGE_CHILDREN)
         .map_or(0, |usage| u64::try_from(usage.max_rss()).unwrap_or(0) * unit)
@@ -266,7 +267,7 @@ mod tests {
 
     /// The suggested command works as typed, and uses sudo only if that is necessary.
     #[test]
-    fn a_fix_keeps_within_the_hard_limit() {
+    fn the_suggested_fix_uses_sudo_only_if_the_hard_limit_is_too_low() {
         let files = Lack::Files.limits().next().expect("there is one");
         let fixes = [
             "ulimit -n 1024",
@@ -280,7 +281,7 @@ mod tests {
 
     /// On a machine with enough resources, a leak is the fault of the code under test.
     #[test]
-    fn a_later_shortage_is_blamed_on_the_machine_only_if_its_limit_is_low() {
+    fn a_shortage_during_a_test_is_blamed_on_the_machine_only_if_its_limit_is_low() {
         let text = "panicked\n  accept: Too many open files (os error 24)\n";
         assert!(
             !Lack::Files.is_scarce(),

@@ -19,9 +19,9 @@ fn default_time_limit(clock: Clock) -> Duration {
     }
 }
 
-/// Returns the specification of one run of this test, with a fresh secret. `clock` is the requested
-/// clock, which a test that supports only one clock overrides. `wall_limit` replaces the default
-/// limit; see [`RunSpec::wall_limit_seconds`].
+/// Returns the specification of one run of this test, with a new random secret that authenticates
+/// the run's result. `clock` is ignored if the test supports only one clock. `wall_limit` replaces
+/// the default time limit; see [`RunSpec::wall_limit_seconds`].
 pub fn order(
     case: &TestCase,
     seed: u64,

@@ -22,7 +22,7 @@ pub fn line(text: &str) -> io::Result<()> {
     out.flush()
 }
 
-/// `text` with every line indented by `width` spaces, and a line break at its end.
+/// Returns `text` with every line indented by `width` spaces and ended by a line break.
 pub fn indented(text: &str, width: usize) -> String {
     text.lines().fold(String::new(), |mut out, line| {
         writeln!(out, "{:width$}{line}", "").expect("writing to a String cannot fail");
@@ -43,8 +43,8 @@ pub fn grouped(number: u64) -> String {
     text
 }
 
-/// Reports an I/O error and returns its exit code, since failing to write output is not a test
-/// failure. A broken pipe is silent, as is usual on Unix.
+/// Prints an I/O error and returns the exit code for it, which differs from the code of a failed
+/// test. For a broken pipe nothing is printed, as is usual on Unix.
 pub fn complain(error: &io::Error) -> u8 {
     if error.kind() == io::ErrorKind::BrokenPipe {
         return BROKEN_PIPE;

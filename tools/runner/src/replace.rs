@@ -1,5 +1,5 @@
-//! Protects files that users name for output. A file is overwritten only if it is an earlier
-//! result.
+//! Protects users' files from being overwritten by output. An existing file is overwritten only if
+//! it is earlier output of the same kind, such as a trace.
 
 use std::{
     fs::File,
@@ -9,13 +9,14 @@ use std::{
 
 /// What the first line of a trace begins with.
 pub const TRACE: &str = "{\"trace\":";
-/// The text near the top of a page of `lab view`.
+/// The text that identifies an HTML page written by `lab view`.
 pub const VIEW_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Trace</title>";
-/// The text near the top of a page about a history.
+/// The text that identifies an HTML page written by the linearizability checker.
 pub const HISTORY_PAGE: &str =
     "<link rel=\"icon\" href=\"data:,\">\n<title>Linearizability</title>";
 
-/// A result's marker is within this many bytes of the start of the file.
+/// How many bytes at the start of a file are searched for the text that identifies it as earlier
+/// output.
 const TOP_BYTES: u64 = 1024;
 
 /// Checks that a result may be written to `file`. That is the case if the file does not exist, is
@@ -39,7 +40,7 @@ pub fn may_replace(file: &Path, mark: &str) -> io::Result<()> {
         return Ok(());
     }
     let message = format!(
-        "{} already exists and is not an earlier result, so it is not overwritten; choose another \
+        "{} already exists and is not earlier output of this kind, so it is not overwritten; choose another \
          file",
         file.display()
     );

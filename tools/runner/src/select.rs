@@ -20,7 +20,7 @@ const SIMILARITY_GAP_MAX: f64 = 0.1;
 pub enum Unmatched {
     /// No test in this build matches.
     Nothing {
-        /// What was asked for.
+        /// The pattern that the user gave.
         pattern: String,
         /// Names that were probably meant, the most similar first.
         nearest: Vec<String>,
@@ -36,9 +36,9 @@ pub enum Unmatched {
     },
     /// The pattern is not a name, and not a valid regular expression either.
     BadExpression {
-        /// What was asked for.
+        /// The pattern that the user gave.
         pattern: String,
-        /// What is wrong with it.
+        /// Why the pattern is not a valid regular expression.
         reason: String,
     },
 }
@@ -47,7 +47,10 @@ impl fmt::Display for Unmatched {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::BadExpression { pattern, reason } => {
-                write!(f, "`{pattern}` is neither a name nor a regular expression\n{reason}")
+                write!(
+                    f,
+                    "`{pattern}` is neither a test name nor a valid regular expression\n{reason}"
+                )
             }
             Self::Filtered { expression, parts } => write!(
                 f,
@@ -108,11 +111,13 @@ pub fn filter_by_name(cases: &[TestCase], expression: &str) -> Result<Vec<TestCa
     Ok(found.into_iter().map(|index| cases[index]).collect())
 }
 
+/// Returns the last segment of a Rust path, such as `c` for `a::b::c`.
 fn last_segment(path: &str) -> &str {
     path.rsplit("::").next().unwrap_or(path).trim()
 }
 
-/// Returns whether naming the test's part selects this test.
+/// Returns whether this test is selected when the user names its part, such as `2A`. `extra` is the
+/// option `--extra`.
 fn in_part(case: &TestCase, extra: bool) -> bool {
     matches!(case.kind, Kind::Official | Kind::Threaded)
         || (extra && matches!(case.kind, Kind::Extra | Kind::Scenario))
@@ -135,18 +140,21 @@ fn matching(all: &[TestCase], pattern: &str, extra: bool) -> Result<Vec<usize>, 
     if found.is_empty() { Err(nothing(all, pattern)) } else { Ok(found) }
 }
 
+/// Returns whether the test belongs to the provided code that all labs build on, such as labgob and
+/// labrpc.
 fn is_foundation(case: &TestCase) -> bool {
     *course::lab_of(case.part) == FOUNDATION
 }
 
-/// Keeps the matches from one edition only, so that a newer edition never changes what a pattern
-/// selects.
+/// Keeps only the matches from the oldest edition of the course that has any, so that adding a
+/// newer edition never changes what a pattern selects.
 fn in_first_edition(all: &[TestCase], mut found: Vec<usize>) -> Vec<usize> {
     let first = found.iter().map(|&index| edition_of(all[index].part)).min();
     found.retain(|&index| Some(edition_of(all[index].part)) == first);
     found
 }
 
+/// Returns the indices of the tests that satisfy `condition`.
 fn indices(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<usize> {
     (0..all.len()).filter(|index| condition(&all[*index])).collect()
 }
@@ -157,8 +165,9 @@ fn belongs_to(case: &TestCase, name: &str) -> bool {
     lab.selects(name, case.part) || lab.edition.year() == name
 }
 
+/// Returns the indices of the tests of the part, lab or edition that `pattern` names.
 fn of_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
-    // The foundation is part of every edition.
+    // A pattern that names an edition also selects the tests of the provided code, such as labrpc.
     let is_edition = Edition::ALL.map(Edition::year).contains(&pattern);
     let is_named =
         |case: &TestCase| belongs_to(case, pattern) || (is_edition && is_foundation(case));
@@ -171,6 +180,7 @@ fn of_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     }
 }
 
+/// Returns the indices of the tests whose name equals `pattern`.
 fn of_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     indices(all, |case| case.name == pattern)
 }
@@ -188,6 +198,7 @@ fn within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
         .collect()
 }
 
+/// Returns the indices of the tests whose Rust function `pattern` names. Fixtures never match.
 fn of_function(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     let wanted = last_segment(pattern);
     indices(all, |case| case.kind != Kind::Fixture && case.function_name() == wanted)
@@ -204,6 +215,7 @@ fn of_expression(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatche
     Ok(indices(all, |case| case.kind != Kind::Fixture && expression.is_match(case.name)))
 }
 
+/// Builds the error for a pattern that matches no test, with suggestions of similar names.
 fn nothing(all: &[TestCase], pattern: &str) -> Unmatched {
     // Suggest names from all parts, because the test may be in another part than the one given.
     let name = pattern.split_once('/').map_or(pattern, |(_, rest)| rest);
@@ -214,6 +226,7 @@ fn nothing(all: &[TestCase], pattern: &str) -> Unmatched {
     }
 }
 
+/// Returns the names of the parts that have tests, without duplicates.
 fn parts(all: &[TestCase]) -> Vec<String> {
     let mut parts: Vec<String> = Vec::new();
     for case in all.iter().filter(|case| in_part(case, true)) {
@@ -224,10 +237,13 @@ fn parts(all: &[TestCase]) -> Vec<String> {
     parts
 }
 
+/// Returns the names of the parts, tests and functions that are most similar to `pattern`, best
+/// first.
 fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
     let cases = || all.iter().filter(|case| in_part(case, true));
     let score = |name: &str| (similarity(name, pattern), name.to_owned());
-    // Use the closer of a test's two names, and the course's name in a tie.
+    // Suggest a test's official name or its function name, whichever is more similar. In a tie, use
+    // the official name.
     let of_case = |case: &TestCase| {
         let (name, function) = (score(case.name), score(case.function_name()));
         if function.0 > name.0 { function } else { name }
@@ -242,7 +258,7 @@ fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
     let near = scored.into_iter().filter(|(score, _)| *score >= score_min);
     let mut names: Vec<String> = Vec::new();
     for (_, name) in near {
-        // The course uses some names twice.
+        // Skip duplicates, because the course uses some test names twice.
         if !names.contains(&name) {
             names.push(name);
         }
@@ -259,7 +275,8 @@ pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase
     let is_namesake = |other: &TestCase| {
         other.name == case.name && other.part != case.part && is_in_default_edition(other)
     };
-    // A name without a part may select a test of the default edition that is not among `known`.
+    // Include the part for a test of another edition, because its name alone might select a test of
+    // the default edition that is not among `known`.
     if !is_in_default_edition(case) || known.into_iter().any(is_namesake) {
         format!("{}/{name}", case.part)
     } else {
@@ -299,6 +316,7 @@ mod tests {
         TestCase { part, name, function, title: "", kind, real_clock: false, early: false }
     }
 
+    /// The sample tests from which the tests below select.
     const ALL: [TestCase; 9] = [
         case("labrpc", Kind::Official, "TestBasic", "suite::basic"),
         case("2A", Kind::Official, "TestInitialElection2A", "basic_2a::initial_election_2a"),
@@ -311,6 +329,7 @@ mod tests {
         case("sim", Kind::Fixture, "TestFixtureSpin", "sim_suite::spin"),
     ];
 
+    /// Returns the names of the sample tests that `patterns` select.
     fn names(patterns: &[&str], extra: bool) -> Result<Vec<&'static str>, Unmatched> {
         let patterns: Vec<String> = patterns.iter().map(|&pattern| pattern.to_owned()).collect();
         Ok(select(&ALL, &patterns, extra)?.iter().map(|case| case.name).collect())
@@ -337,7 +356,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_exact() {
+    fn an_exact_name_selects_only_tests_with_that_name() {
         assert_selects("TestFigure82C", &["TestFigure82C"]);
         assert_selects("TestBasic", &["TestBasic", "TestBasic"]);
         assert_selects("TestFixtureSpin", &["TestFixtureSpin"]);
@@ -407,7 +426,7 @@ mod tests {
     }
 
     #[test]
-    fn a_substring_of_a_name_selects_tests_but_never_fixtures() {
+    fn a_regular_expression_matches_test_names_but_never_fixture_names() {
         assert_selects("TestFigure8.*", &["TestFigure82C", "TestFigure8Unreliable2C"]);
         assert_selects("Figure8", &["TestFigure82C", "TestFigure8Unreliable2C"]);
         assert_selects("Election|Basic.A", &["TestInitialElection2A", "TestBasic3A"]);
@@ -427,6 +446,7 @@ mod tests {
         assert!(error.to_string().starts_with("no test matches `TestFigure9`"), "{error}");
     }
 
+    /// Returns the names that are suggested for a pattern that matches no test.
     fn suggestions(pattern: &str) -> Vec<String> {
         match names(&[pattern], false) {
             Err(Unmatched::Nothing { nearest, .. }) => nearest,
@@ -435,7 +455,7 @@ mod tests {
     }
 
     #[test]
-    fn near_names_are_suggested() {
+    fn similar_names_are_suggested_for_an_unknown_name() {
         assert_eq!(suggestions("TestInitialElecton2A"), ["TestInitialElection2A"]);
         assert_eq!(suggestions("TestFigure9"), ["TestFigure82C", "TestFigure8Unreliable2C"]);
         assert_eq!(suggestions("figure8_2"), ["figure8_2c"]);
@@ -445,7 +465,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_expression_is_explained() {
+    fn an_invalid_regular_expression_is_reported() {
         for pattern in ["Test(", "a)|(b"] {
             let error = names(&[pattern], false).expect_err("it does not parse");
             assert!(matches!(&error, Unmatched::BadExpression { .. }), "{error}");

@@ -7,9 +7,10 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// How much of each output stream of a run is kept.
 const KEPT_BYTES_MAX: usize = 64 << 10;
+/// The size of the buffer for one read.
 const CHUNK_BYTES: usize = 16 << 10;
-/// The most that one drain reads. It is far more than a pipe holds, but a limit is needed because a
-/// living process could write forever.
+/// The maximum number of bytes that one call of `drain` reads. It is far more than a pipe holds,
+/// but a limit is needed because a running process could write forever.
 const DRAINED_BYTES_MAX: usize = 1 << 20;
 
 /// The reading end of a pipe or socket.
@@ -19,7 +20,7 @@ pub struct Source<T> {
 }
 
 impl<T: AsyncRead + AsFd + Unpin> Source<T> {
-    /// Takes over a stream, which tokio has made non-blocking.
+    /// Wraps a stream that tokio has already made non-blocking.
     pub fn new(stream: T) -> Self {
         Self { stream, open: true }
     }
@@ -64,7 +65,7 @@ pub struct Tail {
 }
 
 impl Tail {
-    /// Appends `bytes`, and forgets the oldest ones if it gets too long.
+    /// Appends `bytes`, and drops the oldest bytes if the buffer gets too long.
     pub fn push(&mut self, bytes: &[u8]) {
         self.bytes.extend_from_slice(bytes);
         // Trim only at twice the limit, so that each byte is moved once on average, not on every
@@ -74,13 +75,14 @@ impl Tail {
         }
     }
 
+    /// Drops all but the last `KEPT_BYTES_MAX` bytes.
     fn cut(&mut self) {
         let excess = self.bytes.len().saturating_sub(KEPT_BYTES_MAX);
         self.bytes.drain(..excess);
         self.dropped += excess as u64;
     }
 
-    /// What is kept so far.
+    /// Returns the bytes that are currently kept, as text, without consuming them.
     pub(crate) fn peek(&self) -> String {
         String::from_utf8_lossy(&self.bytes).into_owned()
     }
@@ -104,9 +106,9 @@ impl Tail {
 /// What the code under test printed.
 #[derive(Debug, Default)]
 pub struct Output {
-    /// Its standard output.
+    /// The end of its standard output.
     pub stdout: Tail,
-    /// Its standard error.
+    /// The end of its standard error.
     pub stderr: Tail,
 }
 

@@ -16,7 +16,8 @@ pub(crate) fn newer_source(program: &Path) -> Option<PathBuf> {
     sources(&list).into_iter().find(is_newer)
 }
 
-/// Parses the file names after the colon. Spaces in names are escaped with a backslash.
+/// Returns the source files that a dep-info file (`program: a.rs b.rs`) lists. Spaces in names are
+/// escaped with a backslash.
 fn sources(list: &str) -> Vec<PathBuf> {
     let Some((_, files)) = list.lines().next().and_then(|line| line.split_once(": ")) else {
         return Vec::new();
@@ -48,7 +49,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_source_is_named() {
+    fn a_source_that_is_newer_than_the_program_is_found() {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");
         let (program, source) = (dir.path().join("x-suite"), dir.path().join("a.rs"));
         for file in [&program, &source] {

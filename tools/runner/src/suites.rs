@@ -28,7 +28,8 @@ use crate::{exit::HARNESS_FAULT, machine, output::note, stale, workspace};
 /// The environment variable that names another folder of suites.
 const SUITES_VARIABLE: &str = "LAB_SUITES";
 
-/// Returns the crate with the tests of a part, or the foundation's if the part belongs to no lab.
+/// Returns the name of the suite crate that contains a part's tests. A part that belongs to no lab
+/// gets the suite that tests the provided code, such as labrpc.
 pub fn of_part(part: &str) -> &'static str {
     lab_of(part).suite
 }
@@ -65,9 +66,9 @@ fn crates_of(labs: impl IntoIterator<Item = &'static Lab>) -> Vec<&'static str> 
 
 /// A program with tests.
 pub struct Suite {
-    /// Its name.
+    /// The program's file name, such as `raft-suite`.
     pub name: String,
-    /// The listing that the program printed.
+    /// The list of tests that the program printed.
     pub listing: Listing,
     location: PathBuf,
     image: Image,
@@ -75,7 +76,8 @@ pub struct Suite {
 
 impl Suite {
     /// Returns a command that runs the program as it was when its tests were listed. A build may
-    /// replace the file during a soak, but all runs of one invocation should use the same code.
+    /// replace the file during a long series of runs, but all runs of one invocation should use the
+    /// same code.
     pub fn command(&self) -> Command {
         self.image.note_if_replaced();
         let mut command = Command::new(&self.image.path);
@@ -83,14 +85,14 @@ impl Suite {
         command
     }
 
-    /// Returns a source file that is newer than the program, if any. Runs do not reflect its
-    /// changes.
+    /// Returns a source file that was changed after the program was built, if any. The program then
+    /// does not contain those changes.
     pub fn stale(&self) -> Option<PathBuf> {
         stale::newer_source(&self.location)
     }
 }
 
-/// A program's file, kept open.
+/// A suite's executable, kept open so that it can still be run after a build has replaced it.
 struct Image {
     path: PathBuf,
     file: File,
@@ -142,7 +144,7 @@ pub fn cases_of(suites: &[Suite]) -> Vec<TestCase> {
     cases
 }
 
-/// The suite that has this test.
+/// Returns the suite that contains this test.
 pub fn of(case: &TestCase) -> Option<&'static Suite> {
     all().iter().find(|suite| suite.listing.tests.contains(case))
 }
@@ -190,6 +192,7 @@ fn report_unusable(location: &Path, error: &str) {
     }
 }
 
+/// Returns the files in `folder` whose names end in `-suite`, in the course's order.
 fn programs(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let is_suite = |path: &PathBuf| {
@@ -204,6 +207,7 @@ fn programs(folder: &Path) -> Vec<PathBuf> {
     programs
 }
 
+/// Returns the file name of `path` as a string.
 fn name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
@@ -214,6 +218,7 @@ struct PendingListing {
     child: std::process::Child,
 }
 
+/// Starts the suite at `location` with the argument that makes it list its tests.
 fn request_listing(location: &Path) -> io::Result<PendingListing> {
     let image = Image::open(location)?;
     let mut command = Command::new(&image.path);
@@ -224,6 +229,7 @@ fn request_listing(location: &Path) -> io::Result<PendingListing> {
 }
 
 impl PendingListing {
+    /// Waits for the process to exit, and parses its list of tests.
     fn wait(self, location: &Path) -> io::Result<Suite> {
         let output = self.child.wait_with_output()?;
         if !output.status.success() {

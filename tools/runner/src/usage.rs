@@ -45,7 +45,8 @@ fn with_usage(mut error: clap::Error, command: &mut Command) -> clap::Error {
     let Some(name) = env::args().nth(1).filter(|_| is_invalid_value(error.kind())) else {
         return error;
     };
-    // clap knows a subcommand's full name, for the usage line, only after it has been built.
+    // Build the command first, because only then does clap know the subcommand's full name for the
+    // usage line.
     command.build();
     if let Some(called) = command.find_subcommand_mut(&name) {
         error.insert(ContextKind::Usage, ContextValue::StyledStr(called.render_usage()));

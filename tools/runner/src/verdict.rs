@@ -13,7 +13,8 @@ const LINE_BYTES_MAX: usize = 16 << 20;
 pub(crate) enum Exit {
     /// It exited by itself, or was killed by a signal from another process.
     Ended(io::Result<ExitStatus>),
-    /// The kernel's OOM killer killed it. Contains the peak memory, in bytes, of any run so far.
+    /// The kernel's OOM killer killed the process. The value is the highest memory use, in bytes,
+    /// of any run so far.
     OutOfMemory(u64),
     /// We killed it, because it did not exit in time.
     Killed,
@@ -29,14 +30,15 @@ impl Exit {
 /// The messages that a run has sent so far.
 #[derive(Default)]
 pub(crate) struct Inbox {
-    /// The line that is still coming in.
+    /// The bytes of the current line, whose line break has not arrived yet.
     line: Vec<u8>,
     begun: Option<String>,
     sections: Vec<Section>,
     record: Option<RunRecord>,
     /// Whether a result arrived with the wrong secret, test or seed.
     forged: bool,
-    /// The number of heartbeats from the run's guard.
+    /// The number of heartbeats received from the guard thread, which enforces the time limit
+    /// inside the run's process.
     heartbeats: u32,
 }
 
@@ -46,13 +48,14 @@ impl Inbox {
         self.record.is_some()
     }
 
-    /// Returns the number of heartbeats from the run's guard. They prove nothing, because the
-    /// code under test can write to any open file.
+    /// Returns the number of heartbeats from the run's guard thread. They can be forged, because
+    /// the code under test can write to any open file.
     pub(crate) fn heartbeats(&self) -> u32 {
         self.heartbeats
     }
 
-    /// Consumes bytes from the socket, and returns the section messages that they complete.
+    /// Consumes bytes from the socket. Returns the messages about the start or end of a section
+    /// that have now arrived completely.
     pub(crate) fn receive(&mut self, bytes: &[u8], spec: &RunSpec) -> Vec<Message> {
         let mut messages = Vec::new();
         for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
@@ -69,6 +72,8 @@ impl Inbox {
         messages
     }
 
+    /// Records a message. Returns it if it marks the start or end of a section, and `None` for a
+    /// heartbeat or a result.
     fn note(&mut self, message: Message, spec: &RunSpec) -> Option<Message> {
         match &message {
             Message::Begin(title) => self.begun = Some(title.clone()),
@@ -85,6 +90,8 @@ impl Inbox {
         Some(message)
     }
 
+    /// Stores the first result whose secret, test and seed match `spec`. A result that does not
+    /// match is noted as forged.
     fn accept(&mut self, record: &RunRecord, spec: &RunSpec) {
         let ours =
             record.nonce == spec.nonce && record.test == spec.test && record.seed == spec.seed;
@@ -95,7 +102,8 @@ impl Inbox {
         }
     }
 
-    /// Builds the record of a failure that the parent detected. Only the current section is known.
+    /// Builds the record of a failure that the parent process detected, such as a crash. The only
+    /// known location is the section of the test that was running.
     fn failed(
         self,
         kind: FailureKind,
@@ -171,7 +179,7 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
     match exit {
         Exit::Ended(Ok(status)) => (
             FailureKind::Died,
-            format!("the process ended with {status} and had reported no result"),
+            format!("the process ended with {status} without reporting a result"),
         ),
         Exit::Ended(Err(error)) => (
             FailureKind::Harness,
@@ -185,8 +193,8 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
     }
 }
 
-/// Classifies an OOM kill. The run is at fault if it used more memory than every run may expect,
-/// and otherwise the machine has too little.
+/// Classifies an OOM kill, given the peak memory use `held` in bytes. The run is at fault if it
+/// used at least `MEMORY_MIN`. Otherwise the machine has too little memory.
 fn out_of_memory(held: u64) -> (FailureKind, String) {
     let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
     (kind, format!("{KILLED_FOR_MEMORY}; it was using up to {} MB", held >> 20))
@@ -201,6 +209,7 @@ pub(crate) fn not_started(spec: &RunSpec, error: &io::Error) -> RunRecord {
     Inbox::default().failed(kind, message, spec, Duration::ZERO)
 }
 
+/// Returns a record for the run of `spec`, without a failure and without sections.
 fn blank(spec: &RunSpec, wall: Duration) -> RunRecord {
     RunRecord {
         nonce: spec.nonce.clone(),
@@ -225,6 +234,7 @@ mod tests {
     use super::*;
     use protocol::{Clock, Play, TraceMode};
 
+    /// The wall time of every run in these tests.
     const WALL: Duration = Duration::from_secs(1);
 
     fn spec() -> RunSpec {
@@ -242,10 +252,13 @@ mod tests {
         }
     }
 
+    /// Returns the `Exit` of a process that ended with this raw wait status.
     fn ended(raw: i32) -> Exit {
         Exit::Ended(Ok(ExitStatus::from_raw(raw)))
     }
 
+    /// Judges a run that sent `messages` and ended with `exit`. Returns the kind of its failure, or
+    /// `None` if it passed.
     fn verdict(messages: &[Message], exit: &Exit) -> Option<FailureKind> {
         let (spec, mut inbox) = (spec(), Inbox::default());
         for message in messages {
@@ -254,6 +267,7 @@ mod tests {
         judge(&spec, inbox, exit, "", WALL).failure.map(|failure| failure.kind)
     }
 
+    /// Returns the message that reports a passed run, after `change` has modified its record.
     fn done(change: impl FnOnce(&mut RunRecord)) -> Message {
         let mut record = blank(&spec(), WALL);
         change(&mut record);
@@ -270,13 +284,13 @@ mod tests {
     }
 
     #[test]
-    fn a_small_run_is_not_blamed_for_an_oom_kill() {
+    fn a_run_that_used_little_memory_is_not_blamed_for_an_oom_kill() {
         assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN / 4)), Some(FailureKind::Machine));
         assert_eq!(verdict(&[], &Exit::OutOfMemory(MEMORY_MIN * 4)), Some(FailureKind::Died));
     }
 
     #[test]
-    fn a_record_of_another_run_is_a_forgery() {
+    fn a_record_with_the_wrong_secret_test_or_seed_is_rejected() {
         for forgery in [
             done(|record| record.nonce = "guess".into()),
             done(|record| record.test = "TestY".into()),

@@ -28,8 +28,8 @@ pub fn title_line(title: &str) -> String {
     if title.ends_with('.') { format!("{title}\n") } else { format!("{title} ...\n") }
 }
 
-/// Returns the line that ends a passing section. The course's tests print their warnings without a
-/// line break.
+/// Returns the line that ends a section that passed. Any warning comes first on the same line,
+/// because the course's tests print their warnings without a line break.
 pub fn passed_line(section: &Section) -> String {
     format!("{}{}\n", section.warning, section.line)
 }
@@ -49,8 +49,8 @@ pub fn package_end(package: &str, seconds: f64, failed: bool, whole: bool) -> St
         return match (failed, whole) {
             (true, _) => "*** FAILED SOME TESTS\n".into(),
             (false, true) => "*** PASSED ALL TESTS\n".into(),
-            // The course's script has no message for this case, because it always runs all its
-            // tests.
+            // Print nothing if only some tests ran and all passed. The course's script has no
+            // message for this case, because it always runs all its tests.
             (false, false) => String::new(),
         };
     }
@@ -67,7 +67,8 @@ mod tests {
 
     use super::*;
 
-    /// Goal: scripts for the course's tests find its messages, even those that no quick run prints.
+    /// Checks that rarely printed messages have the course's wording, so that scripts written for
+    /// the course's tests find them.
     #[test]
     fn rare_messages_keep_the_wording_of_the_course() {
         assert_eq!(

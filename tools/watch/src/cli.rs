@@ -1,4 +1,4 @@
-//! The command line.
+//! Defines and parses the command line of `lab watch`.
 
 use clap::{Args, CommandFactory, Parser, Subcommand};
 use protocol::Clock;
@@ -18,7 +18,7 @@ enum Command {
     Watch(Watch),
 }
 
-/// `lab watch`.
+/// The arguments of `lab watch`.
 #[derive(Args)]
 pub(crate) struct Watch {
     /// Parts, test names or regular expressions, as for `lab test`
@@ -45,6 +45,7 @@ pub(crate) fn parse() -> Watch {
     args
 }
 
+/// The end of `lab watch --help`.
 const AFTER_HELP: &str = "\
 Tests run in the course's order until one fails, and its report is shown. When you save a source
 file, the code is rebuilt and the failed test runs first, with the same seed. If it passes now, the

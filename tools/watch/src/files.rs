@@ -68,16 +68,18 @@ impl Saved {
     }
 }
 
+/// Returns a file that was added, changed or removed between two scans.
 fn first_difference(old: &Snapshot, new: &Snapshot) -> Option<PathBuf> {
     new.keys().chain(old.keys()).find(|file| old.get(*file) != new.get(*file)).cloned()
 }
 
-/// Finds the source files below `root`. Cargo cannot build what is unreadable, so that is skipped.
+/// Finds the source files below `root`. Unreadable files and folders are skipped, because Cargo
+/// cannot build them either.
 fn scan(root: &Path) -> Snapshot {
     let (mut files, mut links) = (Snapshot::new(), HashSet::new());
     let mut folders = vec![root.to_owned()];
     let real_root = root.canonicalize().unwrap_or_default();
-    // A link to a folder is followed once, and only if it leaves the workspace.
+    // Follow a symbolic link to a folder only once, and only if it points outside the workspace.
     let mut is_new = |link: &Path| {
         let is_outside =
             |target: &Path| !target.starts_with(&real_root) && !real_root.starts_with(target);
@@ -110,7 +112,8 @@ mod tests {
 
     use super::*;
 
-    /// A write through a hard link in another folder sends no event to the watched folder.
+    /// Checks that a change is detected even without a file system event. The test writes through a
+    /// hard link in another folder, which sends no event to the watched folder.
     #[tokio::test(start_paused = true)]
     async fn a_save_without_an_event_is_reported_once() {
         let [watched, other] =

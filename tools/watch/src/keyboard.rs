@@ -14,7 +14,8 @@ impl Keyboard {
     pub(super) fn new() -> Self {
         let (sender, lines) = unbounded_channel();
         thread::spawn(move || {
-            // Without this, a terminal stops the whole program if it reads in the background.
+            // Block SIGTTIN, which would otherwise suspend the whole program if it reads from the
+            // terminal as a background job.
             if SigSet::from(Signal::SIGTTIN).thread_block().is_err() {
                 return;
             }

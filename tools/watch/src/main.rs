@@ -60,12 +60,14 @@ async fn watch_until_signal(args: cli::Watch, root: PathBuf) -> io::Result<u8> {
     let mut watch =
         Watch { args, root, programs, memory: FailureMemory::default(), keyboard: Keyboard::new() };
     tokio::select! {
-        // Dropping the other branch kills the processes that it has started.
+        // When a signal arrives, `run_rounds` is dropped, which kills the processes that it has
+        // started.
         code = signals.next() => Ok(code),
         code = watch.run_rounds(&mut saved) => code,
     }
 }
 
+/// The state of `lab watch` that is kept from one build to the next.
 struct Watch {
     args: cli::Watch,
     root: PathBuf,
@@ -78,7 +80,8 @@ impl Watch {
     /// Builds and tests after every save. Returns only if no test matches the patterns.
     async fn run_rounds(&mut self, saved: &mut Saved) -> io::Result<u8> {
         loop {
-            // This build includes all earlier saves, so only later ones should trigger another.
+            // The coming build includes all changes saved so far, so only later changes should
+            // trigger another build.
             saved.forget();
             print_status("building");
             if let Some(folder) = build::build(&self.root, &self.programs).await? {
@@ -154,7 +157,7 @@ impl Watch {
         let is_clean = skipped.is_empty() && warned.is_empty();
         print_status(&if is_clean { format!("all green: {summary}") } else { summary });
         if let Some(found) = programs::explore(&self.root, folder, &self.args).await? {
-            print_status("but the search for faults found a failure:");
+            print_status("but `lab explore`, which injects faults, found a failure:");
             line(&found)?;
         }
         Ok(None)

@@ -14,19 +14,20 @@ use tokio::process::Command;
 use super::round::Run;
 use crate::cli;
 
-/// The time limit of the search for faults that runs after all tests have passed.
+/// The time limit, in seconds, for `lab explore`, which runs after all tests have passed.
 const EXPLORE_SECONDS: &str = "10";
 
 /// The number of levels of a hint.
 pub(super) const HINT_LEVELS: usize = 3;
 
-/// Returns a command for the `lab` next to this program, which takes its suites from `folder`.
+/// Returns a command that runs the `lab` in this program's folder, with the suites in `folder`.
 fn lab(folder: &Path) -> io::Result<Command> {
     let mut command = plain_lab()?;
     suites::elsewhere(&mut command, folder);
     Ok(command)
 }
 
+/// Returns a command that runs the `lab` in this program's folder, with its default suites.
 fn plain_lab() -> io::Result<Command> {
     let mut command = Command::new(env::current_exe()?.with_file_name("lab"));
     command.stdin(Stdio::null()).kill_on_drop(true);

@@ -22,7 +22,8 @@ impl FailureMemory {
         let all = tests.iter().map(|test| Run { test: test.clone(), seed });
         let mut runs: Vec<Run> = again.collect();
         let first = runs.first().cloned();
-        // Do not repeat that run, because the same seed gives the same result.
+        // Skip a second run of the failed test with the same seed, because it would give the same
+        // result.
         runs.extend(all.filter(|run| first.as_ref() != Some(run)));
         runs
     }
@@ -56,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_failure_all_run_in_order() {
+    fn without_an_earlier_failure_all_tests_run_in_order() {
         let runs = FailureMemory::default().round(&tests(), 7);
         assert_eq!(runs, [run("2A/A", 7), run("2A/B", 7), run("2A/C", 7)]);
     }
@@ -65,7 +66,7 @@ mod tests {
     fn the_failed_run_comes_first_with_its_seed() {
         let mut memory = FailureMemory::default();
         assert!(memory.record_result(&run("2A/A", 7), true));
-        assert!(!memory.record_result(&run("2A/B", 7), false), "the first failure ends the round");
+        assert!(!memory.record_result(&run("2A/B", 7), false), "no run may follow a failure");
         assert_eq!(
             memory.round(&tests(), 8),
             [run("2A/B", 7), run("2A/A", 8), run("2A/B", 8), run("2A/C", 8)]
@@ -84,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_is_gone_is_not_run() {
+    fn a_failed_test_that_no_longer_exists_is_not_run_again() {
         let mut memory = FailureMemory::default();
         memory.record_result(&run("2A/Old", 7), false);
         assert_eq!(memory.round(&tests(), 8)[0], run("2A/A", 8));

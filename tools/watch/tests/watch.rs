@@ -26,14 +26,18 @@ use tempfile::TempDir;
 /// The time limit for any wait. It is generous, because other tests keep the machine busy.
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 
-/// A user who owns nothing.
+/// The UID of the user `nobody`, who owns no files.
 const NOBODY: u32 = 65534;
 
+/// A mock cargo. It fails if the source file contains `broken`, and otherwise reports an existing
+/// suite as built.
 const CARGO: &str = r#"#!/bin/sh
 if [ "$(cat raft/src/rules.rs)" = broken ]; then echo 'error: it does not compile' >&2; exit 101; fi
 echo '{"reason":"compiler-artifact","target":{"name":"ground-suite"},"executable":"'"$SUITES"'/ground-suite"}'
 "#;
 
+/// A mock `lab`. One test fails if the source file contains `red`, and tests print warnings if it
+/// contains `warned`. Most other commands go to the real `lab`.
 const LAB: &str = r#"#!/bin/sh
 if [ "$1" = list ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$1" = hint ]; then exec "$REAL_LAB" "$@"; fi
@@ -48,6 +52,7 @@ if [ "$(cat raft/src/rules.rs)" = red ] && [ "$test" = labgob/TestCapital ]; the
 fi
 "#;
 
+/// A running `lab watch` and its temporary workspace.
 struct Watched {
     folder: TempDir,
     child: Child,
@@ -61,7 +66,8 @@ impl Watched {
 
     /// Like `begin`, but lets `more` change the workspace and the command first.
     fn begin_with(pattern: &str, state: &str, more: impl FnOnce(&Path, &mut Command)) -> Self {
-        // This name would need quoting in a shell.
+        // Use a folder name with spaces and a quote, to detect paths that are passed to a shell
+        // unquoted.
         let folder = tempfile::Builder::new().prefix("pa  ths it's ü").tempdir();
         let folder = folder.expect("a temporary folder can be made");
         let root = folder.path();
@@ -83,7 +89,7 @@ impl Watched {
         let mut command = Command::new(program);
         command
             .args(["watch", pattern])
-            // The command works in any folder of the workspace.
+            // Start in a subfolder, because the command must work in any folder of the workspace.
             .current_dir(root.join("raft"))
             .env("CARGO", root.join("cargo"))
             .env("REAL_LAB", test_support::lab())
@@ -133,6 +139,7 @@ impl Watched {
         self.output()
     }
 
+    /// Sends Ctrl-C (SIGINT) to the command, and returns its exit status.
     fn end(mut self) -> Option<i32> {
         let process =
             Pid::from_raw(i32::try_from(self.child.id()).expect("process numbers are small"));
@@ -141,6 +148,7 @@ impl Watched {
     }
 }
 
+/// Writes an executable script.
 fn script(file: &Path, text: &str) {
     fs::write(file, text).expect("it can be written");
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
@@ -155,7 +163,9 @@ fn runs(text: &str) -> Vec<&str> {
 fn the_failed_test_runs_first_until_it_is_fixed() {
     let watched = Watched::begin("labgob", "red");
     let first = watched.waiting(1);
-    let [passed, failed] = runs(&first)[..] else { panic!("it goes on after a failure:\n{first}") };
+    let [passed, failed] = runs(&first)[..] else {
+        panic!("expected one passed and one failed run:\n{first}")
+    };
     assert!(passed.starts_with("ok    labgob/TestGOB "), "{first}");
     let failed = failed.strip_prefix("FAIL  ").expect("it failed");
     assert!(failed.starts_with("labgob/TestCapital (seed "), "{first}");
@@ -190,7 +200,7 @@ fn warnings_of_passing_tests_are_shown() {
 }
 
 #[test]
-fn a_skipped_test_has_not_passed() {
+fn a_skipped_test_is_not_counted_as_passed() {
     let printed = Watched::begin("2A/TestFixtureSkipped2A", "green").waiting(1);
     let why = "): this test needs the optional method Raft::status()\n";
     test_support::contains(
@@ -215,18 +225,19 @@ fn enter_shows_a_hint() {
     watched.save("raft/src/rules.rs", "green");
     let printed = watched.waiting(2);
     let printed = printed.split("all green").nth(1).expect("nothing fails any more");
-    assert!(!printed.contains("Enter"), "there is nothing to give a hint for:\n{printed}");
+    assert!(!printed.contains("Enter"), "no hint may be offered after a pass:\n{printed}");
     assert_eq!(watched.end(), Some(130));
 }
 
-/// After all tests of a part have passed, a search runs. Here it finds the bug in a fixture.
+/// After all tests of a part have passed, `lab explore` runs. In this test it finds the bug in a
+/// fixture.
 #[test]
 fn a_fault_search_runs_after_all_tests_pass() {
     let watched = Watched::begin("2A", "green");
     let printed = watched.waiting(1);
     let (_, found) = printed.split_once("all green: 3 of 3").expect("the tests come first");
     for part in [
-        "but the search for faults found a failure",
+        "but `lab explore`, which injects faults, found a failure",
         "--- FAIL: TestWorldCounter",
         "reply to add 1",
     ] {
@@ -262,7 +273,7 @@ fn temporary_and_unreadable_files_are_ignored() {
         }
         if Uid::effective().is_root() {
             fs::set_permissions(root, Permissions::from_mode(0o755)).expect("it is ours");
-            // Root could read the closed folders, so run as another user.
+            // Root can read folders that have no permissions, so run as another user.
             command.uid(NOBODY);
         }
     });

@@ -1,5 +1,6 @@
 //! The text that `--help` prints after the options.
 
+/// The end of `lab --help` and of `lab test --help`.
 pub(super) const EXIT_CODES: &str = "\
 Exit codes:
   0    all runs passed
@@ -10,6 +11,7 @@ Exit codes:
   5    not your code's fault: the machine lacks a resource, or the test framework failed
   130  interrupted by Ctrl-C (128 + the number of any other signal; 141 for a closed output pipe)";
 
+/// The explanation of test patterns in `lab list --help` and `lab test --help`.
 pub(super) const PATTERNS: &str = "\
 Patterns:
   2A, kvsrv1, labrpc    the official tests of a part; with --extra, also its extra tests
@@ -26,6 +28,7 @@ Environment: LAB_SEED, LAB_RUNS, LAB_JOBS, LAB_CLOCK and LAB_TIME_LIMIT set defa
 corresponding options. An empty variable counts as unset.
 ";
 
+/// The end of `lab logs --help`.
 pub(super) const LOGS: &str = "\
 Colours are turned off if the output is not a terminal, or if NO_COLOR=1 is set. To keep them in a
 pager: `CLICOLOR_FORCE=1 lab logs FILE | less -RS`.
@@ -35,6 +38,7 @@ Exit codes:
   1    --first-bad found a wrong event, or --diff found a difference
   2    wrong usage, the file is not a trace of this version, or the columns do not fit";
 
+/// The end of `lab view --help`.
 pub(super) const VIEW_HELP: &str = "\
 Keys on the page:
   + -    zoom in and out            0      show the whole run        arrows  move
@@ -47,6 +51,7 @@ Exit codes:
   0    the page was written; damaged lines of the trace are reported and skipped
   2    the file is not a trace of this version, or the page cannot be written";
 
+/// The end of `lab why --help`.
 pub(super) const WHY: &str = "\
 The answer is based on the messages between the servers, so it works for any Raft whose RPCs have
 the fields of Figure 2.
@@ -58,6 +63,7 @@ the fields of Figure 2.
 Exit codes: 0 answered; 2 wrong usage, or the run has no such server or time; otherwise as for
 `lab test`.";
 
+/// The end of `lab hint --help`.
 pub(super) const HINTS: &str = "\
 Try level 1 first, because it is often enough to know what the test does. No level contains code.
 
@@ -69,12 +75,15 @@ Try level 1 first, because it is often enough to know what the test does. No lev
 
 Exit codes: 0 success, 2 wrong usage, 4 no official test matched.";
 
+/// The end of `lab doctor --help`.
 pub(super) const DOCTOR: &str = "\
 Each line starts with `ok`, `missing` (the labs need it) or `optional`. Every problem is followed
-by a command that fixes it. Two short runs confirm that tests pass and replay on this machine.
+by a command that fixes it. Two short test runs confirm that tests pass on this machine, and that
+a seed always gives the same run.
 
 Exit codes: 0 the machine is ready, 1 something is missing.";
 
+/// The end of `lab scenario --help`.
 pub(super) const SCENARIOS: &str = "\
 Each scenario is a short test on the virtual clock, which fails if the servers do not behave as the
 answer says. The run is saved as a trace for `lab logs`, and as a diagram.
@@ -85,11 +94,12 @@ answer says. The run is saved as a trace for `lab logs`, and as a diagram.
 
 Exit codes:
   0    the servers behaved as the answer says
-  1    they did not; see the report
+  1    the servers behaved differently; see the report
   2    wrong usage, or a file cannot be written
   4    this build has no scenario of that name
   5    the test framework failed";
 
+/// The end of `lab debug --help`.
 pub(super) const DEBUGGING: &str = "\
 The test runs in the process that the debugger starts, without a time limit. The virtual clock
 stops at a breakpoint, so the run has the same events as without a debugger. The environment

@@ -12,9 +12,11 @@ use runner::machine::{Lack, free_bytes};
 use super::Finding;
 
 const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
-/// The disk space for building everything, including tests and benchmarks.
+/// The free disk space, in bytes, that is needed to build everything, including tests and
+/// benchmarks.
 const DISK_MIN: f64 = 6.0 * GIB;
 
+/// Checks the disk space, the temporary folder, the resource limits and the clock.
 pub(super) fn all() -> Vec<Finding> {
     vec![
         disk(),
@@ -25,6 +27,7 @@ pub(super) fn all() -> Vec<Finding> {
     ]
 }
 
+/// Checks that the volume of cargo's target folder has enough free space.
 fn disk() -> Finding {
     let folder = nearest_existing(&target());
     let place = folder.display();
@@ -54,10 +57,12 @@ fn target() -> PathBuf {
     runner::build::directories(Path::new(".")).map_or_else(|_| ".".into(), |found| found.target_dir)
 }
 
+/// Returns `path` if that folder exists, or else its nearest ancestor that exists.
 fn nearest_existing(path: &Path) -> PathBuf {
     path.ancestors().find(|path| path.is_dir()).unwrap_or(Path::new(".")).to_owned()
 }
 
+/// Checks that files can be created in the temporary folder.
 fn temporary() -> Finding {
     let folder = env::temp_dir();
     match timestamp_of_new_file(&folder) {
@@ -73,6 +78,7 @@ fn temporary() -> Finding {
     }
 }
 
+/// Checks that the system's limit on a resource is high enough. `what` labels the result.
 fn limit(what: &'static str, lack: Lack) -> Finding {
     match lack.limits().next().map_or((u64::MAX, 0), |limit| (limit.allowed(), limit.needed)) {
         (u64::MAX, _) => Finding::ok(what, "no limit"),
@@ -92,8 +98,9 @@ fn clock() -> Finding {
     let passed = started.elapsed();
     let wall_elapsed = wall.elapsed().unwrap_or_default();
     if passed < pause || passed.abs_diff(wall_elapsed) > Duration::from_secs(1) {
-        let note =
-            format!("a pause of 20 ms took {passed:?}, and {wall_elapsed:?} on the wall clock");
+        let note = format!(
+            "a pause of 20 ms took {passed:?} on the monotonic clock and {wall_elapsed:?} on the wall clock"
+        );
         return Finding::missing("clock", note, "sudo timedatectl set-ntp true");
     }
     match file_offset() {

@@ -23,16 +23,17 @@ struct Finding {
     what: &'static str,
     /// What was found, or what the missing item is needed for.
     note: String,
-    /// The command that fixes it.
+    /// The command that fixes the problem, or `None` if the check passed.
     fix: Option<String>,
 }
 
+/// Whether a check passed, and if not, how serious the problem is.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Ok,
-    /// The labs cannot be done without it.
+    /// Something is missing that the labs require.
     Missing,
-    /// The labs can be done without it, but less conveniently.
+    /// Something is missing that is convenient, but that the labs do not require.
     Optional,
 }
 
@@ -55,6 +56,7 @@ impl Finding {
         Self { state, ..self }
     }
 
+    /// Formats the result as a line of output, followed by a line with the fix if there is one.
     fn line(&self) -> String {
         let state = match self.state {
             State::Ok => "ok",
@@ -85,6 +87,7 @@ pub(super) fn examine() -> io::Result<u8> {
     Ok(if missing == 0 { PASSED } else { FAILED })
 }
 
+/// Returns the last line of the output, given the number of required items that are missing.
 fn verdict(missing: usize) -> String {
     match missing {
         0 => format!("this machine is ready; begin with: make {}\n", first_target()),
@@ -93,8 +96,8 @@ fn verdict(missing: usize) -> String {
     }
 }
 
-/// Returns the `make` target to start with. In a handout, this is the first test target on its
-/// page.
+/// Returns the `make` target that the user should run first. In a handout, this is the first test
+/// target that `HANDOUT.md` mentions.
 fn first_target() -> String {
     let page = workspace::find().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
     let page = page.unwrap_or_default();

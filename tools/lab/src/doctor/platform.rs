@@ -1,4 +1,4 @@
-//! Setups in which the labs work, but with limits that would otherwise be hard to explain.
+//! Detects setups in which the labs work only with limitations that would puzzle the user.
 
 use std::{fs, path::Path};
 
@@ -11,6 +11,8 @@ use super::{Finding, programs::rustc_version};
 const SHARED_FILE_SYSTEMS: [&str; 7] =
     ["9p", "drvfs", "virtiofs", "fakeowner", "fuse.grpcfuse", "fuse.sshfs", "vboxsf"];
 
+/// Checks the operating system, the file system, the Rust version and each lab's tokio dependency.
+/// Only problems are returned.
 pub(super) fn all() -> Vec<Finding> {
     let mut findings = Vec::from_iter(operating_system());
     if let Some(root) = workspace::find() {
@@ -22,7 +24,8 @@ pub(super) fn all() -> Vec<Finding> {
         );
         let manifests = LABS
             .iter()
-            // The editions share some crates.
+            // The 2022 and 2026 editions of the course share some crates, so check each crate only
+            // once.
             .filter(|lab| lab_with(lab.solution) == Some(lab))
             .map(|lab| {
                 (lab.solution_folder, read(&Path::new(lab.solution_folder).join("Cargo.toml")))
@@ -32,13 +35,16 @@ pub(super) fn all() -> Vec<Finding> {
     findings
 }
 
+/// Reports the features that are unavailable, if the system is not Linux.
 fn operating_system() -> Option<Finding> {
-    let limits = "without Linux, ISOLATE=1, stack traces of endless loops and the preemption tests are unavailable";
-    (!cfg!(target_os = "linux"))
-        .then(|| Finding::optional("system", limits, "use a Linux virtual machine for these"))
+    let limits = "these features require Linux: ISOLATE=1, stack traces of endless loops, and the preemption tests";
+    (!cfg!(target_os = "linux")).then(|| {
+        Finding::optional("system", limits, "use a Linux virtual machine if you need them")
+    })
 }
 
-/// Reports a workspace that is on a folder of the host. `mounts` is the kernel's mount table.
+/// Reports a workspace in a folder that a virtual machine or container shares with its host.
+/// `mounts` is the kernel's mount table.
 fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
     let mounts = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
@@ -48,7 +54,7 @@ fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
         mounts.filter(|(point, _)| root.starts_with(point)).max_by_key(|(point, _)| point.len())?;
     let note = format!(
         "the workspace is shared with the host ({kind}): builds are slow, `make watch` reacts late, \
-         and the sandbox of grading may not work in it"
+         and the grading sandbox may not work"
     );
     SHARED_FILE_SYSTEMS
         .contains(&kind)
@@ -59,7 +65,9 @@ fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
 fn toolchain(file: &str, rustc: &str) -> Option<Finding> {
     let pinned = file.lines().find(|line| line.starts_with("channel"))?.split('"').nth(1)?;
     let is_other = pinned.starts_with("1.") && rustc.split(' ').nth(1) != Some(pinned);
-    let note = format!("this is not Rust {pinned}, which the workspace pins; lints may differ");
+    let note = format!(
+        "the workspace pins Rust {pinned}, but another version is in use; lints may differ"
+    );
     is_other
         .then(|| Finding::optional("toolchain", note, format!("rustup toolchain install {pinned}")))
 }
@@ -89,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn another_compiler_than_the_pinned_one_is_reported() {
+    fn a_compiler_other_than_the_pinned_version_is_reported() {
         let file = "[toolchain]\nchannel = \"1.95.0\"\n";
         assert!(toolchain(file, "rustc 1.95.0 (59807616e 2026-04-14)").is_none());
         assert!(toolchain(file, "rustc 1.96.0").is_some());

@@ -1,4 +1,5 @@
-//! Checks for the programs that build the labs, and for optional ones.
+//! Checks that the programs needed to build the labs are installed, and also looks for optional
+//! tools.
 
 use std::{
     env,
@@ -11,6 +12,7 @@ use super::Finding;
 /// The minimum Rust version, from Cargo.toml.
 const RUST_MIN: &str = env!("CARGO_PKG_RUST_VERSION");
 
+/// Checks every required and optional program.
 pub(super) fn all() -> Vec<Finding> {
     vec![
         rust(),
@@ -26,6 +28,7 @@ pub(super) fn all() -> Vec<Finding> {
     ]
 }
 
+/// The command that installs Rust.
 const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
 /// Returns the first line of `rustc --version`.
@@ -33,6 +36,7 @@ pub(super) fn rustc_version() -> Option<String> {
     version_line(Path::new("rustc"))
 }
 
+/// Checks that `rustc` is installed and recent enough.
 fn rust() -> Finding {
     let Some(version) = rustc_version() else {
         return Finding::missing(
@@ -51,6 +55,7 @@ fn rust() -> Finding {
     )
 }
 
+/// Checks that a C compiler is installed, because Rust uses it as the linker.
 fn linker() -> Finding {
     let wanted = env::var_os("CC").map_or_else(|| PathBuf::from("cc"), PathBuf::from);
     let fix = if cfg!(target_os = "macos") {
@@ -66,6 +71,7 @@ fn linker() -> Finding {
     }
 }
 
+/// Checks that GNU make is installed.
 fn make() -> Finding {
     match version_line(Path::new("make")) {
         Some(version) if version.contains("GNU Make") => Finding::ok("make", version),
@@ -84,12 +90,14 @@ fn chromium() -> Finding {
         Some(version) => Finding::ok("chromium", version),
         None => Finding::optional(
             "chromium",
-            "some tests of HTML pages are skipped",
+            "not found, so some tests of HTML pages are skipped",
             install("chromium"),
         ),
     }
 }
 
+/// Checks that `program` can be started. `what` labels the result, and `purpose` and `fix` are
+/// shown if the program is missing.
 fn tool(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding {
     match version_line(Path::new(program)) {
         Some(version) => Finding::ok(what, version),
@@ -107,6 +115,7 @@ fn version_line(program: &Path) -> Option<String> {
 
 /// Returns the command that installs a package on this machine.
 pub(super) fn install(package: &str) -> String {
+    /// The known package managers, each with its install command.
     const MANAGERS: [(&str, &str); 5] = [
         ("apt-get", "sudo apt-get install -y"),
         ("dnf", "sudo dnf install -y"),

@@ -1,4 +1,5 @@
-//! A short trial that runs, in the normal way, tests that do not depend on the student's code.
+//! Checks that tests work on this machine, by running a few with `lab test`. The chosen tests do
+//! not depend on the student's code.
 
 use std::{
     env, io,
@@ -10,6 +11,7 @@ use runner::suites;
 
 use super::Finding;
 
+/// Checks that a few tests pass, and that a run is deterministic.
 pub(super) fn all() -> Vec<Finding> {
     vec![foundation_tests(), determinism()]
 }
@@ -19,7 +21,8 @@ fn foundation_tests() -> Finding {
     let started = Instant::now();
     let is_built = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
-    // Every suite has a test that needs only the simulator, so no other suite has to be built.
+    // If the suite of labgob and labrpc is not built, run `TestCarelessCode` instead. Every suite
+    // contains that test, and it needs only the simulator.
     let (trial, what, fix) = if is_built {
         (&trial[..], "labgob and labrpc pass", "make test-labrpc TEST=TestBasic SEED=1")
     } else {
@@ -35,7 +38,8 @@ fn foundation_tests() -> Finding {
     }
 }
 
-/// Runs code that uses the system's randomness twice with one seed.
+/// Checks that code which uses the system's randomness gives the same events in two runs with the
+/// same seed.
 fn determinism() -> Finding {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
         let note =
@@ -43,7 +47,7 @@ fn determinism() -> Finding {
         return Finding::optional("determinism", note, "make test-sim CHECK=1");
     }
     match lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
-        Ok(()) => Finding::ok("determinism", "the same seed twice gives the same events"),
+        Ok(()) => Finding::ok("determinism", "two runs with the same seed have the same events"),
         Err(error) => {
             Finding::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1")
         }

@@ -1,10 +1,11 @@
-//! Renders the rules as a page, with a section for each box of the figures and each rule in green,
-//! red or grey.
+//! Renders the results of `--figure2` as an HTML page. Each box of the paper's figures gets a
+//! section, and each rule is green (obeyed), red (broken) or grey (untested).
 
 use html_escape::encode_text;
 
 use super::{Row, Run, State};
 
+/// The start of the HTML page, including its style sheet.
 const HEAD: &str = r#"<!DOCTYPE html>
 <html lang="en">
 <meta charset="utf-8">
@@ -50,6 +51,7 @@ fn heading(row: &Row) -> &str {
         .trim_end()
 }
 
+/// Renders one rule and its state as an HTML paragraph.
 fn sentence(row: &Row) -> String {
     let details = |run: &Run| {
         let command = run.stage.as_ref().unwrap_or(&run.replay);

@@ -28,7 +28,8 @@ use super::cli::{self, Level};
 
 /// The hints for one official test.
 pub(super) struct Hint {
-    /// The part, name and function must match the registry, which a test checks.
+    /// The test's part. A test checks that `part`, `name` and `function` match the suites' lists of
+    /// tests.
     part: &'static str,
     name: &'static str,
     function: &'static str,
@@ -48,7 +49,7 @@ const HEADINGS: [&str; 3] = [
 static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| {
     let mut hints = Vec::new();
     for (heading, paragraphs) in entries(include_str!("hints.txt")) {
-        // Lab 1's names contain spaces, so the function is split off at the end.
+        // The names of Lab 1's tests contain spaces, so split the heading at its last space.
         let (test, function) = heading.rsplit_once(' ').expect("a heading ends with a function");
         hints.push(Hint { function, ..Hint::new(test, paragraphs) });
     }
@@ -78,8 +79,8 @@ fn part_and_name(test: &str) -> (&str, &str) {
     test.split_once(' ').expect("a heading starts with a part")
 }
 
-/// Returns the official tests of the whole course, whether or not they are in this build. These
-/// descriptions cannot be run.
+/// Returns the official tests of the whole course, whether or not they are in this build. The
+/// returned values serve only for matching names, and cannot be run.
 pub(super) fn cases() -> Vec<TestCase> {
     HINTS.iter().map(Hint::case).collect()
 }
@@ -106,8 +107,9 @@ impl Hint {
         Self { part, name, function: name, levels }
     }
 
-    /// Adapts the hint of `original` to `test`, which has the same steps in another edition.
-    /// `shared` lists all such pairs, because hints refer to other tests by name.
+    /// Creates the hint for `test` from the hint of `original`, a test with the same steps in
+    /// another edition of the course. `shared` lists all such pairs of tests, so that test names in
+    /// the hint's text can be replaced too.
     fn shared(test: &'static str, original: &str, hints: &[Hint], shared: &[(&str, &str)]) -> Self {
         let original = hints.iter().find(|hint| (hint.part, hint.name) == part_and_name(original));
         let original = original.unwrap_or_else(|| panic!("{test} refers to an unknown hint"));
@@ -122,7 +124,8 @@ impl Hint {
         Self::new(test, original.levels.iter().map(adapt).collect())
     }
 
-    /// Returns the hint's test, so that patterns can be matched against it.
+    /// Returns a `TestCase` with this hint's part, name and function, so that patterns can be
+    /// matched against it.
     fn case(&self) -> TestCase {
         TestCase {
             part: self.part,
@@ -154,12 +157,13 @@ pub(super) fn show(args: &cli::Hint) -> io::Result<u8> {
     }
 }
 
-/// Returns the goal of one of our own tests, if there is a single pattern and it names such a test.
+/// Returns the hint of an extra test, if `patterns` is a single pattern that names one.
 fn goal(patterns: &[String]) -> Option<ours::ExtraTestHint> {
     let [pattern] = patterns else { return None };
     ours::find(&workspace::find()?, pattern)
 }
 
+/// Formats the test's name and the requested levels of its hint.
 fn text_of(hint: &Hint, level: Level) -> String {
     let mut text = format!("{} {}\n", hint.part, hint.name);
     for (index, (heading, paragraph)) in HEADINGS.iter().zip(&hint.levels).enumerate() {
@@ -181,7 +185,9 @@ fn refuse(unmatched: &Unmatched) -> u8 {
         note(&format!("error: `{pattern}` is not one of the course's tests, so it has no hint"));
         if let Some(case) = ours.first() {
             let function = case.function_name();
-            note(&format!("  the comment on `fn {function}` in the folder tests explains it"));
+            note(&format!(
+                "  the comment on `fn {function}` in the folder tests/ explains what the test checks"
+            ));
         }
         return NOTHING_MATCHED;
     }

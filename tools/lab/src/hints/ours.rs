@@ -1,5 +1,5 @@
-//! Hints for our own tests. They have no levels. Instead, each test's doc comment states its goal,
-//! and is read from the source.
+//! Hints for the extra tests, which this project adds to the course's. Such a hint has no levels.
+//! It is the test's doc comment, which states the test's goal and is read from the source.
 //!
 //! The source is read on demand rather than compiled in, so that hints are available in any build.
 
@@ -11,7 +11,7 @@ use std::{
 use regex_lite::{Regex, escape};
 use runner::workspace;
 
-/// The hint for one of our own tests.
+/// The hint for an extra test.
 #[derive(Debug, PartialEq)]
 pub(super) struct ExtraTestHint {
     part: String,
@@ -35,8 +35,8 @@ impl ExtraTestHint {
     }
 }
 
-/// Returns the goal of the test with this name or function, or `None` if the workspace at `root`
-/// has no such test of our own.
+/// Returns the hint of the extra test whose name or function is `pattern`, or `None` if the
+/// workspace at `root` has no such test.
 pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
     let asked = pattern.rsplit(['/', ':']).next()?;
     let name = escape(asked);
@@ -47,7 +47,8 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
     let sources = sources(&root.join("tests"));
     sources.iter().find_map(|list| {
         let text = fs::read_to_string(list).ok()?;
-        // The regular expression is slow, and almost no file has a list of tests.
+        // Skip files without a list of tests (nearly all files), because the regular expression is
+        // slow.
         if !text.contains("CASE") || !text.contains(asked) {
             return None;
         }
@@ -56,7 +57,8 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
             found.get(one).or_else(|| found.get(other)).map(|group| group.as_str().to_owned())
         };
         let (name, function) = (group(2, 4)?, group(3, 5)?);
-        // A test is usually in the same file as its list, but may be in another file of the crate.
+        // A test's function is usually in the file that lists the test, but may be in another file
+        // of the crate.
         let crate_sources = list.ancestors().find(|folder| folder.ends_with("src"));
         let others = sources
             .iter()
@@ -76,7 +78,7 @@ fn documentation(text: &str, function: &str) -> Option<String> {
     let mut description: Vec<&str> =
         lines.map_while(|line| line.strip_prefix("///")).map(str::trim).collect();
     description.reverse();
-    // Hints have no code formatting.
+    // Remove backticks, because hints are printed as plain text.
     Some(description.join(" ").replace('`', ""))
         .filter(|description| !description.trim().is_empty())
 }

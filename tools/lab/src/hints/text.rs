@@ -27,7 +27,8 @@ pub(super) fn wrapped(words: &str) -> String {
     lines + &line + "\n"
 }
 
-/// Returns the command for the next level, or else for an automatic search.
+/// Returns the `next:` line after a hint. It suggests the command that shows the next level or,
+/// after the last level, `make explore`.
 pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> String {
     let Some(next) = level.next() else { return explore_command(found) };
     let wanted = match found {
@@ -37,11 +38,12 @@ pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> Str
     format!("next: make hint TEST={} LEVEL={next}\n", shell::word(&wanted))
 }
 
-/// Returns the command to suggest after the last level: a search that shows what breaks and how.
+/// Returns a line that suggests `make explore` for the part of the first test in `found`. Returns
+/// an empty string if that part cannot be explored.
 fn explore_command(found: &[TestCase]) -> String {
     match found {
         [TestCase { part, .. }, ..] if course::lab_of(part).is_playable() => {
-            format!("next: make explore-{part}, which tries every schedule with few faults\n")
+            format!("next: make explore-{part}, which tries every combination of a few faults\n")
         }
         _ => String::new(),
     }

@@ -8,10 +8,10 @@ use trace::{Event, Messages, Trace, fold::Row};
 use super::cell;
 use crate::cli;
 
-/// Room for up to two minutes in seconds and microseconds, plus a gap.
+/// The width of the time column, which fits a time such as `120.000000` and a gap.
 const TIME_WIDTH: usize = 12;
 
-/// Narrower columns cannot be read.
+/// The minimum width of a server's column. A narrower column would be unreadable.
 const COLUMN_MIN: usize = 20;
 
 /// The width to use if the output is not a terminal.
@@ -22,8 +22,8 @@ pub(super) struct Layout<'a> {
     servers: Vec<String>,
     column: usize,
     list: bool,
-    /// The index of messages. Only a message's first event names its sender and receiver, and that
-    /// event may be hidden.
+    /// Finds the message that an event belongs to. This is needed because only a message's first
+    /// event names its sender and receiver, and the filter may hide that event.
     messages: Messages<'a>,
 }
 
@@ -40,7 +40,7 @@ impl fmt::Display for TooNarrow {
         let needed = TIME_WIDTH + servers * COLUMN_MIN;
         write!(
             f,
-            "{width} characters are too few for {servers} servers: {needed} are needed. Choose \
+            "{servers} server columns need a width of {needed} characters, but the width is {width}. Choose \
              servers with --server, pass --width {needed} and let the pager scroll (`less -S`), or \
              pass --list"
         )
@@ -50,6 +50,8 @@ impl fmt::Display for TooNarrow {
 impl std::error::Error for TooNarrow {}
 
 impl<'a> Layout<'a> {
+    /// Chooses the layout: one column per server, or a list.
+    ///
     /// # Errors
     /// Fails if the columns do not fit.
     pub(super) fn new(
@@ -62,7 +64,8 @@ impl<'a> Layout<'a> {
         let width = question.width.unwrap_or(terminal);
         let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
         let fits = column >= COLUMN_MIN;
-        // A finding can fall back to a list, but an explicit width that is too narrow is an error.
+        // With `--first-bad`, fall back to a list if the columns do not fit. But if the user gave a
+        // `--width` that is too narrow, report an error.
         let list = question.list || (question.first_bad && question.width.is_none() && !fits);
         if !fits && !list {
             return Err(TooNarrow { width, servers: servers.len() });
@@ -138,6 +141,7 @@ impl<'a> Layout<'a> {
     }
 }
 
+/// Formats an event's time in seconds, right-aligned for the time column.
 fn time_of(event: &Event) -> String {
     format!("{:>width$.6}", event.micros() as f64 / 1e6, width = TIME_WIDTH - 2)
 }
@@ -168,7 +172,7 @@ mod tests {
     use super::wrapped;
 
     #[test]
-    fn lines_break_at_spaces_and_long_words_anywhere() {
+    fn wrapping_breaks_at_spaces_and_splits_long_words() {
         assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
         assert_eq!(wrapped("abcdefghij", 4), ["abcd", "efgh", "ij"]);
     }

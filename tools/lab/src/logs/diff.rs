@@ -24,7 +24,7 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
         writeln!(out, "all {length} events are the same")?;
         return Ok(PASSED);
     };
-    writeln!(out, "the first {first} events are the same, the last of them:")?;
+    writeln!(out, "the first {first} events are the same; the last of these events are:")?;
     for event in &one.events[first.saturating_sub(BEFORE / 2)..first] {
         writeln!(out, "  {}", line(event))?;
     }
@@ -45,6 +45,7 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
     Ok(FOUND)
 }
 
+/// Formats an event as one coloured line with its time and server.
 fn line(event: &Event) -> String {
     let server = event.text(Name::Server).map(|name| format!("{name}: ")).unwrap_or_default();
     let text = format!("{:>10.6}  {server}{}", event.micros() as f64 / 1e6, event.log_line());

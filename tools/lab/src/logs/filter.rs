@@ -29,13 +29,20 @@ pub(super) struct UnknownServer {
 
 impl fmt::Display for UnknownServer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "no server is called {}; this trace has {}", self.name, self.known.join(", "))
+        write!(
+            f,
+            "no server is called {}; the servers in this trace are {}",
+            self.name,
+            self.known.join(", ")
+        )
     }
 }
 
 impl std::error::Error for UnknownServer {}
 
 impl Filter {
+    /// Builds the filter from the options of `lab logs`.
+    ///
     /// # Errors
     /// Fails if a requested server is not in the trace.
     pub(super) fn new(question: &cli::Logs, trace: &Trace) -> Result<Filter, UnknownServer> {
@@ -61,7 +68,8 @@ impl Filter {
         if self.servers.is_empty() { trace.servers() } else { self.servers.clone() }
     }
 
-    /// Returns the rows to show, from top to bottom. The events in `keys` are never folded.
+    /// Returns the rows to show, from top to bottom. Repetitive events are folded into summary
+    /// rows, except for the events whose indices are in `keys`.
     pub(super) fn rows(&self, trace: &Trace, keys: &[usize]) -> Vec<Row> {
         if self.unfolded {
             let shown = trace.events.iter().enumerate().filter(|(_, event)| self.shows(event));
@@ -80,12 +88,13 @@ impl Filter {
             "note: no event of this run matches the options".to_owned()
         } else {
             format!(
-                "note: no event is about {}: this run has {there}. A solution can add events of its own: see docs/src/trace.md",
+                "note: no event has the topic {}; the topics in this run are {there}. A solution can add events of its own: see docs/src/trace.md",
                 self.topics.join(", ").to_uppercase()
             )
         }
     }
 
+    /// Returns whether the event satisfies all conditions.
     fn shows(&self, event: &Event) -> bool {
         self.topic(event)
             && self.server(event)
@@ -94,8 +103,8 @@ impl Filter {
             && self.time(event)
     }
 
-    /// Applies the topic filter. Messages make up 90 % of a trace, so they are shown only on
-    /// request.
+    /// Returns whether the event matches `--topic`. Network messages make up 90 % of a trace, so
+    /// they match only if the user asks for them.
     fn topic(&self, event: &Event) -> bool {
         if self.topics.is_empty() {
             self.messages || !event.is_of_message()
@@ -104,6 +113,7 @@ impl Filter {
         }
     }
 
+    /// Returns whether the event matches `--server`.
     fn server(&self, event: &Event) -> bool {
         let concerns = |name: &String| {
             [Name::Server, Name::From, Name::To]
@@ -115,6 +125,7 @@ impl Filter {
         self.servers.is_empty() || general || self.servers.iter().any(concerns)
     }
 
+    /// Returns whether the event matches `--index`.
     fn index(&self, event: &Event) -> bool {
         let Some(wanted) = self.index else { return true };
         let last = [Name::To, Name::LastLogIndex, Name::Index]
@@ -126,6 +137,7 @@ impl Filter {
         in_range || event.number(Name::Index) == Some(wanted)
     }
 
+    /// Returns whether the event matches `--term`.
     fn term(&self, event: &Event) -> bool {
         self.term.is_none_or(|wanted| {
             [Name::Term, Name::CandidateTerm, Name::EntryTerm]
@@ -134,6 +146,7 @@ impl Filter {
         })
     }
 
+    /// Returns whether the event is within the period given by `--around` and `--window`.
     fn time(&self, event: &Event) -> bool {
         self.micros.as_ref().is_none_or(|range| range.contains(&event.micros()))
     }

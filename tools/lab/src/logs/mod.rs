@@ -22,8 +22,9 @@ use trace::{
 
 use super::cli;
 
-/// The number of lines shown before and after the first bad event.
+/// The number of lines shown before the first bad event.
 const BEFORE: usize = 20;
+/// The number of lines shown after the first bad event.
 const AFTER: usize = 5;
 
 /// The exit status if a difference or a bad event was found.
@@ -67,12 +68,14 @@ pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
     Ok(exit::PASSED)
 }
 
+/// Prints `message` as an error, and returns the exit status for wrong usage.
 pub(super) fn usage(message: &str) -> u8 {
     output::note(&format!("error: {message}"));
     exit::USAGE
 }
 
-/// Reads a trace, and reports anything unreadable on standard error.
+/// Reads a trace, and warns on standard error about each damaged line. If the file cannot be read
+/// as a trace, prints the error and returns `None`.
 pub(super) fn read(path: &Path) -> Option<Trace> {
     match Trace::read(path) {
         Ok(trace) => {
@@ -91,8 +94,8 @@ pub(super) fn read(path: &Path) -> Option<Trace> {
     }
 }
 
-/// Returns whether a row may have led to the bad event. Client operations on other keys are
-/// irrelevant to a wrong answer for this key.
+/// Returns whether `row` may be relevant to the event `bad`. If both are client events, it is
+/// relevant only if both use the same key.
 fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
     let Row::Event(index) = row else { return true };
     let event = &trace.events[*index];
@@ -110,12 +113,12 @@ fn first_bad(
     let Some(found) = suspect::first_bad(trace) else {
         writeln!(
             out,
-            "No event of this trace is wrong by itself, and the trace records no failure."
+            "No single event of this trace breaks a rule, and the trace records no failure."
         )?;
         if !trace.broken.is_empty() {
             writeln!(
                 out,
-                "However, the trace is incomplete, and the missing events may show more."
+                "However, the trace is incomplete, and the missing events may contain an error."
             )?;
         }
         return Ok(exit::PASSED);

@@ -1,4 +1,5 @@
-//! `lab logs --key K`, `--shard N` and `--client C`: one history across all groups.
+//! `lab logs --key K`, `--shard N` and `--client C`: shows the history of one key, shard or client,
+//! across all groups.
 
 use std::{
     collections::BTreeSet,
@@ -29,7 +30,8 @@ pub(super) fn of(question: &cli::Logs) -> Option<Subject> {
         .or_else(|| question.client.as_ref().map(client))
 }
 
-/// Shows the subject's history, or says why there is none.
+/// Prints the history of the key, shard or client, or an error if the trace has none. Returns the
+/// exit status.
 pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io::Result<u8> {
     let history = History::new(trace);
     let lines = history.lines(subject);
@@ -46,8 +48,9 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
     Ok(exit::PASSED)
 }
 
-/// Shows the history, across all groups, that led to a finding about a key or shard. Returns `None`
-/// for other findings and for runs without shards.
+/// If the first bad event is about a key or shard, prints the history of that key or shard across
+/// all groups, and returns the exit status. Returns `None` for other events, and for runs without
+/// shards.
 pub(super) fn first_bad(
     trace: &Trace,
     Finding { event: bad, why }: &Finding,
@@ -79,7 +82,7 @@ pub(super) fn first_bad(
     Ok(Some(FOUND))
 }
 
-/// Explains why there is nothing to show.
+/// Returns the error message for a key, shard or client that has no events in the trace.
 fn unknown(trace: &Trace, subject: &Subject) -> String {
     let calls = || {
         trace.events.iter().filter_map(|event| match event.what() {
@@ -100,13 +103,13 @@ fn unknown(trace: &Trace, subject: &Subject) -> String {
         }
         Subject::Key(key) => {
             format!(
-                "no client uses the key `{key}`; there are {}",
+                "no client uses the key `{key}`; the keys in this trace are {}",
                 names(calls().map(|(_, key)| key).collect())
             )
         }
         Subject::Client(client) => {
             format!(
-                "no client is called `{client}`; there are {}",
+                "no client is called `{client}`; the clients in this trace are {}",
                 names(calls().map(|(client, _)| client).collect())
             )
         }

@@ -1,5 +1,5 @@
-//! `lab scenario`: acts out a question from the lectures, prints what happens, and saves the run
-//! for viewing.
+//! `lab scenario`: runs a scenario that answers a question from the lectures, prints what happens,
+//! and saves the run for viewing.
 //!
 //! The run is an ordinary test of kind [`Kind::Scenario`](protocol::Kind::Scenario). Its narration
 //! (the simulator's `Sim::scene`) is recorded in its trace and printed from there.
@@ -58,6 +58,7 @@ fn known() -> impl Iterator<Item = &'static Question> {
     QUESTIONS.iter().filter(move |question| all.iter().any(|case| case.name == question.test))
 }
 
+/// Formats one line per available scenario, with its name and its question.
 fn list() -> String {
     let width = known().map(|question| question.name.len()).max().unwrap_or(0);
     known().map(|question| format!("{:width$}  {}\n", question.name, question.question)).collect()
@@ -76,15 +77,16 @@ fn unknown(name: &str, known: impl Iterator<Item = &'static Question>) -> String
     format!("error: no scenario is called `{name}`{hint}\n  scenarios in this build: {names}")
 }
 
-/// Where a run is kept.
+/// The files to which a scenario's trace and HTML page are written.
 struct Files {
     trace: PathBuf,
     page: PathBuf,
 }
 
+/// Runs the question's scenario, prints what happened, and returns the exit status.
 fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8> {
     if let Some(folder) = files.trace.parent() {
-        // If this fails, the plan will say that the trace cannot be written.
+        // Ignore an error here, because `plan` below reports that the trace cannot be written.
         fs::create_dir_all(folder).ok();
     }
     let plan = match plan(question, seed, &files.trace) {
@@ -100,6 +102,7 @@ fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8>
     Ok(code)
 }
 
+/// Builds a plan that runs the question's test once and writes its trace to `trace`.
 fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
     Plan::new(cli::Test {
         choice: cli::Choice { patterns: vec![question.test.to_owned()], extra: true, run: None },
@@ -120,7 +123,7 @@ fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
 /// A finished run.
 struct Played {
     outcome: Outcome,
-    /// Its report, if it failed.
+    /// The failure report, which is empty if the run passed.
     report: String,
     seed: u64,
 }
@@ -130,7 +133,7 @@ async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     let mut signals = Signals::new()?;
     let session = Session::new(plan)?;
     let Some(job) = session.plan.job(0) else {
-        return Err(io::Error::other("a plan without a run"));
+        return Err(io::Error::other("the plan contains no run"));
     };
     tokio::select! {
         outcome = attempt(&session, &job, None) => {
@@ -141,7 +144,8 @@ async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
     }
 }
 
-/// Returns the whole output and the exit status.
+/// Writes the scenario's HTML page. Returns the text to print (the question, the narration, and the
+/// answer or failure report) and the exit status.
 fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8) {
     let trace = match Trace::read(&files.trace) {
         Ok(trace) => trace,
@@ -174,7 +178,7 @@ fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8)
     }
 }
 
-/// Returns the run's narration, with times on its own clock.
+/// Formats the scenario's narration: one line for each `Scene` event, with its virtual time.
 fn scenes(trace: &Trace) -> String {
     let line = |event: &Event| match event.what() {
         What::Scene { text } => Some(format!("{:>10}  {text}\n", seconds(event.micros()))),
@@ -183,6 +187,7 @@ fn scenes(trace: &Trace) -> String {
     trace.events.iter().filter_map(line).collect()
 }
 
+/// Returns the closing lines, which give the page's path and the commands that show the run.
 fn where_to_look(question: &Question, seed: u64, files: &Files) -> String {
     let (trace, page) = (shell::path(&files.trace), files.page.display());
     let stage = format!("make play TEST={} SEED={seed}", question.test);

@@ -1,4 +1,4 @@
-//! The questions from the lectures that can be played, in the order in which the documentation
+//! The questions from the lectures that have a scenario, in the order in which the documentation
 //! answers them.
 
 /// A question and the run that answers it.
@@ -6,7 +6,7 @@
 pub(super) struct Question {
     /// The name that the user types.
     pub(super) name: &'static str,
-    /// The test's name in the registry.
+    /// The name of the scenario's test, as `lab list --extra` shows it.
     pub(super) test: &'static str,
     /// The wording of the question.
     pub(super) question: &'static str,
@@ -55,7 +55,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
     Question {
         name: "duplicate-in-flight",
         test: "ScenarioDuplicateInFlight",
-        question: "A duplicate arrives while the original is still under way. What to do with it?",
+        question: "A duplicate request arrives while the original is still uncommitted. What should the server do?",
         answer: "Put it into the log too. It is recognized as a duplicate when it is applied.",
         topics: "TEST,CLIENT,LOG,COMMIT,LEADER,NET",
         seed: 1,
@@ -64,7 +64,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         name: "commit-prefix",
         test: "ScenarioCommitPrefix",
         question: "Does committing an entry commit all entries before it?",
-        answer: "Yes, and entries of an older term are committed in no other way.",
+        answer: "Yes, and this is the only way in which entries of an older term get committed.",
         topics: "TEST,CRASH,LEADER,LOG,COMMIT",
         seed: 1,
     },

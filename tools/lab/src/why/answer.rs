@@ -7,6 +7,7 @@ use trace::seconds;
 
 use super::replay::{Election, Outcome, Reachability, Replay};
 
+/// The clause for a server that has never been a candidate.
 const NEVER: &str = "it has never stood for election";
 
 /// Explains why the server is not the leader at time `at`, in microseconds, or says that it is.
@@ -25,6 +26,7 @@ pub(super) fn answer(replay: &Replay, at: u64) -> String {
 
 /// Lists the servers that did not vote for this server, if it is a candidate or recently was one.
 fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
+    /// How long after a lost election, in microseconds, the answer still mentions it.
     const RECENT_MICROS: u64 = 1_000_000;
     let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
     match standing {
@@ -44,8 +46,8 @@ fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<Str
     }
 }
 
-/// Describes the votes that the server has refused since its election timer should last have been
-/// reset.
+/// Returns a line about the votes that the server has refused since it last started, granted a vote
+/// or heard from a leader. Returns `None` if it has refused none.
 fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let (Standing::Follows { last: since, .. }
     | Standing::Voted { at: since, .. }
@@ -58,16 +60,17 @@ fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let last = seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
     let votes = if later == 1 { "vote" } else { "votes" };
     Some(format!(
-        "  since then it has refused {later} {votes}, last at {last}; refusing a vote must not reset its election timer (Followers 2; §5.2)"
+        "  since then it has refused {later} {votes}, most recently at {last}; refusing a vote must not reset its election timer (Followers 2; §5.2)"
     ))
 }
 
-/// Returns a line if the server is currently cut off.
+/// Returns a line that states since when the server has been disconnected, or `None` if it is
+/// connected or down.
 pub(super) fn cut_off(replay: &Replay) -> Option<String> {
     let Reachability { down: None, cut: Some(cut) } = replay.reach(replay.server) else {
         return None;
     };
-    Some(format!("  it is cut off since {}", seconds(cut)))
+    Some(format!("  it has been cut off since {}", seconds(cut)))
 }
 
 /// Joins the lines into the whole answer.
@@ -78,12 +81,14 @@ pub(super) fn join_lines(replay: &Replay, lines: Vec<String>) -> String {
 
 /// Warns that the answer may be incomplete because some requests were not understood.
 fn unreadable_requests_warning(requests: usize) -> Option<String> {
-    let are = match requests {
+    let subject = match requests {
         0 => return None,
-        1 => "request between it and others is",
-        _ => "requests between it and others are",
+        1 => "request to or from this server does",
+        _ => "requests to or from this server do",
     };
-    Some(format!("  {requests} {are} not like those of Figure 2, so this answer may be incomplete"))
+    Some(format!(
+        "  {requests} {subject} not match the RPCs of Figure 2, so this answer may be incomplete"
+    ))
 }
 
 /// Describes what the server is doing instead of leading.
@@ -104,7 +109,7 @@ pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
         }
         Standing::Follows { leader, last } => {
             format!(
-                "it follows server {}, heard from last at {}; {not_stood}",
+                "it follows server {}, and last heard from it at {}; {not_stood}",
                 replay.name(leader),
                 time(last)
             )
@@ -132,13 +137,14 @@ fn is_won(replay: &Replay, election: &Election) -> bool {
     election.votes() > replay.servers() / 2
 }
 
-/// Describes another server that leads a newer term than this server knows of.
+/// If this server still acts as the leader, but another server leads a newer term, returns a line
+/// about that other server.
 fn describe_newer_leader(replay: &Replay, standing: Standing) -> Option<String> {
     let Standing::Leads { term, .. } = standing else { return None };
     let (leader, newer, since) = replay.newer_leader(term)?;
     let name = replay.name(leader);
     Some(format!(
-        "  server {name} has led term {newer} since {}, which it has not heard of",
+        "  server {name} has led term {newer} since {}, but the old leader has not learned of that term",
         time(since)
     ))
 }
@@ -153,12 +159,13 @@ fn voters(replay: &Replay, election: &Election) -> Vec<String> {
     others.filter_map(line).collect()
 }
 
-/// Describes what happened to the request to a voter. Returns `None` if its vote was counted.
+/// Describes what happened to the vote request that was sent to one server. Returns `None` if that
+/// server's vote was counted.
 fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
     Some(match outcome {
         Some(Outcome::Counted) => return None,
         Some(Outcome::Granted(at)) => {
-            format!("voted for it at {}, but the answer has not arrived", seconds(*at))
+            format!("granted its vote at {}, but the reply has not arrived", seconds(*at))
         }
         Some(Outcome::Refused(at, Some((rule, why)))) => {
             format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
@@ -176,6 +183,7 @@ fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
     })
 }
 
+/// Returns a clause, to follow a server's name, that states since when it was down or disconnected.
 pub(super) fn apart(Reachability { down, cut }: Reachability) -> String {
     match down {
         Some(down) => format!("was down from {} on", seconds(down)),
@@ -183,6 +191,7 @@ pub(super) fn apart(Reachability { down, cut }: Reachability) -> String {
     }
 }
 
+/// Formats a time in seconds, such as `0.201 s`.
 pub(super) fn time(at: Duration) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }

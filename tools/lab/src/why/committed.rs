@@ -8,8 +8,8 @@ use super::{
     replay::{Reachability, Replay},
 };
 
-/// Explains why the server does not know at time `at`, in microseconds, that the entry at `index`
-/// is committed, or says that it does.
+/// Explains why, at time `at` (in microseconds), the server does not know that the entry at `index`
+/// is committed. If the server does know, the answer states that.
 pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), seconds(at));
@@ -20,7 +20,7 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
         );
     }
     if !replay.referee.shows_commits() {
-        let why = "leaders do not count commits like entries";
+        let why = "the leaders' commit indices cannot be compared with their entry indices";
         return join_lines(
             replay,
             vec![format!(
@@ -34,10 +34,8 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
         Standing::Follows { leader, last } => {
             let name = replay.name(leader);
             let has = if is_committed(leader) { ", which has committed it" } else { "" };
-            let why = format!(
-                "it follows server {name}{has}, and has heard from it last at {}",
-                time(last)
-            );
+            let why =
+                format!("it follows server {name}{has}, and last heard from it at {}", time(last));
             (why, Some(leader).filter(|leader| !is_committed(*leader)))
         }
         _ => (reason(replay, standing), None),
@@ -47,7 +45,8 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
     )];
     lines.extend(cut_off(replay));
     lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
-    // As long as the leader has not committed the entry, any follower may be the reason.
+    // If the leader has not committed the entry yet, report the refusals of every follower.
+    // Otherwise only the refusals of the server in question matter.
     let suspects =
         (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
     lines.extend(suspects.filter_map(|other| refusals(replay, other)));
@@ -65,8 +64,8 @@ fn refusals(replay: &Replay, follower: usize) -> Option<String> {
     Some(format!("  server {} {}", replay.name(follower), replay.refusals.of(follower, term)?))
 }
 
-/// Explains why the leader has not committed the entry, by listing who has it and who cannot have
-/// it.
+/// Explains why the leader has not committed the entry: how many servers may have accepted it, and
+/// why the others have not.
 fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
     let name = replay.name(leader);
     let Standing::Leads { term, .. } = replay.referee.standing(leader) else {
@@ -80,7 +79,7 @@ fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
     };
     let (servers, have) = (replay.servers(), spread.accepted.iter().filter(|&&has| has).count());
     let mut lines = vec![format!(
-        "  {have} of {servers} servers can have accepted it, as far as server {name} has heard"
+        "  {have} of {servers} servers may have accepted the entry, judging by the replies that server {name} has received"
     )];
     match spread.term {
         _ if have <= servers / 2 => {
@@ -88,16 +87,18 @@ fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
             lines.extend(others.map(|other| format!("  server {} {}", replay.name(other), missing(replay.reach(other)))));
         }
         Some(old) if old < term => lines.push(format!(
-            "  it is of term {old}: the leader of term {term} commits it with an entry of its own term (Leaders, last sentence; §5.4.2)"
+            "  the entry is from term {old}, so the leader of term {term} can commit it only by committing an entry of its own term (Leaders, last sentence; §5.4.2)"
         )),
-        _ => lines.push(format!("  that is a majority, but server {name} has not said since then that it is committed")),
+        _ => lines.push(format!("  that is a majority, but server {name} has not yet announced that the entry is committed")),
     }
     lines
 }
 
+/// Returns a clause, to follow a follower's name, that states why the leader has no acknowledgement
+/// from it.
 fn missing(reach: Reachability) -> String {
     match reach {
-        Reachability { down: None, cut: None } => "has not answered that it accepts it".to_owned(),
+        Reachability { down: None, cut: None } => "has not acknowledged the entry".to_owned(),
         away => apart(away),
     }
 }

@@ -41,7 +41,8 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
     let end = trace.events.last().map_or(0, trace::Event::micros);
     let at = question.at.map_or(end, |seconds| (seconds * 1e6).round() as u64);
     if at > end {
-        let message = format!("the run has ended at {}, before {}", seconds(end), seconds(at));
+        let message =
+            format!("the run ended at {}, before the requested time {}", seconds(end), seconds(at));
         return Ok(logs::usage(&message));
     }
     let Some(replay) = Replay::until(&trace, &question.server, at) else {
@@ -49,7 +50,7 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
         let message = if all.is_empty() {
             "there are no servers in this run".to_owned()
         } else {
-            format!("there is no server `{server}` in this run; there are {all}")
+            format!("there is no server `{server}` in this run; the servers are {all}")
         };
         return Ok(logs::usage(&message));
     };

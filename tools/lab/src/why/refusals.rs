@@ -9,6 +9,7 @@ use trace::seconds;
 #[derive(Default)]
 pub(super) struct Refusals(BTreeMap<usize, Streak>);
 
+/// The consecutive requests that one follower has refused in one term.
 struct Streak {
     term: u64,
     count: i64,
@@ -16,9 +17,10 @@ struct Streak {
     last: Refusal,
 }
 
+/// One refused AppendEntries request. `prev` is its prevLogIndex.
 #[derive(Clone, Copy)]
 struct Refusal {
-    /// In microseconds.
+    /// The time of the refusal, in microseconds.
     at: u64,
     prev: i64,
 }
@@ -30,7 +32,9 @@ impl Refusals {
         Replication { follower, term, prev, last, is_accepted }: Replication,
         at: u64,
     ) {
-        // An accepted heartbeat far before the point where the logs differ repairs nothing.
+        // A series of refusals ends with a newer term, or with an accepted request that reaches the
+        // index last refused. An accepted heartbeat for a much earlier index does not repair the
+        // log.
         let is_over =
             |streak: &Streak| streak.term < term || (is_accepted && last >= streak.last.prev);
         if self.0.get(&follower).is_some_and(is_over) {
@@ -55,13 +59,11 @@ impl Refusals {
             *self.0.get(&follower).filter(|streak| streak.term == term)?;
         let (since, until, from, to) = (seconds(first.at), seconds(last.at), first.prev, last.prev);
         if count == 1 {
-            return Some(format!(
-                "has refused a request at {since}, with the previous index {from}"
-            ));
+            return Some(format!("has refused a request at {since}, with prevLogIndex {from}"));
         }
         let how = match from - to {
             0 => format!(
-                "stays {from}: the leader does not go back, or has not heard the answers (§5.3)"
+                "stays {from}: the leader does not lower nextIndex, or has not received the replies (§5.3)"
             ),
             back if back > 1 && back < count => {
                 format!("has gone from {from} to {to}, at most one entry per refusal (§5.3)")
@@ -69,7 +71,7 @@ impl Refusals {
             _ => format!("has gone from {from} to {to}"),
         };
         Some(format!(
-            "has refused {count} requests in a row, from {since} to {until}: the previous index {how}"
+            "has refused {count} requests in a row, from {since} to {until}: prevLogIndex {how}"
         ))
     }
 }

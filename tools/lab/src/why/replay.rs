@@ -13,28 +13,29 @@ use super::refusals::Refusals;
 /// The state of a group, and of the server in question, at the time that the user asks about.
 pub(super) struct Replay {
     pub(super) referee: Referee,
-    /// The servers of its group.
+    /// The names of all servers in the group.
     names: Vec<String>,
-    /// The number of the server in question.
+    /// The server that the user asks about, as an index into `names`.
     pub(super) server: usize,
     reach: Vec<Reachability>,
     /// The sender and receiver of each request within the group.
     asked: BTreeMap<u64, [usize; 2]>,
     /// The last election in which the server was a candidate.
     pub(super) election: Option<Election>,
-    /// The times at which it refused its vote, in microseconds.
+    /// The times at which the server refused a vote request, in microseconds.
     pub(super) refused_votes: Vec<u64>,
     pub(super) refusals: Refusals,
-    /// Requests from or to the server that are not the paper's, or whose replies are not.
+    /// The IDs of the calls from or to the server whose request or reply does not match an RPC of
+    /// Figure 2.
     pub(super) unknown: BTreeSet<u64>,
 }
 
 /// Since when a server has been unreachable, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Reachability {
-    /// When it crashed.
+    /// When the server crashed, or `None` if it has not crashed since its last start.
     pub(super) down: Option<u64>,
-    /// When the test cut it off.
+    /// When the test disconnected the server, or `None` if it is connected.
     pub(super) cut: Option<u64>,
 }
 
@@ -44,14 +45,14 @@ pub(super) type UnreachableServer = (usize, Reachability);
 /// An election in which the server in question was a candidate.
 pub(super) struct Election {
     pub(super) term: u64,
-    /// When it first asked for a vote, in microseconds.
+    /// When the candidate sent its first vote request, in microseconds.
     pub(super) began: u64,
-    /// The outcome of its request to each voter, by the voter's number.
+    /// The outcome of the vote request to each server, by that server's number.
     pub(super) voters: BTreeMap<usize, Outcome>,
 }
 
 impl Election {
-    /// Returns the number of votes that it has received, including its own.
+    /// Returns the number of votes that the candidate has received, including its own.
     pub(super) fn votes(&self) -> usize {
         1 + self.voters.values().filter(|outcome| **outcome == Outcome::Counted).count()
     }
@@ -60,8 +61,8 @@ impl Election {
 /// The outcome of a request for a vote, with its time in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// No reply has arrived yet. Holds the candidate or the voter if either was unreachable when
-    /// the request was sent.
+    /// No reply has arrived yet. If the candidate or the voter was unreachable when the request was
+    /// sent, the value identifies that server.
     Open(Option<UnreachableServer>),
     /// The network has lost the request or its reply, for this reason.
     Lost(u64, String),
@@ -130,21 +131,23 @@ impl Replay {
         self.reach[server]
     }
 
+    /// Returns the index of the server with this name, or `None` if it is not in the group.
     fn number(&self, name: &str) -> Option<usize> {
         self.names.iter().position(|known| known == name)
     }
 
+    /// Updates the state with one event of the trace.
     fn see(&mut self, event: &Event) {
         let at = event.micros();
         if let Some(server) = event.text(Name::Server).and_then(|name| self.number(name)) {
-            self.happens_to(server, &event.what(), at);
+            self.record_server_event(server, &event.what(), at);
             return;
         }
         let says = event.text(Name::Says).unwrap_or_default();
         match event.what() {
             What::Sends { call, from, to, method, .. } => {
                 if let (Some(from), Some(to)) = (self.number(from), self.number(to)) {
-                    self.asks(call, (from, to), Said { method, text: says }, at);
+                    self.record_request(call, (from, to), Said { method, text: says }, at);
                 }
             }
             What::Delivers { call, .. } => {
@@ -154,8 +157,8 @@ impl Replay {
             }
             What::Replies { call } if self.asked.contains_key(&call) => {
                 self.observe(at, Seen::Answers { call, reply: &Said { method: "", text: says } });
-                self.is_understood(call);
-                self.is_answered(call, at);
+                self.note_if_unknown(call);
+                self.record_vote_reply(call, at);
                 if let Some(answer) = self.referee.replication(call) {
                     self.refusals.see(answer, at);
                 }
@@ -177,7 +180,8 @@ impl Replay {
         }
     }
 
-    fn happens_to(&mut self, server: usize, what: &What<'_>, at: u64) {
+    /// Records that a server was connected, disconnected, crashed, started or given a new disk.
+    fn record_server_event(&mut self, server: usize, what: &What<'_>, at: u64) {
         let reach = &mut self.reach[server];
         match what {
             What::Disconnects => _ = reach.cut.get_or_insert(at),
@@ -201,15 +205,23 @@ impl Replay {
         self.referee.observe(Duration::from_micros(at), seen);
     }
 
-    fn asks(&mut self, call: u64, (from, to): (usize, usize), request: Said<'_>, at: u64) {
-        // No server receives what a crashed server still sends.
+    /// Records that a request was sent. If it is a vote request of the server in question, also
+    /// updates `election`.
+    fn record_request(
+        &mut self,
+        call: u64,
+        (from, to): (usize, usize),
+        request: Said<'_>,
+        at: u64,
+    ) {
+        // Ignore a request from a crashed server, because it is never delivered.
         if self.reach[from].down.is_some() {
             return;
         }
         self.asked.insert(call, [from, to]);
         let incarnation = self.referee.incarnation(from);
         self.observe(at, Seen::Asks { call, from, to, incarnation, request: &request });
-        self.is_understood(call);
+        self.note_if_unknown(call);
         let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server)
         else {
             return;
@@ -229,14 +241,17 @@ impl Replay {
         }
     }
 
-    fn is_understood(&mut self, call: u64) {
+    /// Adds `call` to `unknown` if it involves the server in question and the referee cannot decode
+    /// it.
+    fn note_if_unknown(&mut self, call: u64) {
         let is_concerned = self.asked.get(&call).is_some_and(|ends| ends.contains(&self.server));
         if is_concerned && !self.referee.is_known(call) {
             self.unknown.insert(call);
         }
     }
 
-    fn is_answered(&mut self, call: u64, at: u64) {
+    /// If `call` is a vote request, records whether its reply grants or refuses the vote.
+    fn record_vote_reply(&mut self, call: u64, at: u64) {
         let answer = match self.referee.ballot(call).and_then(|ballot| ballot.is_granted) {
             Some(true) => Outcome::Granted(at),
             Some(false) => Outcome::Refused(at, self.referee.why_refused(call)),
