@@ -16,7 +16,7 @@ const STEP_DOWN_WITHIN: Duration = Duration::from_millis(150);
 /// The time within which a committed entry is expected to reach the service.
 const APPLIED_WITHIN: Duration = Duration::from_secs(1);
 
-/// Checks the term of a server's reply to the leader of term `asked`.
+/// Checks the term in a server's reply to a leader's request. `asked` is the term of that request.
 pub(crate) fn check_reply_term(
     group: &mut Group,
     call: &Call,
@@ -28,11 +28,12 @@ pub(crate) fn check_reply_term(
     let TermObservation { term: known, at: when, .. } = before.term;
     let (name, leader) = (group.name(call.to).to_owned(), group.name(call.from).to_owned());
     if term < asked {
-        // The first reply may carry the term from before the request, which does no harm.
+        // A server's first reply to a new leader may still carry the server's old term, which does
+        // no harm. Only further replies with a lower term are suspicious.
         if std::mem::replace(&mut group.servers[call.to].answered_below, asked) == asked {
             let why = || {
                 format!(
-                    "server {name} keeps answering in term {term} to {leader}, which leads term {asked}"
+                    "server {name} keeps answering in term {term} to server {leader}, although that server leads the higher term {asked}"
                 )
             };
             group.suspicions.note(call.to, at, Rule::AdoptTerm, why);
@@ -41,7 +42,7 @@ pub(crate) fn check_reply_term(
         let when = when.as_secs_f64();
         let why = || {
             format!(
-                "server {name} answers {leader} in term {term}, but was already in term {known} at {when:.3} s"
+                "server {name} answers server {leader} in term {term}, but was already in term {known} at {when:.3} s"
             )
         };
         group.suspicions.note(call.to, at, Rule::AnswerTerm, why);
@@ -56,7 +57,8 @@ pub(crate) fn check_reply_term(
     }
 }
 
-/// Records any higher term in a reply that a server has received.
+/// Records the term of a reply that a server has received, if it is higher than the term of the
+/// server's campaign and of earlier replies.
 pub(crate) fn record_reply_term(group: &mut Group, call: &Call, reply: Reply, at: Duration) {
     let server = &mut group.servers[call.from];
     if let Some(term) = reply.term
@@ -146,8 +148,8 @@ pub(crate) fn check_applied_command(
         return None;
     }
     let is_it = Command::of(command).0 == sent;
-    // A solution may wrap commands in its own type. Then even the first command differs, and the
-    // check is disabled.
+    // A solution may wrap commands in its own type, so that the bytes that it sends differ from
+    // those that it applies. If even the first command differs, this check is disabled.
     let are_plain = *group.are_plain.get_or_insert(is_it);
     if is_it || !are_plain {
         return None;

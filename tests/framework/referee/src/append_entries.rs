@@ -112,7 +112,8 @@ pub(crate) fn check_reply(
     server.confirmed.answers(number, is_accepted || is_unknown);
     let is_heartbeat = append.count == Some(0);
     if !is_accepted {
-        // A server that visibly rejects an old leader's entries has ignored them.
+        // If the server replied with a rejection, it has ignored the old leader's entries, so that
+        // request cannot explain a later change of its log.
         let is_rejected = reply.success == Some(false);
         server
             .stale
@@ -127,18 +128,21 @@ pub(crate) fn check_reply(
         return None;
     }
     server.record_term(term, at);
-    // A heartbeat that was accepted in spite of a mismatch confirms nothing.
+    // If the follower accepted a heartbeat although its log does not match the heartbeat's previous
+    // entry, its reply proves nothing about its log or its commit index.
     let is_unchecked = is_heartbeat && call.conflict.is_some();
     if let (Some(last), Some(commit), false) = (append.last(), append.commit, is_unchecked) {
         server.applied.commits(commit.min(last), at);
     }
     let broken = check_stale_leader(group, call, term, (before, reply))
         .or_else(|| check_missing_previous_entry(group, call, append, before, at));
-    // Every log matches the leader's before the first entry.
+    // A previous term of 0 means that the request starts at the beginning of the log, where every
+    // follower's log matches the leader's.
     let follows_nothing = append.prev.is_some_and(|prev| prev.term == 0);
     let shows_log = !is_unchecked && (!is_heartbeat || group.checks_heartbeats || follows_nothing);
     let server = &mut group.servers[call.to];
-    // Skip the update if a newer leader may have changed the log since.
+    // Update the follower's known log, unless a newer leader may have changed the log since this
+    // request arrived.
     if broken.is_none()
         && term == server.log.by
         && let Some((prev, entries)) = append.read()
@@ -156,6 +160,8 @@ pub(crate) fn check_reply(
     broken
 }
 
+/// Returns a violation if a follower that has accepted a request of `term` was already in a higher
+/// term.
 fn check_stale_leader(
     group: &Group,
     call: &Call,

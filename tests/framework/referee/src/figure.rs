@@ -7,7 +7,7 @@ macro_rules! rules {
     ($($rule:ident = $figure:literal $place:literal, $section:literal, $says:literal;)*) => {
         /// A rule of Figure 2 or 13.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-        #[expect(missing_docs, reason = "each says what it asks for")]
+        #[expect(missing_docs, reason = "the method `says` describes each rule")]
         pub enum Rule {
             $($rule,)*
         }
@@ -21,7 +21,8 @@ macro_rules! rules {
                 match self { $(Rule::$rule => $figure,)* }
             }
 
-            /// Returns the box of the figure and the rule's number in it.
+            /// Returns where the rule is in its figure: the title of the box and the rule's number
+            /// in that box, such as `AppendEntries 2`.
             pub fn place(self) -> &'static str {
                 match self { $(Rule::$rule => $place,)* }
             }
@@ -71,8 +72,8 @@ rules! {
     DiscardLog = 13 "InstallSnapshot 7", "§7", "a log that conflicts with a snapshot is discarded";
 }
 
-/// Counts how often each rule was exercised and obeyed. A rule that was never exercised says
-/// nothing about the servers.
+/// Counts, for each rule, how often a server obeyed it in a situation where it applied. A count of
+/// 0 is no evidence that the servers implement the rule.
 pub(crate) struct ObeyedCounts([Cell<u32>; Rule::ALL.len()]);
 
 impl Default for ObeyedCounts {

@@ -14,9 +14,11 @@ pub(crate) struct Group {
     /// The term and command hash that a leader most recently sent for each index, starting with the
     /// first entry.
     pub(crate) commands: Vec<(u64, u64)>,
-    /// Whether commands are sent unwrapped, once that is known.
+    /// Whether log entries carry commands exactly as they were submitted, and not wrapped in a type
+    /// of the solution. `None` until the first applied command has been compared.
     pub(crate) are_plain: Option<bool>,
-    /// The candidacies since a leader was last heard from.
+    /// The elections that servers have started since a leader last sent a request or was heard by a
+    /// follower.
     pub(crate) elections: Vec<Candidacy>,
     pub(crate) suspicions: Suspicions,
     pub(crate) obeyed: ObeyedCounts,
@@ -27,8 +29,9 @@ pub(crate) struct Group {
     /// Whether any reply to RequestVote has been readable. Until one is, the solution may be
     /// sending its votes in some other way.
     pub(crate) has_readable_votes: bool,
-    /// Whether a follower has rejected a heartbeat of its own term. Until then, accepting a
-    /// heartbeat may mean no more than recognising the leader, and says nothing about the log.
+    /// Whether any follower has rejected a heartbeat from the leader of its term, which shows that
+    /// this solution compares logs on heartbeats. Until then, an accepted heartbeat may only mean
+    /// that the follower recognises the leader, and proves nothing about the follower's log.
     pub(crate) checks_heartbeats: bool,
     /// Whether a leader has sent an entry whose command is empty.
     pub(crate) has_entries_without_commands: bool,
@@ -54,8 +57,8 @@ impl IndexConvention {
         }
     }
 
-    /// Infers the "no entry yet" values from an AppendEntries request. The very first request is
-    /// sent before anything can be committed.
+    /// Infers the "no entry yet" values from an AppendEntries request. The first request of a run
+    /// is sent before anything can be committed, so its commit index is that value.
     pub(crate) fn follow(&mut self, prev: Option<LogPosition>, commit: Option<i64>) {
         if self.commit.is_none() {
             self.commit = commit;
@@ -102,7 +105,8 @@ impl Group {
         }
     }
 
-    /// Records a crash. If the server has stored nothing, it loses all its state.
+    /// Records a server's crash. If `is_stored` is false, the server has saved nothing and loses
+    /// all its state.
     pub(crate) fn crashed(&mut self, server: usize, is_stored: bool) {
         self.servers[server].crashed(is_stored);
         if !is_stored {

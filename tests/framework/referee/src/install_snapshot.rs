@@ -48,8 +48,8 @@ pub(crate) fn record_arrival(
     }
 }
 
-/// Checks that the snapshot that the leader of `term` sends has the term that entry `last` has in
-/// its log.
+/// Checks a snapshot that the leader of `term` sends. The term that the request gives for the
+/// snapshot's `last` entry must be the term of that entry in the leader's log.
 pub(crate) fn check_sent(
     group: &mut Group,
     leader: usize,
@@ -59,7 +59,8 @@ pub(crate) fn check_sent(
 ) {
     let Some(last) = last else { return };
     let log = &group.servers[leader].log;
-    // The index may refer to the first entry after the snapshot.
+    // Some solutions send the index of the first entry after the snapshot, so the term of the
+    // preceding entry is accepted too.
     let is_right = |known: &u64| *known == last.term || log.term(last.index - 1) == Some(last.term);
     let Some(known) = log.term(last.index).filter(|known| log.by == term && !is_right(known))
     else {
@@ -106,7 +107,8 @@ pub(crate) fn check_applied(
     let server = &mut group.servers[number];
     let before = server.applied.last();
     server.applied.applies(last, at);
-    // A snapshot at exactly the applied index changes nothing.
+    // A snapshot that ends exactly at the applied index changes nothing, so only an older snapshot
+    // is a violation.
     if last < before {
         let name = &server.name;
         let why = format!(
@@ -118,12 +120,14 @@ pub(crate) fn check_applied(
     from_old_leader(group, number, last).filter(|_| last > before)
 }
 
-/// Checks whether a snapshot that a server has delivered can only have come from a deposed leader.
+/// Returns a violation if the snapshot up to `last` that server `number` has delivered to its
+/// service can only have come from the leader of an older term.
 fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Violation> {
     let server = &group.servers[number];
     let request =
         server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
-    // Otherwise it may be a valid leader's snapshot, or one that this server has taken itself.
+    // In these cases the snapshot may also have come from a valid leader, or this server may have
+    // taken the snapshot itself.
     if last <= server.commit_max || server.campaign.leads || !group.indices.commit_indices_agree() {
         return None;
     }

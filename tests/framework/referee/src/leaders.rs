@@ -14,8 +14,8 @@ use crate::{
 /// The time within which a leader must react to a reply that it has received.
 const REACTION_WITHIN: Duration = Duration::from_millis(50);
 
-/// The number of single-entry steps back in a follower's log at which a leader is suspected of
-/// backing up too slowly. Fewer steps may only mean that each term has few entries.
+/// A leader that has moved back through a follower's log this many times, by one entry each time,
+/// is suspected of backing up too slowly. Fewer steps may only mean that each term has few entries.
 const SINGLE_BACKUPS_MAX: u32 = 20;
 
 /// Checks that a server that acts as the leader of `term` has won its election.
@@ -23,7 +23,8 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
     let (servers, majority) = (group.servers.len(), group.majority());
     let server = &mut group.servers[leader];
     let campaign = &mut server.campaign;
-    // It may have requested votes with a request that the referee does not recognize.
+    // A server that has exchanged an unrecognized request is not accused, because it may have
+    // requested its votes that way.
     if campaign.leads && term > campaign.term && server.other_request.is_zero() {
         let (name, led) = (&server.name, campaign.term);
         let why = format!(
@@ -42,8 +43,8 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
             group.obeyed.note(Rule::Random);
         }
     }
-    // It may have votes that the referee cannot see: its own, requested by an RPC to itself, or one
-    // in an unreadable reply.
+    // The server may have votes that the referee cannot see: its own vote, if it requests that by
+    // an RPC to itself, or a vote in an unreadable reply.
     campaign.leads =
         votes >= majority || campaign.is_unread || !group.has_readable_votes || server.asks_itself;
     if campaign.leads {
@@ -79,7 +80,8 @@ pub(crate) fn check_append_request(
         leader.sent = leader.sent.max(append.last());
     }
     leader.end_max = None;
-    // An old request may leave late, after a newer leader has changed the log.
+    // A request from the sender's earlier term may be sent late, after a newer leader has changed
+    // the sender's log. Such a request does not show the current log.
     if leader.term.term > term || leader.log.by > term {
         return broken;
     }
@@ -161,8 +163,8 @@ pub(crate) fn note_resent_snapshot(
     }
 }
 
-/// Builds the finding for a leader that sends a different entry where it had `known`, which it had
-/// accepted from a leader or sent as one.
+/// Builds the finding for a leader that sends a different entry at the index of `known`. `known` is
+/// an entry that this server had earlier accepted as a follower or sent as a leader.
 fn replaced_entry_finding(
     group: &Group,
     leader: usize,
@@ -313,8 +315,8 @@ pub(crate) fn record_reply(group: &mut Group, call: &Call, at: Duration) {
     }
 }
 
-/// Handles a request that is being forgotten or whose reply was not seen. From now on it counts as
-/// granted, unless it is known to have been rejected.
+/// Handles a call that the referee stops tracking, or whose reply it has not seen. From now on the
+/// vote counts as granted, or the entries as accepted, unless a reply has rejected the request.
 pub(crate) fn record_possible_reply(group: &mut Group, call: &Call) {
     let campaign = &mut group.servers[call.from].campaign;
     let accepted = match call.request {

@@ -103,7 +103,7 @@ pub enum Seen<'a> {
         /// The server's number.
         server: usize,
     },
-    /// A server says that it leads this term.
+    /// A server reports that it is the leader of `term`.
     Leads {
         /// The server's number.
         server: usize,
@@ -119,7 +119,7 @@ pub enum Seen<'a> {
         /// The entry's command, as it was submitted.
         command: &'a [u8],
     },
-    /// A service has restarted from its own snapshot.
+    /// A service has restarted from a snapshot in its own server's storage.
     Restores {
         /// The number of its server.
         server: usize,
@@ -161,7 +161,7 @@ struct Call {
     from: usize,
     to: usize,
     sent: Duration,
-    /// `None` if the request resembles none in the paper.
+    /// The parsed request, or `None` if it resembles no request of the paper.
     request: Option<Request>,
     /// Whether the sender has stood for election since it started. If not, an unrecognized request
     /// cannot be a snapshot.
@@ -170,13 +170,14 @@ struct Call {
     before: Option<StateBeforeRequest>,
     /// For AppendEntries: the receiver's entry that conflicts with the request's previous entry.
     conflict: Option<LogPosition>,
-    /// Its reply, once there is one.
+    /// The receiver's reply, or `None` if the handler has not returned yet.
     reply: Option<Reply>,
     /// The highest index that the reply may report as accepted.
     accepted: i64,
 }
 
 impl Call {
+    /// Returns the fields of the request, or `None` if it is not an AppendEntries request.
     fn append(&self) -> Option<Append<'_>> {
         let Some(Request::Append { term, prev, entries, count, commit }) = &self.request else {
             return None;
@@ -224,7 +225,7 @@ impl Referee {
         self.group.servers[server].incarnation
     }
 
-    /// Returns how often servers obeyed this rule in a situation where it applied.
+    /// Returns how often servers obeyed `rule` in a situation where it applied.
     pub fn kept(&self, rule: Rule) -> u32 {
         if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.times(rule) }
     }
@@ -263,7 +264,8 @@ impl Referee {
             Seen::Arrives { call, to } => {
                 match self.calls.get(&call) {
                     Some(_) => self.arrived(call, at),
-                    // The request has been forgotten, so its effect on the log is unknown.
+                    // The referee no longer remembers this call, so the request's effect on the
+                    // receiver's log is unknown.
                     None => self.group.servers[to].record_unreadable_request(),
                 }
                 None
@@ -360,6 +362,8 @@ impl Referee {
         broken
     }
 
+    /// Checks a request at the moment when it is sent, and returns the violation that it shows, if
+    /// any.
     fn asked(&mut self, call: &Call, at: Duration) -> Option<Violation> {
         let group = &mut self.group;
         match &call.request {
@@ -382,6 +386,7 @@ impl Referee {
         }
     }
 
+    /// Records that the request of the call with ID `number` has reached its receiver.
     fn arrived(&mut self, number: u64, at: Duration) {
         let Some(call) = self.calls.get_mut(&number) else { return };
         let conflict = match &call.request {
@@ -403,13 +408,15 @@ impl Referee {
             }
         };
         let server = &self.group.servers[call.to];
-        // A duplicate request may get the same reply as the first, unless the server has crashed in
-        // between.
+        // A duplicate request may get the same reply as its first copy, so keep the receiver's
+        // state from the first arrival, unless the receiver has crashed in between.
         if call.before.is_none_or(|before| before.incarnation != server.incarnation) {
             (call.before, call.conflict) = (Some(server.before()), conflict);
         }
     }
 
+    /// Records and checks the reply to the call with ID `number`, and returns the violation that it
+    /// shows, if any.
     fn answered(&mut self, number: u64, reply: &dyn Contents, at: Duration) -> Option<Violation> {
         let call = self.calls.get_mut(&number)?;
         let before = call

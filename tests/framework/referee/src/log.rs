@@ -2,8 +2,8 @@
 
 use crate::messages::{Entry, LogPosition};
 
-/// The known part of a log, as the terms of consecutive entries. Anything that may have changed is
-/// forgotten, so the contents are always true.
+/// The known part of a server's log, as the terms of consecutive entries. Entries that may have
+/// changed are dropped, so every entry here is certainly in the real log.
 #[derive(Debug, Default)]
 pub(crate) struct Log {
     /// The index of the first entry in `terms`.
@@ -14,11 +14,13 @@ pub(crate) struct Log {
     stored: i64,
     /// The latest term whose leader may have changed the log.
     pub(crate) by: u64,
-    /// How often entries may have been removed.
+    /// How many times entries may have been removed from the log. An unchanged count proves that no
+    /// known entry was lost in between.
     pub(crate) cuts: u64,
     /// The incarnation in which the server last acknowledged entries.
     pub(crate) incarnation: u64,
-    /// Whether a snapshot that matches the log has arrived since then.
+    /// Whether a snapshot that matches the log has arrived since the server last acknowledged
+    /// entries.
     pub(crate) has_snapshot: bool,
 }
 
@@ -50,8 +52,9 @@ impl Log {
         })
     }
 
-    /// Returns whether these entries end before the known part. If so, it is impossible to tell
-    /// whether one of them conflicts and truncates the whole known part.
+    /// Returns whether a request with `prev` and `entries` ends before the first known entry. If
+    /// so, the referee cannot tell whether the request conflicts with the log and so removes all
+    /// known entries.
     pub(crate) fn is_beyond(&self, prev: LogPosition, entries: &[Entry]) -> bool {
         prev.index + (entries.len() as i64) < self.first
     }

@@ -16,7 +16,8 @@ pub(crate) struct LogPosition {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Entry {
     pub(crate) term: u64,
-    /// A hash of its command, if that can be distinguished from the rest.
+    /// A hash of the entry's command, or `None` if the command is empty or cannot be told from the
+    /// entry's other fields.
     pub(crate) command: Option<u64>,
     /// Whether the entry has a command field that is empty.
     pub(crate) is_empty: bool,
@@ -27,7 +28,8 @@ pub(crate) struct Entry {
 pub(crate) enum Request {
     /// A candidate asks for a vote. `last` is the end of its log.
     Vote { term: u64, last: Option<LogPosition> },
-    /// A leader sends zero or more entries. `count` is known even if a trace omits some of them.
+    /// A leader sends zero or more entries. `count` is their number, which is known even if a trace
+    /// omits some of the entries.
     Append {
         term: u64,
         prev: Option<LogPosition>,
@@ -85,8 +87,8 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
 pub(crate) struct Unrecognized {
     /// The name of the message.
     pub(crate) method: &'static str,
-    /// The number of integers, flags and lists with unrecognized names. The sender's ID counts as
-    /// one.
+    /// The number of integers, flags and lists with unrecognized names. The field for the sender's
+    /// ID is never recognized, so it is included in this count.
     pub(crate) unknown: usize,
     /// Whether the message has entries whose terms cannot be read.
     pub(crate) lacks_entry_terms: bool,
@@ -142,6 +144,7 @@ pub(crate) fn reply(contents: &dyn Contents, names: &mut Names) -> Reply {
     }
 }
 
+/// The value of a recognised field of a message. `Nothing` is an empty value, such as `None`.
 #[derive(Clone, Copy, Debug)]
 enum FieldValue {
     Nothing,
@@ -162,10 +165,10 @@ struct MessageReader<'n> {
     /// The recognised values with their nesting depths. The outermost value wins, because deeper
     /// ones belong to a part of the message.
     values: [Option<(usize, FieldValue)>; Field::COUNT],
-    /// Whether the message has a marker that the paper does not define, such as a true pre-vote
-    /// flag.
+    /// Whether the message has a value that suggests a special kind of request: a pre-vote flag
+    /// that is true, or a true flag or a text with an unrecognized name.
     is_marked: bool,
-    /// See [`Unrecognized`].
+    /// The number of integers, flags and lists with unrecognized names; see [`Unrecognized`].
     unknown: usize,
     has_conflict: bool,
     has_other_list: bool,
@@ -173,7 +176,8 @@ struct MessageReader<'n> {
     /// not fields of the message itself.
     other_list: Option<usize>,
     entries: Option<Vec<Entry>>,
-    /// How many entries have been read, with a term or without.
+    /// How many log entries have been read, including those without a readable term. `None` if the
+    /// message has no list of entries.
     count: Option<usize>,
     /// The number of entries that were not recorded; see [`LEFT_OUT`].
     left_out: usize,
@@ -182,6 +186,7 @@ struct MessageReader<'n> {
     entry: EntryReader,
 }
 
+/// The parts of one log entry that have been read so far.
 #[derive(Default)]
 struct EntryReader {
     term: Option<u64>,
@@ -193,6 +198,7 @@ struct EntryReader {
 }
 
 impl<'n> MessageReader<'n> {
+    /// Reads a whole message, and returns the reader with everything that it has found.
     fn of(contents: &dyn Contents, names: &'n mut Names) -> Self {
         let mut reading = MessageReader {
             names,
@@ -226,6 +232,7 @@ impl<'n> MessageReader<'n> {
         has_verdict || ["reply", "response", "resp", "result", "ack"].iter().any(ends_with)
     }
 
+    /// Returns the value of `field`, or `None` if the message lacks that field.
     fn known(&self, field: Field) -> Option<FieldValue> {
         self.values[field as usize].map(|(_, value)| value)
     }
@@ -251,6 +258,8 @@ impl<'n> MessageReader<'n> {
         }
     }
 
+    /// Stores the value of `field`, unless a value was already found at this nesting depth or
+    /// further out.
     fn keep(&mut self, field: Field, value: FieldValue) {
         let kept = &mut self.values[field as usize];
         if kept.is_none_or(|(depth, _)| depth > self.depth) {
@@ -276,6 +285,7 @@ impl<'n> MessageReader<'n> {
         }
     }
 
+    /// Finishes the log entry that is being read, and adds it to `entries`.
     fn end_entry(&mut self) {
         let EntryReader { term, command, has_command, has_command_field, .. } =
             std::mem::take(&mut self.entry);
@@ -305,12 +315,14 @@ impl Default for Command {
 }
 
 impl Command {
+    /// Returns the hash of a command that consists of `bytes`.
     pub(crate) fn of(bytes: &[u8]) -> Self {
         let mut command = Self::default();
         command.bytes(bytes);
         command
     }
 
+    /// Adds the first `BYTES_MAX` bytes to the hash.
     fn bytes(&mut self, bytes: &[u8]) {
         for byte in bytes.iter().take(BYTES_MAX) {
             self.number(u64::from(*byte));
@@ -325,6 +337,7 @@ impl Command {
         }
     }
 
+    /// Adds one value of a command to the hash.
     fn take(&mut self, value: Value<'_>) {
         match value {
             Value::Nothing => self.number(0),

@@ -31,8 +31,9 @@ impl Field {
 /// The maximum length of a name that is looked up.
 const LETTERS_MAX: usize = 24;
 
-/// Caches lookups by the address of the name, which is a static string. The cache matters because
-/// names are looked up for every entry that is sent.
+/// A cache that maps the field names in a solution's messages to the paper's fields. Its key is the
+/// address of the name, which is a static string. The cache matters because names are looked up for
+/// every entry that is sent.
 #[derive(Default)]
 pub(crate) struct Names {
     known: FxHashMap<usize, Option<Field>>,
@@ -84,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_known_in_any_spelling() {
+    fn field_names_are_recognized_regardless_of_case_and_underscores() {
         for name in ["lastLogIndex", "last_log_index", "LastLogIndex", "LAST_LOG_INDEX"] {
             assert_eq!(field(name), Some(Field::LastLogIndex), "{name}");
         }

@@ -38,7 +38,8 @@ impl Replicated {
     }
 }
 
-/// Collects the bytes in each element of the list of entries.
+/// A message reader that collects the bytes of each log entry's command from an AppendEntries
+/// request.
 struct Commands {
     names: Names,
     depth: usize,
@@ -53,7 +54,7 @@ impl Reader for Commands {
         match value {
             Value::Bytes(bytes) => command.extend(bytes),
             Value::Text(text) => command.extend(text.as_bytes()),
-            // An element of a `Vec<u8>`.
+            // A number without a name is an element of a `Vec<u8>`.
             Value::Number(number) if name.is_empty() => command.extend(u8::try_from(number)),
             _ => {}
         }

@@ -141,8 +141,8 @@ pub(crate) fn check_reply(
     broken
 }
 
-/// Examines a refusal. It is suspicious if the term is new to the voter and the voter's log is not
-/// ahead.
+/// Examines a voter's refusal to grant its vote. The refusal is suspicious if the candidate's term
+/// is new to the voter and the voter's log is not more up to date than the candidate's.
 fn examine_refusal(
     group: &mut Group,
     call: &Call,
@@ -170,7 +170,8 @@ fn examine_refusal(
             .filter(|(is_it, _)| *is_it)
             .for_each(|(_, rule)| group.obeyed.note(rule));
     }
-    // A server that follows a leader may ignore a candidate, and its term.
+    // A server that follows a leader may ignore a candidate without adopting its term, so a refusal
+    // is suspicious only if the reply has the candidate's term.
     if reply.vote == Some(false)
         && reply.term == Some(term)
         && before.term.term < term
@@ -208,7 +209,7 @@ pub(crate) fn note_unexplained_refusals(group: &mut Group) {
                 (group.name(number).to_owned(), group.name(candidate).to_owned());
             let why = || {
                 format!(
-                    "server {voter} refuses its vote to {candidate} in term {term}, has given no vote in that term, and its log is not ahead: is an older vote still remembered?"
+                    "server {voter} refuses its vote to {candidate} in term {term}, although it has given no vote in that term and its log is not ahead: is a vote from an older term still remembered?"
                 )
             };
             group.suspicions.note(number, at, Rule::FreeVote, why);
@@ -253,6 +254,8 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
     is_certain.then(|| (Rule::UpToDate, why()))
 }
 
+/// Records the vote of `voter` for `candidate`. Returns a violation if the voter has already voted
+/// for another server in `term`.
 fn vote(
     group: &mut Group,
     voter: usize,
@@ -279,6 +282,8 @@ fn vote(
     Some(Violation::new(Rule::VoteOnce, why).or(alternative))
 }
 
+/// Returns a violation if a server that has granted its vote in `term` was already in a higher
+/// term.
 fn check_stale_candidate(
     group: &Group,
     call: &Call,
@@ -321,7 +326,7 @@ fn check_candidate_up_to_date(
         None => (
             Rule::UpToDate,
             Rule::KeepEntries,
-            " itself: it compares logs wrongly, or a short request has cut that entry off",
+            " itself: it compares logs wrongly, or a request with fewer entries has removed that entry from its log",
         ),
     };
     let why = format!(
@@ -330,10 +335,12 @@ fn check_candidate_up_to_date(
     Some(stale::mention(group, call.to, Violation::new(rule, why).or(Some(alternative))))
 }
 
+/// Describes the end of a log for a message: "is empty", or "ends with" and the last entry.
 fn end(last: LogPosition) -> String {
     if last.term == 0 { "is empty".to_owned() } else { format!("ends with {}", entry(last)) }
 }
 
+/// Formats a log position for a message, such as "entry 5 of term 2".
 pub(crate) fn entry(LogPosition { term, index }: LogPosition) -> String {
     format!("entry {index} of term {term}")
 }

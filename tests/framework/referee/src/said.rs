@@ -46,8 +46,8 @@ impl Contents for Said<'_> {
     }
 }
 
-/// Reads one value, or the opening of a struct or list. Returns whether it was an opening, and the
-/// remaining text.
+/// Reads one value, or the opening bracket of a struct or list, from the start of `text`. Returns
+/// `true` if it was an opening bracket, and the remaining text.
 fn part<'a>(text: &'a str, reader: &mut dyn Reader) -> (bool, &'a str) {
     let (name, rest) = split_at_delimiter(text);
     match rest.chars().next() {
@@ -88,6 +88,7 @@ fn value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a 
     if word.is_empty() { rest.get(1..).unwrap_or_default() } else { rest }
 }
 
+/// Parses an unquoted word as an empty value (`-`), a Boolean or a number, or else as text.
 fn plain(word: &str) -> Value<'_> {
     match word {
         "-" | "" => Value::Nothing,

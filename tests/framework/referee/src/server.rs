@@ -12,52 +12,55 @@ const PENDING_MAX: usize = 64;
 /// A server, as seen from the outside.
 pub(crate) struct Server {
     pub(crate) name: String,
-    /// How often it has crashed.
+    /// How many times the server has crashed.
     pub(crate) incarnation: u64,
-    /// When it last crashed.
+    /// When the server last crashed.
     pub(crate) crashed_at: Option<Duration>,
     /// The highest term that the server is known to have reached, and when that was observed.
     pub(crate) term: TermObservation,
-    /// For each term, the candidate that it voted for, and when.
+    /// For each term, the candidate that the server voted for, and when.
     pub(crate) votes: FxHashMap<u64, (usize, Duration)>,
-    /// The highest term in which it was asked for its vote, and the first candidate that asked.
+    /// The highest term in which the server was asked for its vote, and the first candidate that
+    /// asked in that term.
     pub(crate) asked_by: (u64, usize),
-    /// The highest term in which more than one candidate may have asked it.
+    /// The highest term in which more than one candidate may have asked for this server's vote.
     pub(crate) contested: u64,
-    /// Its unexplained refusals to vote, as candidate, term and time.
+    /// The votes that the server refused for no known reason, each as candidate, term and time.
     pub(crate) refusals: Vec<(usize, u64, Duration)>,
-    /// Whether it also sends requests to itself. If so, its candidacy does not imply a vote for
-    /// itself.
+    /// Whether the server also sends RPCs to itself. If so, becoming a candidate does not imply
+    /// that it has voted for itself.
     pub(crate) asks_itself: bool,
     pub(crate) log: Log,
-    /// The last entry of a snapshot that arrived in this incarnation and is not known to match its
-    /// log.
+    /// The last entry of a snapshot that has arrived since the server started and is not known to
+    /// match the server's log.
     pub(crate) conflicting_snapshot: Option<LogPosition>,
-    /// The last request of an older term that would have changed its log, until the log is seen
-    /// again.
+    /// The last request from a leader of an older term that would have changed the server's log if
+    /// the server had obeyed it. It is cleared when a message shows the log again.
     pub(crate) stale: Option<StaleRequest>,
-    /// An upper bound for the last index of its log, or `None` if none is known.
+    /// An upper bound for the last index of the server's log, or `None` if no bound is known.
     pub(crate) end_max: Option<i64>,
-    /// How many requests with entries or a snapshot it has received.
+    /// How many requests with entries or a snapshot the server has received.
     pub(crate) appends: u64,
     pub(crate) campaign: Campaign,
     pub(crate) confirmed: Confirmed,
-    /// The highest index that it may know to be committed.
+    /// The highest index that the server may know to be committed.
     pub(crate) commit_max: i64,
-    /// The last event that postponed its next election, and its time. `None` if the server is down.
+    /// The last event that reset the server's election timer, and its time. `None` if the server is
+    /// down.
     pub(crate) last_timer_reset: Option<(TimerReset, Duration)>,
-    /// When it last sent or received an unrecognized request, which may stand in for a candidacy or
-    /// for a leader's message.
+    /// When the server last sent or received an unrecognized request. Such a request may be this
+    /// solution's form of a vote request or of a leader's message.
     pub(crate) other_request: Duration,
-    /// The highest term that the server has received in a reply, and when, if that term is above
-    /// the term of its own campaign.
+    /// The highest term that the server has received in a reply, and when. It is recorded only if
+    /// it is above the term in which the server last stood for election.
     pub(crate) outdated: Option<(u64, Duration)>,
     pub(crate) applied: Applied,
-    /// The last term in which it sent a request as the leader, and when it first did so.
+    /// The last term in which the server sent a request as the leader, and the time of its first
+    /// such request in that term.
     pub(crate) leads: Option<(u64, Duration)>,
-    /// The last index that it has sent in that term.
+    /// The highest log index that the server has sent as the leader of the term in `leads`.
     pub(crate) sent: Option<i64>,
-    /// The highest term in its replies.
+    /// The highest term that the server has sent in a reply.
     pub(crate) answered_term: u64,
     /// The highest term of any leader to which this server has replied with a lower term.
     pub(crate) answered_below: u64,
@@ -77,24 +80,26 @@ pub(crate) struct Campaign {
     pub(crate) term: u64,
     /// For each server, whether the candidate has received its vote.
     pub(crate) votes: Vec<bool>,
-    /// For each server, the last entry that it can have accepted, judging by the replies that the
-    /// leader has received.
+    /// For each server, the highest log index that it can have accepted, judging by the replies
+    /// that the leader has received.
     pub(crate) matched: Vec<i64>,
     /// For each server, whether it has been asked for its vote. `began` is the time of the first
     /// request.
     pub(crate) asked: Vec<bool>,
     pub(crate) began: Option<Duration>,
-    /// For each server, the previous log index of the request that it has just rejected, and when.
+    /// For each follower whose latest reply was a rejection, the previous log index of the rejected
+    /// request and the time of the reply.
     pub(crate) refused: Vec<Option<(i64, Duration)>>,
-    /// For each server, the lowest index that it has rejected since it last accepted entries, and
-    /// the number of single-entry steps by which the leader got there.
+    /// For each follower, the lowest previous log index that it has rejected since it last accepted
+    /// entries, and how many times the leader moved back by a single entry to reach that index.
     pub(crate) lowest: Vec<Option<(i64, u32)>>,
     /// For each server whose last reply acknowledged a snapshot, the snapshot's last entry and the
     /// time of the reply.
     pub(crate) installed: Vec<Option<(LogPosition, Duration)>>,
-    /// Whether it has received a reply that cannot be read.
+    /// Whether the candidate has received a reply that the referee cannot interpret, and that may
+    /// have been a vote.
     pub(crate) is_unread: bool,
-    /// Whether it has been found to be the legitimate leader.
+    /// Whether the referee has accepted the candidate as the elected leader of `term`.
     pub(crate) leads: bool,
 }
 
@@ -112,7 +117,8 @@ impl Campaign {
         }
     }
 
-    /// Returns the last entry that `servers` servers, including the leader, can have accepted.
+    /// Returns the highest log index that as many as `servers` servers, including the leader, can
+    /// have accepted.
     pub(crate) fn accepted_by(&self, servers: usize) -> i64 {
         let mut accepted = self.matched.clone();
         accepted.sort_unstable_by(|one, other| other.cmp(one));
@@ -125,7 +131,7 @@ impl Campaign {
 /// received.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Applied {
-    /// The highest commit index that it has announced or accepted.
+    /// The highest commit index that the server has sent as a leader or accepted as a follower.
     confirmed: Option<i64>,
     committed: i64,
     applied: i64,
@@ -134,6 +140,7 @@ pub(crate) struct Applied {
 }
 
 impl Applied {
+    /// Records that the server has committed the log up to `index`.
     pub(crate) fn commits(&mut self, index: i64, at: Duration) {
         self.confirmed = self.confirmed.max(Some(index));
         self.committed = self.committed.max(index);
@@ -142,6 +149,7 @@ impl Applied {
         }
     }
 
+    /// Records that the server's service has received the log up to `index`.
     pub(crate) fn applies(&mut self, index: i64, at: Duration) {
         self.applied = self.applied.max(index);
         self.since = (self.committed > self.applied).then_some(at);
@@ -157,8 +165,8 @@ impl Applied {
         self.applied
     }
 
-    /// Returns the committed and the applied index, if the service has been stuck behind since
-    /// before `at`.
+    /// Returns the committed index and the applied index if the service has had committed entries
+    /// to apply since before `at`, but has applied none of them. Otherwise returns `None`.
     pub(crate) fn unapplied_since(&self, at: Duration) -> Option<(i64, i64)> {
         self.since.filter(|since| *since < at).map(|_| (self.committed, self.applied))
     }
@@ -249,8 +257,8 @@ impl Server {
         }
     }
 
-    /// Records the arrival of a forgotten or unreadable request, which may have changed the log and
-    /// the commit index.
+    /// Records the arrival of a request that the referee cannot read or no longer remembers. Such a
+    /// request may have changed the log and the commit index in any way.
     pub(crate) fn record_unreadable_request(&mut self) {
         self.log.stop_tracking();
         (self.end_max, self.commit_max) = (None, i64::MAX);
@@ -267,8 +275,10 @@ impl Server {
         }
     }
 
-    /// Returns the rule that is broken if the server has lost the term `known` rather than ignored
-    /// it. That is possible if it has crashed since, or if its reply has a lower term.
+    /// For a server that acts as if it had never been in the term `known`, returns the rule that it
+    /// breaks if it has forgotten that term: `StoredTerm` if it has crashed since, or `RisingTerm`
+    /// if the term in its reply is lower. Returns `None` if nothing suggests that it has forgotten
+    /// the term.
     pub(crate) fn may_have_lost(
         &self,
         known: TermObservation,
@@ -287,8 +297,9 @@ impl Server {
         }
     }
 
-    /// Ends the current campaign. A former leader may reveal much later what it committed, so the
-    /// bound on its commit index is kept.
+    /// Discards the votes and replies that the server collected as a candidate and leader. A former
+    /// leader may reveal much later what it committed, so the upper bound on its commit index is
+    /// kept.
     pub(crate) fn end_campaign(&mut self) {
         let servers = self.campaign.votes.len();
         let campaign = std::mem::replace(&mut self.campaign, Campaign::new(0, servers));
@@ -322,7 +333,8 @@ impl Server {
         } else {
             let (name, incarnation, appends) =
                 (std::mem::take(&mut self.name), self.incarnation, self.appends);
-            // Entries that it was about to apply may still reach the service.
+            // Entries that the server was about to apply may still reach the service, so its commit
+            // index gets no upper bound.
             let servers = self.campaign.votes.len();
             *self =
                 Server { incarnation, appends, commit_max: i64::MAX, ..Server::new(name, servers) };
@@ -335,7 +347,7 @@ impl Server {
 pub(crate) struct StateBeforeRequest {
     pub(crate) incarnation: u64,
     pub(crate) term: TermObservation,
-    /// The last entry that it certainly had.
+    /// The last entry that the server certainly had in its log.
     pub(crate) last: Option<LogPosition>,
     pub(crate) cuts: u64,
     pub(crate) appends: u64,

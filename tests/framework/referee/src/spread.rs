@@ -5,9 +5,10 @@ use crate::Referee;
 /// What a leader's messages show about an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Spread {
-    /// Whether the leader has sent the entry, or a request that follows it.
+    /// Whether the leader has sent the entry, or a request whose previous entry is this entry or a
+    /// later one.
     pub is_sent: bool,
-    /// Its term, if that is known.
+    /// The entry's term, if it is known.
     pub term: Option<u64>,
     /// For each server, whether it can have accepted the entry, judging by the replies that the
     /// leader has received. The leader's own element is true.
@@ -22,7 +23,7 @@ pub struct Replication {
     pub follower: usize,
     /// The term of both servers.
     pub term: u64,
-    /// The entry before the new ones.
+    /// The index of the entry that precedes the request's new entries.
     pub prev: i64,
     /// The last entry that the request carries or confirms.
     pub last: i64,

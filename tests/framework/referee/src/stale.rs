@@ -11,11 +11,11 @@ use crate::{Rule, Violation, group::Group};
 /// A request of an older term that would have changed the server's log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StaleRequest {
-    /// The rule that tells the server to ignore it.
+    /// The rule that requires the server to ignore the request.
     pub(crate) rule: Rule,
     pub(crate) leader: usize,
     pub(crate) term: u64,
-    /// The last index that it covers.
+    /// The last log index that the request's entries or snapshot cover.
     pub(crate) last: i64,
     pub(crate) at: Duration,
 }

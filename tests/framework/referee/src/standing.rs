@@ -10,44 +10,44 @@ use crate::{
 /// Whether a server is the leader or, if not, what it did last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
-    /// It has crashed, or has never been started.
+    /// The server has crashed, or has never been started.
     Down,
-    /// It has started and done nothing since.
+    /// The server has started, but has done nothing since.
     Started {
-        /// When it started.
+        /// When the server started.
         at: Duration,
     },
-    /// It leads this term.
+    /// The server is the leader of `term`.
     Leads {
         /// The term.
         term: u64,
-        /// When it first sent a request as the leader.
+        /// When the server sent its first request as the leader of this term.
         since: Duration,
     },
-    /// It was the leader, but knows of a higher term.
+    /// The server was the leader, but has since seen a higher term.
     Deposed {
-        /// The term in which it was the leader.
+        /// The term in which the server was the leader.
         term: u64,
-        /// The highest term that it knows of.
+        /// The highest term that the server has seen.
         newer: u64,
     },
-    /// It has heard from the leader of its term.
+    /// The server has heard from the leader of its term.
     Follows {
         /// The leader's number.
         leader: usize,
-        /// When it last heard from the leader.
+        /// When the server last heard from the leader.
         last: Duration,
     },
-    /// It has voted for another server.
+    /// The server has voted for another server.
     Voted {
         /// The candidate's number.
         candidate: usize,
         /// The term of the vote.
         term: u64,
-        /// When it voted.
+        /// When the server voted.
         at: Duration,
     },
-    /// It has asked for votes.
+    /// The server is a candidate that has asked for votes.
     Stands,
 }
 
@@ -90,8 +90,8 @@ impl Referee {
     }
 
     /// Returns the role and the term that a server's messages show, or `None` if they show neither.
-    /// The role is `unknown` for a leader that has seen a higher term: no message shows its
-    /// reaction.
+    /// The role is `unknown` for a leader that has seen a higher term, because no message shows
+    /// whether it has stepped down.
     pub fn role(&self, server: usize) -> Option<(&'static str, u64)> {
         let known = &self.group.servers[server];
         let term = known.term.term.max(known.answered_term);

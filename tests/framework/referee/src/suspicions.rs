@@ -1,5 +1,6 @@
-//! Heuristics about times, refusals and silence. They never fail a test, but the report of a
-//! failure mentions the most likely one.
+//! Heuristics that notice suspicious behaviour, such as unusual timing, unexplained refusals and
+//! servers that send nothing. A suspicion never fails a test, but the report of a failed test
+//! mentions the suspicion that is its most likely cause.
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -8,8 +9,8 @@ use crate::Rule;
 /// A suspicion counts only if it was last observed at most this long before the failure.
 const RECENT: Duration = Duration::from_secs(5);
 
-/// The rules in order of how well they explain a failure, each with the number of observations
-/// required.
+/// The rules that a suspicion can concern, starting with the one that best explains a failure. Each
+/// comes with the number of times that the behaviour must be observed before it is reported.
 const RANKS: [(Rule, usize); 12] = [
     (Rule::EntryBefore, 1),
     (Rule::DiscardLog, 1),

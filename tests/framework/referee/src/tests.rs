@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::*;
 use other_names::Hidden;
 
+/// A RequestVote request.
 #[derive(Serialize)]
 struct Vote {
     term: u64,
@@ -20,6 +21,7 @@ struct Vote {
     last_log_term: u64,
 }
 
+/// The reply to RequestVote.
 #[derive(Serialize)]
 struct Voted {
     term: u64,
@@ -40,15 +42,18 @@ impl RefereedGroup {
         RefereedGroup::of(3)
     }
 
+    /// Creates a group with this number of servers.
     fn of(servers: usize) -> Self {
         let referee = Referee::new((0..servers).map(|server| server.to_string()));
         RefereedGroup { referee, calls: 0, found: Vec::new(), hidden: None }
     }
 
+    /// Passes an event to the referee, and keeps the finding if there is one.
     fn see(&mut self, seen: Seen<'_>) {
         self.found.extend(self.referee.observe(Duration::from_millis(self.calls), seen));
     }
 
+    /// Sends a request and delivers it, without a reply. Returns the call's ID.
     fn ask(&mut self, from: usize, to: usize, request: &impl Serialize) -> u64 {
         self.calls += 1;
         let call = self.calls;
@@ -77,11 +82,13 @@ impl RefereedGroup {
         self.see(Seen::Returns { call });
     }
 
+    /// Lets `from`, with an empty log, request the vote of `to`, which replies with `vote_granted`.
     fn vote(&mut self, from: usize, to: usize, term: u64, vote_granted: bool) {
         let request = Vote { term, last_log_index: 0, last_log_term: 0 };
         self.exchange(from, to, &request, &Voted { term, vote_granted });
     }
 
+    /// Returns the rules that the referee has found broken, in order.
     fn rules(&self) -> Vec<Rule> {
         self.found.iter().map(|finding| finding.rule).collect()
     }
@@ -117,12 +124,14 @@ fn a_server_votes_once_a_term() {
     assert_eq!(watched.found, [], "before Lab 2C nothing is stored");
 }
 
+/// A log entry.
 #[derive(Clone, Serialize)]
 struct Item {
     term: u64,
     command: u8,
 }
 
+/// An AppendEntries request.
 #[derive(Clone, Serialize)]
 struct Append {
     term: u64,
@@ -132,6 +141,7 @@ struct Append {
     leader_commit: u64,
 }
 
+/// An InstallSnapshot request.
 #[derive(Serialize)]
 struct Install {
     term: u64,
@@ -139,11 +149,13 @@ struct Install {
     last_included_term: u64,
 }
 
+/// The reply to InstallSnapshot.
 #[derive(Serialize)]
 struct Installed {
     term: u64,
 }
 
+/// The reply to AppendEntries.
 #[derive(Serialize)]
 struct Appended {
     term: u64,
@@ -162,8 +174,8 @@ fn append(
 }
 
 impl RefereedGroup {
-    /// Elects `leader` in `term` with the vote of server 2. Its log ends at the given index and
-    /// term.
+    /// Elects `leader` in `term` with the vote of server 2. The last parameter is the index and
+    /// term of the leader's last log entry.
     fn elect(&mut self, leader: usize, term: u64, (last_log_index, last_log_term): (u64, u64)) {
         let request = Vote { term, last_log_index, last_log_term };
         self.exchange(leader, 2, &request, &Voted { term, vote_granted: true });
@@ -185,12 +197,12 @@ impl RefereedGroup {
 
 /// Checks that no server is accused of losing entries that a later leader may have removed.
 ///
-/// Only the end of a log is known; the later leader's entries come before that, and the reply to
-/// them is lost.
+/// The referee knows only the last entries of server 1's log. A later leader sends entries with
+/// lower indexes than those, and the reply to that request is lost.
 #[test]
 fn a_conflict_may_precede_the_known_entries() {
     let mut run = RefereedGroup::of(5);
-    // After the crash, the earlier contents of its log are unknown.
+    // The crash makes the referee treat the earlier contents of server 1's log as unknown.
     run.crash(1);
     let vote = |term, (last_log_index, last_log_term)| Vote { term, last_log_index, last_log_term };
     let elect = |run: &mut RefereedGroup, leader, term, last| {
@@ -247,7 +259,8 @@ fn a_pre_vote_may_be_answered_late() {
 
 /// Checks that a request that arrives again after its reply does not distort later checks.
 ///
-/// Its receiver is the next leader, and so has entries that no server sent to it.
+/// The receiver of the duplicate becomes the next leader, and so gets entries that no server sent
+/// to it.
 #[test]
 fn a_request_may_arrive_after_its_reply() {
     let mut run = RefereedGroup::new();
@@ -262,9 +275,10 @@ fn a_request_may_arrive_after_its_reply() {
     assert_eq!(run.found, []);
 }
 
-/// Checks that a reply counts, however many requests were sent after its own request.
+/// Checks that a request may have been answered even if the referee no longer remembers it.
 ///
-/// A flood of requests follows a request for a vote, and another follows an entry.
+/// A request for a vote and a request with an entry are each followed by so many other requests
+/// that the referee evicts them.
 #[test]
 fn a_reply_to_an_evicted_request_may_have_arrived() {
     let mut run = RefereedGroup::new();

@@ -18,14 +18,14 @@ const SIMULTANEOUS_WITHIN: Duration = Duration::from_millis(40);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum TimerReset {
     Started,
-    /// It has heard from the leader of its term.
+    /// The server has heard from the leader of its term, whose number is given.
     Leader(usize),
     Voted,
-    /// It has started an election, or is the leader.
+    /// The server has started an election, or is the leader.
     Itself,
 }
 
-/// A candidacy.
+/// An election that one server has started.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Candidacy {
     pub(crate) term: u64,
@@ -93,6 +93,8 @@ pub(crate) fn check_election_timing(
     }
 }
 
+/// Notes a suspicion if a candidate starts an election less than `ELECTION_TIMEOUT_MIN` after it
+/// heard from its leader or granted a vote. `before` is its previous timer reset.
 fn too_soon(
     group: &mut Group,
     candidate: usize,
@@ -127,7 +129,7 @@ pub(crate) fn find_missing_elections(group: &mut Group, at: Duration) {
             let (term, others) = (campaign.term, group.servers.len() - 1);
             let why = || {
                 format!(
-                    "server {name} has asked {asked} of {others} servers for their votes in term {term}, and waits for an answer"
+                    "server {name} has asked {asked} of {others} servers for their votes in term {term}, and waits for an answer instead of asking the others"
                 )
             };
             group.suspicions.note(number, at, Rule::AskAll, why);

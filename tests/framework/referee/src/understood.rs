@@ -13,10 +13,11 @@ use crate::{
 /// The phrase by which a report says that some or all of a solution's messages were unreadable.
 pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
 
+/// The advice for a solution whose requests or fields have unrecognized names.
 const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, or rename them with #[serde(rename = \"prev_log_index\")]";
 
-const ONE_WAY: &str =
-    "The checks need each answer to be the return value of its RPC, with the fields of the figure";
+/// The advice for a solution that seems to send its replies as separate requests.
+const ONE_WAY: &str = "The checks need each answer to be the return value of its RPC, not a separate request, and to have the fields of the figure";
 
 /// Returns the note for a solution whose log has entries without a command.
 pub(crate) fn entries_without_commands() -> String {
@@ -31,7 +32,8 @@ pub(crate) fn entries_without_commands() -> String {
 enum Replies {
     #[default]
     NoneYet,
-    /// None has had a field of the figure. The real answers probably travel as separate requests.
+    /// No reply so far has had a field of Figure 2. The solution probably sends its real answers as
+    /// separate requests.
     Blank,
     Readable,
 }
@@ -51,7 +53,8 @@ pub(crate) struct MessageCoverage {
     has_one_way_replies: bool,
     vote_replies: Replies,
     append_replies: Replies,
-    /// The fields that seem to exist under another name, as message and field names.
+    /// The fields of the paper that this solution seems to send under other names. Each pair is the
+    /// name of a message and the names of the fields that were not found in it.
     unread: BTreeSet<(&'static str, &'static str)>,
 }
 
@@ -84,7 +87,8 @@ impl MessageCoverage {
             Some(_) => return,
         };
         let rest = messages::unrecognized_parts(contents, names);
-        // In Lab 2A a request may have only its term and its sender, and then nothing is misnamed.
+        // In Lab 2A a request may contain only its term and its sender. The other fields are then
+        // absent, not misnamed.
         let is_misnamed = rest.unknown > 1
             || match read {
                 Some(Request::Append { prev: Some(_), count: None, .. }) => rest.has_other_list,
@@ -107,7 +111,8 @@ impl MessageCoverage {
             Request::Append { .. } => &mut self.append_replies,
             Request::Install { .. } | Request::Question => return,
         };
-        // A blank reply among readable ones is an error value, for example from a killed server.
+        // A reply without any recognized field is taken to be an error value, for example from a
+        // killed server, as long as other replies are readable.
         let is_blank = reply == Reply::default();
         *replies = (*replies).max(if is_blank { Replies::Blank } else { Replies::Readable });
         let (method, absent) = match request {
@@ -119,7 +124,8 @@ impl MessageCoverage {
             Request::Append { .. } if reply.term.is_none() => {
                 ("the reply to AppendEntries", "term")
             }
-            // A bare heartbeat cannot be rejected, so its reply needs no verdict.
+            // A heartbeat without a previous entry or a list of entries cannot be rejected, so its
+            // reply needs no `success` field.
             Request::Append { prev: None, count: None, .. } => return,
             Request::Append { .. } if reply.success.is_none() => {
                 let rest = messages::unrecognized_parts(contents, names);
@@ -133,12 +139,14 @@ impl MessageCoverage {
         self.unread.insert((method, absent));
     }
 
-    /// Returns whether the referee may be missing one of Figure 2's two requests, or their answers.
-    /// Once both requests are known, an unknown request is an additional one.
+    /// Returns whether the solution may send RequestVote or AppendEntries, or the replies to them,
+    /// in a form that the referee does not recognize. Once both requests have been recognized, an
+    /// unknown request is assumed to be an additional kind.
     pub(crate) fn may_miss_requests(&self) -> bool {
         self.misses_replies() || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
     }
 
+    /// Returns whether the solution seems to send its replies as separate requests.
     fn misses_replies(&self) -> bool {
         self.has_one_way_replies
             || [self.vote_replies, self.append_replies].contains(&Replies::Blank)

@@ -62,15 +62,15 @@ pub fn gid_of(server: &str) -> Option<u64> {
 /// The first line of a trace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Header {
-    /// [`VERSION`].
+    /// The version of the trace format; see [`VERSION`].
     pub trace: u32,
-    /// Part of the test.
+    /// The part of the lab that the test belongs to, such as `2A`.
     pub part: String,
-    /// Official name.
+    /// The test's official name.
     pub test: String,
     /// Seed of the run.
     pub seed: u64,
-    /// `virtual` or `real`.
+    /// The clock on which the test ran: `virtual` or `real`.
     pub clock: protocol::Clock,
     /// The schedule that the run followed, one decision per line. Empty if its faults were random.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

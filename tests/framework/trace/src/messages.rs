@@ -13,7 +13,8 @@ pub struct Message<'a> {
     pub to: &'a str,
     /// The method, without the name of its service.
     pub method: &'a str,
-    /// Counts the requests of this method between these two, from 1.
+    /// The request's sequence number, starting at 1, among the requests of this method from this
+    /// sender to this receiver.
     pub number: u64,
     /// The event at which the request is sent.
     pub sent: usize,
@@ -40,7 +41,7 @@ impl Message<'_> {
 pub struct Messages<'a> {
     /// The messages, in the order in which they were sent.
     pub list: Vec<Message<'a>>,
-    /// Maps the field `call` to an index in the list.
+    /// Maps a message's number, which is the `call` field of its events, to its index in `list`.
     places: FxHashMap<u64, usize>,
 }
 
@@ -88,6 +89,7 @@ impl<'a> Messages<'a> {
         Some(&self.list[self.place(event)?])
     }
 
+    /// Returns the index in `list` of the message to which an event belongs.
     fn place(&self, event: &Event) -> Option<usize> {
         self.places.get(&event.number(Name::Call).filter(|_| event.topic() == "NET")?).copied()
     }

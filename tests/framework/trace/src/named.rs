@@ -58,7 +58,7 @@ mod tests {
     /// Events hash equally if they differ only in omitted fields. The test has one field that is
     /// always omitted, and one that is omitted only as a number.
     #[test]
-    fn only_numbers_of_a_field_can_be_left_out() {
+    fn a_field_can_be_ignored_always_or_only_if_it_is_a_number() {
         let hash = |fields: Value| {
             let mut hasher = DefaultHasher::new();
             let fields: NamedValues = serde_json::from_value(fields).expect("an object");

@@ -5,7 +5,7 @@ macro_rules! names {
     ($($name:ident = $text:literal,)*) => {
         /// A field that an event may have.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-        #[expect(missing_docs, reason = "they are called as in the trace")]
+        #[expect(missing_docs, reason = "each variant is named after its field in the trace")]
         pub enum Name {
             $($name,)*
         }
@@ -105,9 +105,10 @@ names! {
 mod tests {
     use super::{super::read::Event, Name};
 
-    /// A program that looks up a field by its name in the trace keeps working.
+    /// A field can be looked up both by its `Name` and by its name in the trace, which existing
+    /// programs rely on.
     #[test]
-    fn a_field_has_its_name_and_its_text() {
+    fn a_field_can_be_looked_up_by_variant_or_by_string() {
         let fields =
             serde_json::from_str(r#"{"server": "a", "term": 3, "key": ""}"#).expect("an event");
         let event = Event { line: 1, fields };

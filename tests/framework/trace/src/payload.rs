@@ -15,7 +15,8 @@ use crate::Event;
 /// The topic of payload events.
 pub const TOPIC: &str = "DATA";
 
-/// The length of the blocks by which the encoder finds text in the previous payload.
+/// The size, in bytes, of the blocks that the encoder compares to find text that also occurs in the
+/// previous payload.
 const BLOCK: usize = 16;
 
 /// The maximum length of a decoded payload. It stops a damaged trace from using up the memory.
@@ -51,6 +52,7 @@ pub fn encode(previous: &[u8], bytes: &[u8]) -> String {
     text
 }
 
+/// Returns the length of the common prefix of two byte sequences.
 fn common<'a>(one: impl Iterator<Item = &'a u8>, other: impl Iterator<Item = &'a u8>) -> usize {
     one.zip(other).take_while(|(one, other)| one == other).count()
 }

@@ -21,7 +21,7 @@ const BYTES_MAX: u64 = 256_000_000;
 /// A trace in memory.
 #[derive(Debug)]
 pub struct Trace {
-    /// Identifies the run.
+    /// The trace's first line, which identifies the run.
     pub header: Header,
     /// All events, in their order.
     pub events: Vec<Event>,
@@ -34,9 +34,9 @@ pub struct Trace {
 /// One event.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Event {
-    /// Its line in the file, from 1.
+    /// The event's line number in the file, starting at 1.
     pub line: usize,
-    /// All its fields.
+    /// All fields of the event.
     pub fields: NamedValues,
 }
 
@@ -47,7 +47,7 @@ pub enum Refusal {
     Io(io::Error),
     /// The file does not begin with a trace's header.
     NoTrace,
-    /// It was written in another version of the format.
+    /// The file was written in another version of the format, whose number is given.
     OtherVersion(u64),
 }
 
@@ -182,7 +182,8 @@ impl Event {
         self.text(Name::Server).unwrap_or("")
     }
 
-    /// Returns whether the event is a stage of a message.
+    /// Returns whether the event is a step in the life of a message, such as its sending, its
+    /// delivery or its reply.
     pub fn is_of_message(&self) -> bool {
         self.topic() == "NET" && self.number(Name::Call).is_some()
     }

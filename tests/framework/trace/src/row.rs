@@ -29,11 +29,12 @@ pub(crate) struct Row {
     /// The wording in the event summary of `lab shrink` and `lab explore`. If it is empty, the
     /// summary omits the event.
     pub(crate) sentence: Text,
-    /// The wording after the names of several servers that do this at once.
+    /// The plural form of `sentence`, without its subject. A summary puts it after the names of
+    /// several servers that have this event at the same time.
     pub(crate) plural: Text,
     pub(crate) weight: Weight,
-    /// Whether a server does this for consecutive entries, so that a summary needs only the last
-    /// event.
+    /// Whether a server has this event for one log entry after another, so that a summary needs
+    /// only the last event of the series.
     pub(crate) is_series: bool,
     pub(crate) tally: Tally,
 }
@@ -74,9 +75,10 @@ pub(crate) enum Effect {
     Start,
     /// The title of the test.
     Title,
-    /// Something has changed, so no later event repeats an earlier one.
+    /// The run has made progress, so later events are not treated as repetitions of events before
+    /// this one.
     Step,
-    /// The event may repeat indefinitely.
+    /// The event is not progress, so repetitions of it can be folded.
     Routine,
 }
 
@@ -159,12 +161,13 @@ macro_rules! events {
         /// The topics of events, in the order of the course's own log topics.
         pub const TOPICS: [&str; [$($topic),*].len()] = [$($topic),*];
 
-        /// What has happened.
+        /// The kind of an event, with the values of its fields.
         #[derive(Clone, Debug, PartialEq)]
-        #[expect(missing_docs, reason = "fields are called as in the trace")]
+        #[expect(missing_docs, reason = "the fields have the same names as in the trace")]
         pub enum What<'a> {
             $($($(#[$doc])* $variant $({ $($field: $type),* })?,)*)*
-            /// An event that a solution adds, or one that lacks a field of its row.
+            /// An event that is not in the table, such as a solution's own, or an event that lacks
+            /// a field that its row requires.
             Other,
         }
 
@@ -182,6 +185,7 @@ macro_rules! events {
         }
 
         impl Event {
+            /// Returns the row of the table that describes how this event is shown.
             #[allow(clippy::needless_update, clippy::match_single_binding, reason = "rows may be empty")]
             pub(crate) fn row(&self) -> Row {
                 match self.topic() {

@@ -22,7 +22,8 @@ events! {
         /// A server begins an election.
         StandsForElection = "candidate", label: "candidate of term {term}", tally: Tally(elections),
             weight: Major, sentence: "{server} stands for election in term {term}";
-        /// A server has been asked for its vote. `last_index` and `last_term` are its own.
+        /// A server has been asked for its vote. `last_index` and `last_term` describe the end of
+        /// the voter's log.
         Votes {
             candidate: u64, candidate_term: u64, candidate_last_index: u64, candidate_last_term: u64,
             last_index: u64, last_term: u64, vote_granted: bool, why: Option<&'a str>
@@ -51,17 +52,18 @@ events! {
         /// A leader has appended a command.
         Appends { index: u64 } = "appended as leader", label: "appends {index}", tally: Tally(uncommitted),
             weight: Minor, sentence: "{server} takes a command as entry {index} of term {term}", is_series: true;
-        /// A follower's log has changed from `from` on.
+        /// A follower's log has changed, starting at index `from`.
         Stores { from: u64, last_log_index: u64 } = "stored", effect: Step, label: "stores {last_log_index}",
             sentence: "{server} stores entry {last_log_index}"
             => if is_range, label: "stores {from}–{last_log_index}", sentence: "{server} stores entries {from} to {last_log_index}";
-        /// The entry before the new ones does not match. The logs may still agree at index `at`.
+        /// A follower rejects new entries, because its log does not match the leader's at index
+        /// `prev`. The logs may still agree at index `at`.
         RefusesEntries { prev: u64, at: u64 } = "append refused", label: "lacks entry {prev}";
         /// A server's `status()` shows a new last log entry.
         LogEnds { index: u64 } = "log ends", line: "log ends with entry {index} of term {entry_term}", label: "log up to {index}";
     }
     "COMMIT", effect: Step, label: "commits {index}" => {
-        /// A leader has found the entry on a majority.
+        /// A leader commits an entry, because a majority of the servers has stored it.
         Commits { index: u64, entry_term: u64 } = "by majority",
             weight: Major, sentence: "{server} commits entry {index}, which is of term {entry_term}", is_series: true;
         /// A follower has heard that the entry is committed.
@@ -70,9 +72,9 @@ events! {
         HasCommitted { index: u64 } = "committed", line: "committed up to {index}";
     }
     "APPLY", effect: Step => {
-        /// These entries go to the service.
+        /// A server delivers the entries `from` to `to` to its service.
         Applies { from: u64, to: u64 } = "commands", label: "applies {to}" => if is_range, label: "applies {from}–{to}";
-        /// The leader's snapshot goes to the service.
+        /// A server delivers the leader's snapshot to its service.
         AppliesSnapshot { index: u64 } = "snapshot", label: "takes over snapshot {index}";
         /// A server's `status()` shows that its service has received everything up to `index`.
         HasApplied { index: u64 } = "applied", line: "applied up to {index}", label: "applies {index}";
@@ -82,16 +84,16 @@ events! {
         Saves { from: u64, entries: u64, last_log_index: u64 } = "saved";
     }
     "SNAP", effect: Step, label: "installs snapshot {index}" => {
-        /// The log is discarded up to `index`.
+        /// The service has taken a snapshot, and the server discards its log up to `index`.
         TakesSnapshot { index: u64 } = "taken by the service", label: "snapshot up to {index}";
-        /// The state is replaced by the leader's.
+        /// A follower replaces its state with the leader's snapshot up to `index`.
         InstallsSnapshot { index: u64 } = "installed from the leader",
             weight: Minor, sentence: "{server} installs a snapshot up to entry {index}";
         /// A server's `status()` shows a new snapshot.
         SnapshotEnds { index: u64 } = "snapshot ends", line: "snapshot up to {index}", label: "snapshot up to {index}";
     }
     "NET", weight: Fault => {
-        /// A request leaves. All further events of this message have its number, `call`.
+        /// A request is sent. All further events of this message have the same number in `call`.
         Sends { call: u64, from: &'a str, to: &'a str, method: &'a str, bytes: u64 } = "send",
             lane: Sender, line: "#{call} → {to} {method}[: {says}]", tally: Tally(requests);
         /// The request's handler starts. The delivery is late if no caller is waiting for the
@@ -109,9 +111,10 @@ events! {
         Connects = "connect", effect: Start, sentence: "{server} is connected again", plural: "are connected again";
         /// The test cuts a server off.
         Disconnects = "disconnect", effect: Start, sentence: "{server} is cut off", plural: "are cut off";
-        /// One server's requests to another, and their replies, start or stop being lost.
+        /// The link from one server to another is cut or restored. While it is cut, the requests in
+        /// that direction and their replies are lost.
         Link { from: &'a str, to: &'a str } = "link cut" | "link restored", label: "{event}: {from} → {to}";
-        /// The test splits the servers.
+        /// The test partitions the servers into two sets that cannot reach each other.
         Partition { one: &'a str, other: &'a str } = "partition", effect: Step, label: "partition {one} | {other}";
     }
     "CRASH", effect: Step, weight: Fault => {
@@ -120,9 +123,10 @@ events! {
         /// A server starts, from its storage.
         Starts = "start", effect: Start,
             sentence: "{server} starts again from its storage", plural: "start again from their storage";
-        /// Everything that a server had saved is gone.
+        /// A server's disk is replaced, so everything that it had saved is lost.
         NewDisk = "new disk", sentence: "{server} gets a new disk";
-        /// A server is gone for good, with its group. A new group may reuse their names.
+        /// A server is removed permanently, together with its group. A new group may reuse their
+        /// names.
         Removed = "removed", sentence: "{server} is removed";
     }
     "CLIENT", lane: Clients, effect: Step, label: "{op} [{key}]" => {
@@ -152,7 +156,7 @@ events! {
     "TEST", effect: Step => {
         /// A section of the test begins.
         Begins { title: &'a str } = "begin", effect: Title, label: "{title}";
-        /// A scenario describes its current scene.
+        /// A scenario describes in words what it is currently doing.
         Scene { text: &'a str } = "scene", label: "{text}";
         /// This operation cannot be linearized. Times are in microseconds.
         NotLinearizable { client: u64, op: &'a str, since: u64, until: u64 } = "not linearizable",
@@ -168,11 +172,13 @@ fn is_refusal(event: &Event) -> bool {
     event.flag(Name::VoteGranted) != Some(true)
 }
 
+/// Returns whether the event covers more than one log entry.
 fn is_range(event: &Event) -> bool {
     let last = event.number(Name::To).or_else(|| event.number(Name::LastLogIndex));
     event.number(Name::From).is_some_and(|first| Some(first) < last)
 }
 
+/// Returns whether the event names no group. A configuration event then comes from the controller.
 fn is_of_no_group(event: &Event) -> bool {
     event.number(Name::Gid).is_none()
 }
@@ -198,6 +204,7 @@ fn vote(event: &Event) -> Option<String> {
     ))
 }
 
+/// Describes a client's call or its result.
 fn client(event: &Event) -> Option<String> {
     match event.what() {
         What::Calls { client, op, key, value } => {
@@ -249,6 +256,7 @@ fn failure(event: &Event) -> Option<String> {
     Some(format!("broken: {whole}"))
 }
 
+/// Summarizes repeated elections, none of which had a winner.
 fn elections(events: &[&Event]) -> Vec<String> {
     let terms = || events.iter().map(|event| event.number(Name::Term).unwrap_or(0));
     let (first, last) = (terms().min().unwrap_or(0), terms().max().unwrap_or(0));
@@ -274,6 +282,7 @@ fn uncommitted(events: &[&Event]) -> Vec<String> {
     by_server.collect()
 }
 
+/// Summarizes repeated requests, with one phrase for each method.
 fn requests(events: &[&Event]) -> Vec<String> {
     let by_method = grouped(events, Event::method).into_iter().map(|(method, events)| {
         let senders: Vec<&str> =
@@ -283,6 +292,7 @@ fn requests(events: &[&Event]) -> Vec<String> {
     by_method.collect()
 }
 
+/// Groups events by the text that `key` returns for each.
 pub(crate) fn grouped<'a>(
     events: &[&'a Event],
     key: fn(&Event) -> &str,

@@ -7,7 +7,8 @@ use crate::{
     row::{Lane, Text},
 };
 
-/// Fields that are shown as position, lane, colour or state.
+/// The fields that an event's details omit, because they are already shown as its position, lane or
+/// colour, or as the server's state.
 const COMMON: [&str; 11] = [
     "t",
     "target",
@@ -31,11 +32,13 @@ pub(crate) const VALUE_MAX: usize = 300;
 pub struct Sentence {
     /// The whole sentence.
     pub text: String,
-    /// The wording after the names of several servers that do this at once.
+    /// The plural form of the sentence, without its subject. It follows the names of several
+    /// servers that have this event at the same time.
     pub plural: Option<String>,
     /// How important the event is in a summary.
     pub weight: Weight,
-    /// Whether a server does this for consecutive entries.
+    /// Whether a server has this event for one log entry after another, so that a summary needs
+    /// only the last event of the series.
     pub is_series: bool,
 }
 
@@ -54,7 +57,8 @@ impl Event {
         format!("{}{term} {line}", self.topic())
     }
 
-    /// For an event of this message, returns the endpoint at which it happens and its log line.
+    /// For an event that belongs to `message`, returns the name of the sender or receiver at which
+    /// the event happens, and the event's log line.
     pub fn message_line<'a>(&self, message: &Message<'a>) -> Option<(&'a str, String)> {
         let (row, Message { from, to, .. }) = (self.row(), *message);
         let line = self.fill(row.line, &|field| match field {
@@ -119,11 +123,13 @@ impl Event {
         self.fields.get(field).map(plain).filter(|value| !value.is_empty())
     }
 
+    /// Returns the names and values of the event's fields, except those in `COMMON`.
     fn own_fields(&self) -> impl Iterator<Item = (&str, String)> {
         self.fields.without(&COMMON).into_iter().map(|(field, value)| (field, plain(value)))
     }
 }
 
+/// Formats a JSON value as text, without the quotes around a string.
 fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
@@ -194,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_after_a_condition_replace_the_others() {
+    fn a_conditional_wording_overrides_the_default_wording() {
         let words = |from: u64| {
             let event = event(
                 json!({"topic": "LOG", "event": "stored", "server": "2", "from": from, "last_log_index": 9}),

@@ -3,6 +3,7 @@
 
 use super::*;
 
+/// Builds a message from its method and its text as a trace records them.
 fn said<'a>(method: &'a str, text: &'a str) -> Said<'a> {
     Said { method, text }
 }
@@ -103,7 +104,8 @@ fn a_finding_names_both_rules_if_a_stale_request_may_explain_the_log() {
     assert!(finding.why.contains("a snapshot up to 9 that server 0 sent in term 1"), "{finding}");
 }
 
-/// The service counts only commands, so it is at index 1 when the log is committed up to 2.
+/// The service counts only entries with commands. After one entry without a command, it is at index
+/// 1 when the log is committed up to index 2.
 #[test]
 fn an_entry_without_a_command_makes_the_applied_index_unknown() {
     let mut run = RefereedGroup::new();
@@ -167,7 +169,7 @@ fn a_commit_index_with_different_numbering_is_not_compared() {
 }
 
 #[test]
-fn a_wrong_previous_term_is_reported_as_what_was_sent() {
+fn a_finding_quotes_the_wrong_previous_term_that_was_sent() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     run.send(0, 2, &append(1, (0, 0), &[1], 0), true);

@@ -9,6 +9,7 @@ use super::*;
 /// A message in which a fifth of the fields, chosen by a seed, have unrecognizable names.
 pub(super) struct Hidden<'a, T>(pub(super) &'a T, pub(super) Option<u64>);
 
+/// A reader that passes a message on to `reader`, but renames some of its fields.
 struct Hiding<'a> {
     reader: &'a mut dyn Reader,
     choice: (u64, &'static str),
@@ -31,6 +32,7 @@ impl<T: Serialize> Contents for Hidden<'_, T> {
 }
 
 impl Hiding<'_> {
+    /// Returns an unrecognizable name for a fifth of the fields, and `name` for the others.
     fn name(&self, name: &'static str) -> &'static str {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let is_hidden = hasher.hash_one((self.choice, self.depth, name)).is_multiple_of(5);
@@ -54,6 +56,7 @@ impl Reader for Hiding<'_> {
     }
 }
 
+/// Requests of a solution that does not use the paper's names.
 #[derive(Serialize)]
 enum Own {
     Canvass { term: u64, tip: u64 },
@@ -62,6 +65,7 @@ enum Own {
     PreVote { term: u64 },
 }
 
+/// A request whose fields get the paper's names only through `#[serde(rename)]`.
 #[derive(Serialize)]
 struct Renamed {
     term: u64,
@@ -71,8 +75,10 @@ struct Renamed {
     anchor_term: u64,
 }
 
+/// A time at which any election timeout that began at the start of the run has expired.
 const LATER: Duration = Duration::from_secs(5);
 
+/// Returns a group in which all three servers have started.
 fn started() -> RefereedGroup {
     let mut watched = RefereedGroup::new();
     (0..3).for_each(|server| watched.see(Seen::Starts { server }));
@@ -136,6 +142,7 @@ fn renamed_fields_never_cause_a_false_accusation() {
 /// legitimately lack fields.
 #[test]
 fn a_field_under_another_name_is_reported() {
+    /// The fields of a complete AppendEntries request, as a trace records them.
     const PUSH: &str =
         "term=1 leader_id=0 prev_log_index=0 prev_log_term=0 entries[(term=1)] leader_commit=0";
     let (yes, entry) = ("term=1 success=true", "entries[(term=1)]");
@@ -210,9 +217,10 @@ fn a_field_renamed_with_serde_is_recognized() {
     assert_eq!(watched.referee.not_understood(), None);
 }
 
-/// Checks that an unknown request may stand in for a leader's or a candidate's request.
+/// Checks that a server is not suspected of missing an election while it exchanges unknown
+/// requests, because these may be its form of a leader's or a candidate's request.
 ///
-/// The test sends nothing else for several seconds.
+/// The servers send no recognized request for several seconds.
 #[test]
 fn a_server_is_not_silent_while_it_exchanges_other_requests() {
     for request in [Own::Transplant { term: 1, floor: 9 }, Own::PreVote { term: 2 }] {

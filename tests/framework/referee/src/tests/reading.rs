@@ -4,6 +4,7 @@ use serde::Serialize;
 
 use crate::{messages::*, names::Names};
 
+/// A log entry.
 #[derive(Serialize)]
 struct Item {
     term: u64,

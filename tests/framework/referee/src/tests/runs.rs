@@ -62,7 +62,7 @@ const VOTES: &[Run] = &[
 
 /// Runs about which entries stay in a log.
 const LOGS: &[Run] = &[
-    // A request of the old leader leaves after the new leader's snapshot has come.
+    // A request of the old leader is sent late, after the new leader's snapshot has arrived.
     (None, |run| {
         run.elect(0, 1, (0, 0));
         run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
@@ -136,6 +136,7 @@ const COMMITS: &[Run] = &[
     }),
     // A reply signals success by having no conflict.
     (None, |run| {
+        /// A reply to AppendEntries that has no `success` field.
         #[derive(Serialize)]
         struct Fits {
             term: u64,

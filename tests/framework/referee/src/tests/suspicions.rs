@@ -41,7 +41,8 @@ fn request_votes(run: &mut RefereedGroup, (last_log_index, last_log_term): (u64,
     }
 }
 
-/// The rule expected to explain a failure, the time of the failure in milliseconds, and the run.
+/// A test case with three parts: the rule that should explain the failure, the time of the failure
+/// in milliseconds, and the function that sends the messages.
 type Failed = (Option<Rule>, u64, fn(&mut RefereedGroup));
 
 const RUNS: &[Failed] = &[
@@ -61,7 +62,7 @@ const RUNS: &[Failed] = &[
         run.vote(0, 2, 3, false);
         run.vote(0, 2, 4, false);
     }),
-    // The voter is a candidate itself, whose requests leave a moment later.
+    // The voter is a candidate itself, and sends its own requests for votes a moment later.
     (None, 500, |run| {
         for term in [3, 4] {
             run.vote(0, 2, term, false);

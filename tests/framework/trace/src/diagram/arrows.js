@@ -1,5 +1,5 @@
-// A slow message can start far outside the view, so check them all (about a millisecond) and draw
-// only the visible ones.
+// Returns the indexes of the messages that are visible in `range`. A slow message can start far
+// outside the view, so all earlier messages are checked too, which takes about a millisecond.
 function visibleMessages(range) {
   const net = data.topics.indexOf("NET"), found = [];
   if (!topicShown[net]) return found;
@@ -41,10 +41,11 @@ function messageColour(m) {
 function drawMessage(pen, m, alpha) {
   const [deliver, reply, back, lost] = [messages.deliver[m], messages.reply[m], messages.back[m], messages.lost[m]];
   const to = middle(messages.to[m]);
-  // The sender is unknown, so the arrow starts at the edge of the lane.
+  // If the sender is unknown, the arrow starts at the edge of the receiver's lane.
   const from = messages.from[m] >= 0 ? middle(messages.from[m]) : laneTop[messages.to[m]];
   const colour = messageColour(m), chosen = view.selectedMessage === m;
-  // A server that is down or cut off is called again and again.
+  // Requests to a server that is down or cut off are drawn faintly, because they are repeated so
+  // often.
   const isVain = strings[messages.why[m]] === "undeliverable";
   pen.globalAlpha = chosen ? 1 : alpha * (isVain ? 0.4 : 1);
   const draws = (style, x0, y0, x1, y1, isLost) => arrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });
@@ -69,6 +70,7 @@ function drawLostRequest(draws, colour, m, sent, from, to) {
   draws(colour, sent, from, gone, from + (to - from) * (undeliverable ? 0.35 : 0.55), true);
 }
 
+// Draws one arrow, and records it for hit testing. A lost message is dashed and ends in a cross.
 function arrow(pen, line) {
   const { x0, y0, x1, y1 } = line;
   arrowsDrawn.push(line);
@@ -84,6 +86,7 @@ function arrow(pen, line) {
   pen.lineWidth = 1;
 }
 
+// Draws an arrowhead at (x1, y1).
 function head(pen, { x0, y0, x1, y1, style }) {
   const angle = Math.atan2(y1 - y0, x1 - x0);
   pen.fillStyle = style;
@@ -93,6 +96,7 @@ function head(pen, { x0, y0, x1, y1, style }) {
   pen.fill();
 }
 
+// Draws the cross that marks where a message was lost.
 function cross(pen, at, y) {
   pen.strokeStyle = colours.lost;
   pen.lineWidth = 1.8;

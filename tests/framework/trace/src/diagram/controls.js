@@ -2,6 +2,7 @@ const tip = element("tip");
 
 // --- Scrolling and zooming ---
 
+// Limits the scroll position so that the view stays within the run, apart from a small margin.
 function clamp() {
   const visible = (view.width - GUTTER) / view.scale, margin = visible * 0.06;
   view.left = Math.max(-margin, Math.min(view.left, last() + margin - visible));
@@ -29,10 +30,11 @@ function showRange(from, to) {
   view.left = from;
   zoom(1);
 }
+// Zooms out so that the whole run is visible.
 const fit = () => showRange(-last() * 0.02, last() * 1.02);
 
-// Centers a moment, together with the events that led to it. If the moment is folded, unfolds it
-// first.
+// Selects the event with index `at`, and centers it unless it is already well inside the view. If
+// the event is folded, folding is turned off first.
 function goTo(at) {
   if (isFolded(at)) setFold(false);
   const width = (view.width - GUTTER) / view.scale, position = place(at);
@@ -46,6 +48,7 @@ function select(at) {
   showState();
 }
 
+// Turns the folding of quiet time on or off, and keeps the same period in view.
 function setFold(fold) {
   const [from, to] = [timeAt(view.left), timeAt(view.left + (view.width - GUTTER) / view.scale)];
   const cursor = view.cursor === null ? null : timeAt(view.cursor);
@@ -56,6 +59,7 @@ function setFold(fold) {
 
 // --- Pointing and clicking ---
 
+// Returns the distance from the point (px, py) to a line segment.
 function distance({ x0, y0, x1, y1 }, px, py) {
   const [dx, dy] = [x1 - x0, y1 - y0];
   const share = Math.max(0, Math.min(1, ((px - x0) * dx + (py - y0) * dy) / (dx * dx + dy * dy || 1)));
@@ -64,10 +68,13 @@ function distance({ x0, y0, x1, y1 }, px, py) {
 
 // Touch is less precise than a mouse, so it gets a larger hit area.
 let reach = 7;
+// Returns the item of `list` with the smallest distance `far(item)`, or null if none is within
+// `reach` pixels.
 const nearest = (list, far) => list.reduce((best, item) => (far(item) < best.far ? { far: far(item), item } : best), { far: reach, item: null }).item;
 canvas.addEventListener("pointerdown", (event) => { reach = event.pointerType === "touch" ? 18 : 7; }, true);
 
-// Prefer marks to bars and bars to arrows, so that small shapes can still be selected.
+// Returns the shape under the pointer, or null. Marks are preferred to bars and bars to arrows, so
+// that small shapes can still be selected.
 function under(px, py) {
   const mark = nearest(marksDrawn, (one) => Math.hypot(one.x - px, one.y - py));
   if (mark) return { at: mark.at };
@@ -79,6 +86,7 @@ function under(px, py) {
   return arrowHit ? { m: arrowHit.m } : null;
 }
 
+// Returns a pointer event's coordinates relative to the canvas.
 const within = (event) => { const box = canvas.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
 
 function click(event) {
@@ -98,7 +106,7 @@ function hover(event) {
   tip.hidden = !hit;
   if (!hit) return;
   const lines = hit.at !== undefined ? eventLines(hit.at) : hit.m !== undefined ? messageLines(hit.m)
-    : hit.fold ? ["Only repetitions (q shows them)", hit.fold.text] : operationLines(hit.operation);
+    : hit.fold ? ["These events only repeat earlier ones (press q to show them)", hit.fold.text] : operationLines(hit.operation);
   tip.replaceChildren(...lines.map((text, index) => line(index ? "div" : "b", text)));
   tip.style.left = `${Math.min(event.clientX + 14, window.innerWidth - tip.offsetWidth - 8)}px`;
   tip.style.top = `${Math.min(event.clientY + 14, window.innerHeight - tip.offsetHeight - 8)}px`;
@@ -119,7 +127,8 @@ function drag(event) {
   zoom(now.width / before.width, now.middle);
 }
 
-// Limit the distance, because two fingers at the same point would zoom infinitely.
+// Returns the horizontal midpoint of one or two pointers and the distance between them. The
+// distance is at least 20 pixels, because two fingers at the same point would zoom infinitely.
 const gripOf = (one = [0, 0], other = one) => ({ middle: (one[0] + other[0]) / 2, width: Math.max(20, Math.hypot(one[0] - other[0], one[1] - other[1])) });
 
 canvas.addEventListener("pointerdown", (event) => {
@@ -137,6 +146,7 @@ canvas.addEventListener("wheel", (event) => {
   else zoom(Math.exp(-event.deltaY * 0.002), Math.max(GUTTER, within(event)[0]));
 }, { passive: false });
 
+// Centers the view on the point of the overview at which the user is pressing or dragging.
 function scrub(event) {
   if (!event.buttons) return;
   const share = (event.clientX - overview.getBoundingClientRect().left - GUTTER) / (view.width - GUTTER);
@@ -146,19 +156,22 @@ function scrub(event) {
 }
 for (const name of ["pointerdown", "pointermove"]) overview.addEventListener(name, scrub);
 
+// The action of each keyboard shortcut.
 const KEYS = {
   "+": () => zoomHere(1.5), "=": () => zoomHere(1.5), "-": () => zoomHere(1 / 1.5), 0: fit, n: () => step(1), p: () => step(-1), e: nextElection,
   f: showFailure, s: () => nextSuspect(1), S: () => nextSuspect(-1), j: () => nextServer(1), k: () => nextServer(-1),
   "/": () => element("search").focus(), Escape: forget, q: () => setFold(!view.fold), ArrowLeft: () => pan(-0.1), ArrowRight: () => pan(0.1),
 };
+// Scrolls the view by this fraction of its width.
 function pan(share) {
   view.left += (share * (view.width - GUTTER)) / view.scale;
   clamp();
   redraw();
 }
-// Leave a focused control its own keys: Space for a checkbox, arrows for a slider, and every key
-// for a text field.
+// The keys that a focused control needs for itself, and that therefore are not shortcuts: Space for
+// a checkbox, arrows for a slider, and every key for a text field.
 const NEEDS = { checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/, text: /./, search: /./ };
+// Returns whether the focused control needs this key.
 const isTaken = ({ target, key }) => NEEDS[target.type ?? target.tagName]?.test(key);
 window.addEventListener("keydown", (event) => {
   if (isTaken(event) || event.ctrlKey || event.metaKey || event.altKey || !(event.key in KEYS)) return;
@@ -168,6 +181,7 @@ window.addEventListener("keydown", (event) => {
 
 // --- Filters ---
 
+// Adds a checkbox to `parent` that shows or hides one topic or lane by setting `flags[index]`.
 function filter(parent, text, colour, flags, index) {
   const label = document.createElement("label"), box = document.createElement("input");
   Object.assign(box, { type: "checkbox", checked: flags[index] });
@@ -214,7 +228,8 @@ function linkHistory(time) {
   link.href = `${address}#t=${(time / 1e6).toFixed(6)}`;
 }
 
-// Supports links to a moment, such as #t=0.522&span=0.01&event=LEADER&fold
+// Applies a link to a moment, such as #t=0.522&span=0.01&event=LEADER&fold. Returns whether the
+// address contains such a link.
 function followLink() {
   const wish = new URLSearchParams(location.hash.slice(1));
   if (wish.has("fold")) setFold(true);
@@ -228,6 +243,7 @@ function followLink() {
   return true;
 }
 
+// Updates the view's width from the size of the chart.
 function measure() {
   view.width = Math.max(300, chart.clientWidth);
 }
@@ -243,10 +259,10 @@ const onPaper = (isPaper) => () => {
 window.addEventListener("beforeprint", onPaper(true));
 window.addEventListener("afterprint", onPaper(false));
 
-// The number of events before the first wrong one that the initial view shows.
+// How many events the initial view shows before the first wrong event.
 const LAST_WORDS = 150;
 
-// Start with the events just before the first wrong one. The test may have failed much later.
+// Shows the first wrong event and the events just before it. The test may have failed much later.
 function showWrong() {
   // If most of the run only repeats itself, start with the repetitions folded.
   const repeated = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);
@@ -259,6 +275,7 @@ function showWrong() {
   select(wrong);
 }
 
+// Loads the run from the page, and sets up the initial view.
 function begin() {
   take(JSON.parse(element("data").textContent));
   readColours();

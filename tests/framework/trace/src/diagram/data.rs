@@ -23,7 +23,7 @@ pub struct Said {
     pub(super) states: Interner<State>,
 }
 
-/// Everything in the page other than [`Said`].
+/// All data of the page except the interned contents, which are in [`Said`].
 #[derive(Serialize)]
 pub(super) struct Page {
     pub(super) part: String,
@@ -55,7 +55,7 @@ pub(super) struct Fold {
     text: String,
 }
 
-/// One entry per event in every column.
+/// The events of a run as columns. Each column has one element per event.
 #[derive(Default, Serialize)]
 pub(super) struct Events {
     /// Microseconds since the previous event.
@@ -80,7 +80,8 @@ pub(super) struct Row {
     detail: usize,
 }
 
-/// Raft's state: term, role, vote (-1: none), commit index, last entries. `None` means unknown.
+/// A server's Raft state as term, role, vote (-1 if it has not voted), commit index and last log
+/// entries. The role and the entries are string indexes. `None` means that the value is unknown.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
 pub(super) struct State(u64, usize, Option<i64>, Option<u64>, Option<usize>);
 
@@ -97,8 +98,7 @@ impl Page {
                 (with_analysis(trace, &order), spans::spans(order.iter().copied(), &lanes))
             });
             let page = Page::of_events(trace, &order, &lanes, said);
-            let ((suspects, folds), spans) =
-                judged.join().expect("no event is too odd to be looked at");
+            let ((suspects, folds), spans) = judged.join().expect("the analysis accepts any event");
             Page { suspects, folds, spans, history, ..page }
         });
         Page { lanes: lanes.list, ..page }
@@ -134,10 +134,12 @@ fn with_analysis(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
     (suspects, folds)
 }
 
-/// Ranges shorter than this many microseconds are not folded. The start of the servers is an
-/// example.
+/// Ranges of repeated events that last fewer microseconds than this are not folded. For example,
+/// the start of the servers is usually that short.
 const FOLD_MIN: u64 = 20_000;
 
+/// Returns the ranges of repeated events that the page can fold. Events whose indexes are in `keys`
+/// are never folded.
 fn folds(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
     let folded = fold::rows(order, keys, |_| true).into_iter().filter_map(|row| match row {
         fold::Row::Folded(folded) => Some(folded),
@@ -184,15 +186,17 @@ fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) 
     columns
 }
 
+/// Returns the Raft state that an event reports, or `None` if it has no term or no role.
 fn state(event: &Event, strings: &mut Strings) -> Option<State> {
     let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
     let (commit, log) = (event.number(Name::Commit), event.text(Name::Log));
-    // A missing vote means that the server has not voted only if the event reports the whole state.
+    // An event without a `voted_for` field means "has not voted" only if it reports the whole
+    // state, including the log. Otherwise the vote is unknown.
     let vote =
         event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).or(log.map(|_| -1));
     Some(State(term, strings.of(role), vote, commit, log.map(|log| strings.of(log))))
 }
 
 fn signed(number: usize) -> i64 {
-    i64::try_from(number).expect("fewer than that")
+    i64::try_from(number).expect("an index fits in an i64")
 }

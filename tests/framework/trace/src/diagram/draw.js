@@ -1,7 +1,8 @@
 const [chart, canvas, overview] = ["chart", "lanes", "overview"].map(element);
 // Sizes in CSS pixels. The gutter holds the names of the lanes, the axis is above them.
 const GUTTER = window.innerWidth < 700 ? 62 : 130, AXIS = 40, MARK = 7, OVERVIEW = 46, BAR = 13;
-// Above about this many arrows, they cannot be told apart, so only a sample is drawn.
+// Above about ARROWS_MAX visible arrows, they cannot be told apart, so only a sample is drawn.
+// Above CROWD arrows, they are drawn faintly.
 const ARROWS_MAX = 1500, CROWD = 500;
 // If a lane has more marks than this, they are drawn as dots without labels.
 const CAPTIONS_MAX = 120;
@@ -9,9 +10,11 @@ const CAPTIONS_MAX = 120;
 const RANKS = ["PERSIST", "APPLY", "NET", "LOG", "TERM", "COMMIT", "TIMER", "VOTE", "SNAP", "CLIENT", "SHARD", "CRASH", "LEADER", "TEST"];
 /** @type {any} The colours that the style sheet defines. */
 let colours = {};
+// The colour of each topic in light mode.
 const HUES = { TIMER: "#8a6d00", VOTE: "#8e44c9", LEADER: "#d2342b", TERM: "#a0718f", LOG: "#2d7dd2", COMMIT: "#1f8a4c", APPLY: "#63a583",
   PERSIST: "#9aa3ad", SNAP: "#0b8f8f", NET: "#5b6470", CRASH: "#23272d", CLIENT: "#c26a00", SHARD: "#0b8f8f", TEST: "#b0007a" };
 const [FONT, FONT_SMALL, FONT_TINY] = [12, 11, 9].map((size) => `${size}px system-ui, "Segoe UI", "Liberation Sans", "DejaVu Sans", sans-serif`);
+// In a crowded view, marks of topics that rank below this are not drawn.
 const MINOR = RANKS.indexOf("TIMER");
 // The colours for dark mode.
 const HUES_DARK = { TIMER: "#d8b83c", VOTE: "#c99af2", LEADER: "#ff8a80", TERM: "#d3a5c2", LOG: "#7fb4ee", COMMIT: "#5fce8e", APPLY: "#8fd0ad",
@@ -31,12 +34,15 @@ function prepareDrawing() {
 // The clickable shapes of the last drawing.
 let marksDrawn = [], arrowsDrawn = [], barsDrawn = [];
 
+// Converts a position on the time axis to an x coordinate on the canvas.
 const x = (position) => GUTTER + (position - view.left) * view.scale;
+// Returns the y coordinate of a lane's centre line.
 const middle = (lane) => laneTop[lane] + laneHeight[lane] / 2;
 const isVisible = (lane) => lane >= 0 && laneShown[lane];
 // Give consecutive terms clearly different colours.
 const termColour = (term, alpha = 1) => `hsla(${(term * 137.508 + 200) % 360}, 62%, ${colours.dark ? 42 : 74}%, ${alpha})`;
 
+// Computes the top and the height of each lane, and the height of the diagram.
 function layLanes() {
   const count = laneShown.filter(Boolean).length || 1;
   // A page that embeds the diagram sets the height that is available for all lanes.
@@ -60,8 +66,10 @@ function readColours() {
   colours.dark = window.matchMedia("(prefers-color-scheme: dark)").matches && !isPaper();
 }
 
+// Returns whether the page is being printed.
 const isPaper = () => document.documentElement.classList.contains("paper");
 
+// Resizes a canvas for the screen's pixel ratio, and returns its drawing context.
 function sized(target, width, tall) {
   const ratio = window.devicePixelRatio || 1;
   target.width = Math.round(width * ratio);
@@ -112,7 +120,8 @@ function draw() {
   document.dispatchEvent(new Event("drawn"));
 }
 
-// The status line says how much was left out. The browser test reads the same numbers.
+// Updates the status line with how many of the visible messages and events were drawn. The browser
+// test reads the same numbers.
 function report(arrows, marks, milliseconds) {
   const said = (what, { drawn, visible }) => `${drawn} of ${visible} ${what}`;
   const thin = arrows.drawn < arrows.visible || marks.drawn < marks.visible ? " · zoom in for the rest" : "";
@@ -133,6 +142,7 @@ function drawLanes(pen) {
   });
 }
 
+// Returns the distance between two ticks of the time axis, in microseconds.
 function tickStep() {
   const wanted = 110 / view.scale;
   const power = 10 ** Math.floor(Math.log10(wanted));
@@ -223,8 +233,11 @@ function drawMarks(pen, range) {
   return { drawn, visible };
 }
 
+// Returns an event's priority when marks overlap. Wrong events have the highest priority.
 const weight = (at) => (suspectAt.has(at) ? RANKS.length : rank[ev.topic[at]]);
 
+// Adds the events of a lane that get a mark to `chosen`. Returns the number of the lane's events in
+// view.
 function chooseMarks(lane, range, chosen) {
   const list = shown[lane], column = positions();
   let visible = 0, cell = -1;
@@ -257,6 +270,7 @@ function drawMark(pen, at) {
   if (at === view.selected) ring(pen, left, y, colours.ink);
 }
 
+// Adds the outline of a five-pointed star to the current path.
 function star(pen, at, y, radius) {
   for (let point = 0; point < 10; point++) {
     const angle = (point * Math.PI) / 5 - Math.PI / 2, reach = point % 2 ? radius * 0.45 : radius;
@@ -264,6 +278,7 @@ function star(pen, at, y, radius) {
   }
 }
 
+// Draws a ring around a mark.
 function ring(pen, at, y, colour) {
   pen.strokeStyle = colour;
   pen.lineWidth = 2;
@@ -273,6 +288,7 @@ function ring(pen, at, y, colour) {
   pen.lineWidth = 1;
 }
 
+// Draws the events that concern all lanes, each as a labelled vertical line.
 function drawWhole(pen, range) {
   let [free, latest] = [-Infinity, -Infinity];
   for (const at of whole) {
@@ -317,6 +333,7 @@ function drawCursor(pen) {
 
 const nameOf = ({ kind, name, group }) => (kind === "shards" ? `${group}: shards` : /^\d+$/.test(name) ? `server ${name}` : name);
 
+// Draws the names of the lanes at the left edge.
 function drawGutter(pen) {
   pen.fillStyle = colours.panel;
   pen.fillRect(0, 0, GUTTER, view.height);

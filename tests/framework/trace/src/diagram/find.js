@@ -2,18 +2,21 @@
 // on one.
 
 const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
-// If the servers emit no events, navigate between their messages instead.
+// Returns whether the servers emit no events with their logs. If so, navigation steps through their
+// messages instead.
 const isSilent = () => data.states.every((state) => state[4] === null);
+// Returns whether "next event" and "previous event" stop at this event.
 const isWanted = (at) => (!isHop[at] || isSilent()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
 
-// Searches from the current position. Returns whether it found an event.
+// Selects the next event in `direction` (1 or -1) that satisfies `isGoal`. Returns whether there is
+// such an event.
 function step(direction, isGoal = isWanted) {
   let at = view.selected ?? (view.cursor === null ? -1 : lower(positions(), view.cursor) - (direction > 0 ? 1 : 0));
   for (at += direction; at >= 0 && at < COUNT; at += direction) if (isGoal(at)) { goTo(at); return true; }
   return false;
 }
 
-// Wrap around after the last one.
+// Like `step`, but continues from the other end of the run if it finds no event.
 function stepAround(direction, isGoal) {
   if (step(direction, isGoal)) return true;
   const here = { selected: view.selected, cursor: view.cursor };
@@ -27,7 +30,8 @@ const nextElection = () => step(1, isElection);
 const nextSuspect = (direction) => stepAround(direction, (at) => suspectAt.has(at));
 const showFailure = () => { if (data.failure !== null) goTo(data.failure); };
 
-// Selects the next server, or all servers after the last one.
+// Restricts navigation to the next server in `direction`. After the last server, navigation covers
+// all servers again.
 function nextServer(direction) {
   const lanes = data.lanes.map((_, lane) => lane).filter((lane) => laneShown[lane] && data.lanes[lane].kind === "server");
   const places = [null, ...lanes];
@@ -38,7 +42,8 @@ function nextServer(direction) {
 
 const textsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(at), strings[ev.name[at]], strings[ev.label[at]], strings[ev.detail[at]]];
 
-// Matches the search box's text against an event. `line 123` selects that line of the trace.
+// Selects the next event that contains the text of the search box. `line 123` selects that line of
+// the trace.
 function search(direction) {
   const wanted = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(wanted);
   if (!wanted) return;

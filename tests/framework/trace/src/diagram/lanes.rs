@@ -90,6 +90,8 @@ fn servers(trace: &Trace) -> Vec<String> {
     servers
 }
 
+/// Returns whether an event needs the clients' lane: it is a client's event, or a request whose
+/// sender is not a server.
 fn is_of_clients(event: &Event, servers: &[String]) -> bool {
     let sent_by_client = || {
         event.name() == "send"
@@ -100,6 +102,7 @@ fn is_of_clients(event: &Event, servers: &[String]) -> bool {
     event.topic() == "CLIENT" || sent_by_client()
 }
 
+/// Returns the sorted IDs of the groups that shard events mention.
 fn gids(trace: &Trace) -> Vec<u64> {
     let mut gids: Vec<u64> = trace
         .events
@@ -125,6 +128,7 @@ fn group(server: &str) -> String {
     }
 }
 
+/// Returns the ID in a group's name, such as 100 for `group 100`.
 fn gid(group: &str) -> Option<u64> {
     group.strip_prefix("group ")?.parse().ok()
 }

@@ -8,9 +8,10 @@ use crate::{Event, Message, Name};
 /// Marks a sender or receiver that has no lane.
 const NONE: i64 = -1;
 
-/// One entry per message in every column. Events are identified by their index in time order.
-/// `send` is the offset from the previous message's `send`. The other events are offsets from their
-/// own `send`, where 0 means that there is no such event.
+/// The messages of a run as columns, each with one element per message. Events are identified by
+/// their index in time order. `send` is the offset from the previous message's `send`. `deliver`,
+/// `reply`, `back` and `lost` are offsets from the message's own `send`, where 0 means that there
+/// is no such event.
 #[derive(Default, Serialize)]
 pub(super) struct Messages {
     pub(super) send: Vec<usize>,
@@ -25,7 +26,7 @@ pub(super) struct Messages {
     /// The fields of the request and of its reply.
     pub(super) says: Vec<usize>,
     pub(super) answer: Vec<usize>,
-    /// Why it was lost.
+    /// Why the message was lost.
     pub(super) why: Vec<usize>,
     /// The route, such as `from 0 to 2`, and the message's sequence number among those of its kind
     /// on that route. A schedule identifies the message by these.

@@ -61,6 +61,7 @@ pub fn page(trace: &Trace, history: Option<String>) -> serde_json::Result<String
 /// # Errors
 /// If the trace cannot be encoded.
 pub fn json(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
+    /// The page's data together with its interned contents, as one JSON object.
     #[derive(Serialize)]
     struct Whole {
         #[serde(flatten)]

@@ -26,7 +26,7 @@ const element = (id) => document.getElementById(id);
  * @typedef {Record<"t" | "line", Float64Array> & { topic: Uint16Array, lane: Int16Array, state: Int32Array } & Record<"name" | "label" | "detail", number[]>} Columns
  */
 
-// The state of the displayed run. `take` sets it, and sets it again when another run is loaded.
+// The data of the displayed run. The function `take` sets these variables whenever a run is loaded.
 /** @type {Run} */
 let data;
 /** @type {string[]} */
@@ -59,7 +59,8 @@ let rows;
 let end;
 // When quiet time is folded, longer pauses are drawn with this length (in microseconds).
 const FOLD = 5000;
-// A folded period is always drawn with this length, which leaves room for its label.
+// A period of repeated events is always drawn with this length when it is folded, which leaves room
+// for its label.
 const FOLD_REPEATED = 60000;
 // The virtual clock ticks in milliseconds, so the events of one tick are spread evenly over it.
 const TICK = 1000;
@@ -100,7 +101,8 @@ function placed(columns) {
   return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost) };
 }
 
-// Columns are stored as differences, which makes the page smaller.
+// Returns the running totals of a column. Columns are stored as differences, which makes the page
+// smaller.
 function sums(differences) {
   const column = new Float64Array(differences.length);
   let sum = 0;
@@ -108,6 +110,8 @@ function sums(differences) {
   return column;
 }
 
+// Returns each event's position on the time axis. Events with the same time are spread over one
+// clock tick, so that they do not overlap.
 function spread(times) {
   const positions = Float64Array.from(times);
   for (let first = 0, next; first < times.length; first = next) {
@@ -118,6 +122,7 @@ function spread(times) {
   return positions;
 }
 
+// Returns each event's position when long pauses and repeated events are folded.
 function foldTime(positions) {
   const result = new Float64Array(positions.length);
   for (let at = 1; at < positions.length; at++) {
@@ -129,7 +134,8 @@ function foldTime(positions) {
   return result;
 }
 
-// Binary search: returns the first of `count` sorted positions that is not before the target.
+// Binary search: returns the first index below `count` for which `isBefore` is false, or `count` if
+// there is none.
 function firstNot(count, isBefore) {
   let [low, high] = [0, count];
   while (low < high) {
@@ -138,16 +144,19 @@ function firstNot(count, isBefore) {
   }
   return low;
 }
+// Returns the index of the first element of a sorted column that is at least `value`.
 const lower = (column, value) => firstNot(column.length, (at) => column[at] < value);
 
-// Events that are the end of an arrow have no mark of their own.
+// Returns a flag for each event that is 1 if the event is a step of a message. These events are
+// drawn as the ends of arrows, and have no mark of their own.
 function hops() {
   const result = new Uint8Array(COUNT);
   for (const column of [messages.send, messages.deliver, messages.reply, messages.back, messages.lost]) {
     for (const at of column) if (at >= 0) result[at] = 1;
   }
   const net = data.topics.indexOf("NET");
-  // Skip the steps of a message whose send event is missing, because they have no lane.
+  // Also flag the steps of a message whose send event is missing, because they have no lane to be
+  // drawn on.
   for (let at = 0; at < COUNT; at++) {
     if (ev.topic[at] === net && ev.lane[at] < 0 && !/^partition|^link/.test(strings[ev.name[at]])) result[at] = 1;
   }
@@ -182,10 +191,14 @@ const isFolded = (at) => view.fold && foldOf[at] >= 0;
 let topicShown = [], laneShown = [];
 let laneTop = [], laneHeight = [];
 
+// Returns the positions of all events on the time axis, folded or not as the view requires.
 const positions = () => (view.fold ? folded : plain);
+// Returns the position of the end of the run.
 const last = () => (view.fold ? end.folded : end.plain);
+// Returns the position of the event with index `at`.
 const place = (at) => positions()[at];
-// Interpolate the time linearly between two events, also across a folded pause.
+// Converts a position on the axis to a time. It interpolates linearly between two events, also
+// across a folded pause.
 function timeAt(position) {
   const column = positions(), next = lower(column, position);
   if (next === 0) return plain[0] ?? 0;
@@ -193,6 +206,7 @@ function timeAt(position) {
   const share = (position - column[next - 1]) / (column[next] - column[next - 1] || 1);
   return plain[next - 1] + share * (plain[next] - plain[next - 1]);
 }
+// Converts a time to a position on the axis.
 function placeOfTime(time) {
   const next = lower(plain, time);
   if (next === 0 || next === COUNT) return next === 0 ? 0 : place(COUNT - 1) + time - plain[COUNT - 1];

@@ -11,7 +11,7 @@ use crate::{Event, Name};
 /// A period between two events. `to` is `None` if it lasts until the end of the trace.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Span {
-    /// `leader`, `candidate`, `down` or `cut`.
+    /// The kind of period: `leader`, `candidate`, `down` (crashed) or `cut` (disconnected).
     pub(super) kind: &'static str,
     pub(super) lane: usize,
     pub(super) from: usize,
@@ -42,7 +42,7 @@ pub(super) fn spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) 
     let (mut spans, mut open) = (Vec::new(), Open::default());
     for (at, event) in events.enumerate() {
         if event.topic() == "NET" && event.name() == "partition" {
-            // A partition replaces all earlier cuts.
+            // A new partition replaces all earlier disconnections, so their spans end here.
             open.cut.drain().for_each(|(_, span): (usize, usize)| close(&mut spans, span, at));
         } else if let Some(lane) = event.text(Name::Server).and_then(|_| lanes.of(event)) {
             follow(&mut spans, &mut open, (at, lane), event);
@@ -51,6 +51,7 @@ pub(super) fn spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) 
     spans
 }
 
+/// Opens and closes the spans of a server's lane as one of its events requires.
 fn follow(spans: &mut Vec<Span>, open: &mut Open, (at, lane): (usize, usize), event: &Event) {
     let plain = |kind| Span { kind, lane, from: at, to: None, term: 0 };
     match event.name() {
@@ -66,6 +67,8 @@ fn follow(spans: &mut Vec<Span>, open: &mut Open, (at, lane): (usize, usize), ev
     }
 }
 
+/// Ends the lane's leader or candidate span if the event reports another role or term, and opens a
+/// new span if the server is then a leader or a candidate.
 fn follow_role(
     spans: &mut Vec<Span>,
     open: &mut HashMap<usize, usize>,
@@ -94,6 +97,7 @@ fn begin(spans: &mut Vec<Span>, open: &mut HashMap<usize, usize>, span: Span) {
     });
 }
 
+/// Ends the open span of `lane`, if it has one, at event `at`.
 fn end(spans: &mut [Span], open: &mut HashMap<usize, usize>, lane: usize, at: usize) {
     if let Some(span) = open.remove(&lane) {
         close(spans, span, at);

@@ -1,17 +1,20 @@
 // The panel next to the diagram: what happened, and what every server knew at that moment.
 
-// Returns the last event at or before `position` that has the server's state.
+// Returns the state that the server in this lane last reported at or before `position`, or null if
+// it has reported none.
 function stateAt(lane, position) {
   const list = stated[lane], column = positions();
   const next = firstNot(list.length, (at) => column[list[at]] <= position);
   return next ? data.states[ev.state[list[next - 1]]] : null;
 }
 
+// Returns whether the lane has a span of this kind, such as "down", at `position`.
 function lasting(kind, lane, position) {
   return spans.some((span) => span.kind === kind && span.lane === lane && place(span.from) <= position &&
     (span.to === null || place(span.to) > position));
 }
 
+// Appends a cell with this text to a table row. `name` is an optional CSS class.
 function cell(row, text, name) {
   const result = row.insertCell();
   result.textContent = text;
@@ -45,6 +48,7 @@ function fillRow(row, lane, at, position) {
   cell(row, log === null ? "?" : strings[log] || "empty", "log");
 }
 
+// Creates an element with the tag `name` and this text.
 function line(name, text) {
   const result = document.createElement(name);
   result.textContent = text;
@@ -79,6 +83,7 @@ function operationLines(index) {
     ...strings[ev.detail[operation.from]].split("\n").filter((text) => text.startsWith("value")), ...output];
 }
 
+// Returns the elements that describe the selected event or message.
 function describe() {
   const message = view.selectedMessage === null ? [] : messageLines(view.selectedMessage);
   const lines = view.selected === null ? message : eventLines(view.selected);

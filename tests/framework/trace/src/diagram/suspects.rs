@@ -38,7 +38,7 @@ pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
     let mut found: Vec<Suspect> = placed.collect();
     found.extend(failed(order).map(|at| Suspect { at, why: order[at].label() }));
     found.sort_by_key(|suspect| suspect.at);
-    // One reason is enough for an event.
+    // If an event was found for several reasons, keep only the first reason.
     found.dedup_by_key(|suspect| suspect.at);
     found
 }

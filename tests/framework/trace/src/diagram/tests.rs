@@ -25,6 +25,7 @@ fn page(events: &[Value]) -> Value {
     data(&trace(&lines))
 }
 
+/// Builds an event in which a Raft server reports its state.
 fn raft(t: u64, server: &str, topic: &str, event: &str, role: &str, term: u64) -> Value {
     json!({"t": t, "server": server, "topic": topic, "event": event, "role": role, "term": term, "commit": 0, "log": "1:1"})
 }
@@ -37,6 +38,7 @@ fn send(t: u64, call: u64, from: &str, to: &str) -> Value {
     json!({"t": t, "topic": "NET", "event": "send", "call": call, "from": from, "to": to, "method": "m", "bytes": 3})
 }
 
+/// Builds an event of a server that reports no Raft state.
 fn server(t: u64, server: &str, topic: &str, event: &str) -> Value {
     json!({"t": t, "server": server, "topic": topic, "event": event})
 }
@@ -47,6 +49,7 @@ fn said(page: &Value, at: usize) -> &Value {
     &page["rows"][usize::try_from(row).expect("small")]
 }
 
+/// Returns the names of the page's lanes.
 fn names(page: &Value) -> Vec<&str> {
     page["lanes"]
         .as_array()
@@ -169,11 +172,14 @@ fn text_cannot_escape_the_script_element() {
     let hostile = "</script><script>throw 1</script>/*SCRIPT*/<!--";
     let text =
         html(&trace(&[server(0, hostile, "CRASH", hostile).to_string()]), None).expect("a page");
-    assert!(!text.contains("throw 1<"), "the text is in the page as it is");
-    assert_eq!(text.matches("</script>").count(), 2, "the two of the template");
+    assert!(
+        !text.contains("throw 1<"),
+        "the text from the trace was copied into the page without escaping"
+    );
+    assert_eq!(text.matches("</script>").count(), 2, "only the template closes script elements");
     assert_eq!(
         text.matches("/*SCRIPT*/").count(),
         3,
-        "name and group of the server, and the event: not replaced"
+        "the marker stays in the server's name, its group and the event's name"
     );
 }

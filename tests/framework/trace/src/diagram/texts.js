@@ -1,6 +1,7 @@
 // Places labels in the diagram. A label that would cover something else is omitted.
 
-// Labels each bar with its term, at a position without marks. Omits the label if there is no room.
+// The term labels of the leaders' bars. `drawTerms` puts each at a position without marks, or omits
+// it if there is no room.
 let terms = [];
 function drawTerms(pen) {
   pen.fillStyle = colours.ink;
@@ -21,12 +22,13 @@ function inside(pen, text, left, width, y) {
   if (at + pen.measureText(text).width < left + width) pen.fillText(text, at, y + 0.5);
 }
 
-// Label the most important marks first. The others get labels when the user zooms in.
+// Draws the labels of a lane's marks, the most important first. Marks whose labels do not fit get
+// them when the user zooms in.
 function drawCaptions(pen, lane, chosen) {
   pen.font = FONT_SMALL;
   pen.textAlign = "left";
   const lines = laneHeight[lane] > 76 ? [-16, -29, 17, 30] : laneHeight[lane] > 44 ? [-14, 15] : [-11];
-  // A folded period has its own label.
+  // Keep labels out of folded periods, which have their own text.
   const taken = lines.map(() => foldsDrawn.map(({ left, right }) => [left, right]));
   const least = chosen.length > CAPTIONS_MAX / 3 ? RANKS.indexOf("SHARD") : 0;
   const worthy = chosen.filter((at) => rank[ev.topic[at]] >= least);
@@ -45,6 +47,7 @@ function drawCaptions(pen, lane, chosen) {
   pen.font = FONT;
 }
 
+// Draws one label on a translucent background.
 function caption(pen, text, left, right, y, colour) {
   pen.fillStyle = colours.panel;
   pen.globalAlpha = 0.78;

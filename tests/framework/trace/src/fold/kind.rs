@@ -8,9 +8,9 @@ use std::{
 
 use crate::{Event, Name, What, row::Effect};
 
-/// The fields in which repeated events may differ: the time, counters that grow with each
-/// repetition, and the state, whose changes have their own events. The reason is compared
-/// [without its numbers](in_general).
+/// The fields that are ignored when deciding whether one event repeats another: the time, counters
+/// that grow with each repetition, and the server's state, whose changes have their own events. The
+/// reason (`why`) is compared separately, [without its numbers](without_digits).
 const LEFT_OUT: [&str; 13] = [
     "t",
     "target",
@@ -26,8 +26,8 @@ const LEFT_OUT: [&str; 13] = [
     "says",
     "why",
 ];
-/// The indexes of a growing log. These are ignored only as numbers, because `from` can also name a
-/// message's sender.
+/// The fields that hold indexes of a growing log. They are ignored only if their value is a number,
+/// because `from` can also name a message's sender.
 const NUMBERS_LEFT_OUT: [&str; 6] =
     ["index", "from", "entries", "last_log_index", "candidate_last_index", "last_index"];
 
@@ -42,8 +42,8 @@ pub(super) struct Kinds {
 }
 
 impl Kinds {
-    /// Returns an event's effect, and a hash that is the same for all events that repeat each
-    /// other.
+    /// Returns how an event affects folding, and a hash that is the same for all events that repeat
+    /// each other.
     pub(super) fn of(&mut self, event: &Event) -> (Effect, u64) {
         let mut hasher = DefaultHasher::new();
         event.fields.hash(&LEFT_OUT, &NUMBERS_LEFT_OUT, &mut hasher);
@@ -59,9 +59,10 @@ impl Kinds {
             return (Effect::Routine, hasher.finish());
         }
         if event.topic() == "VOTE" {
-            // For a refusal, this is the candidate that got the vote instead.
+            // If the vote was refused, `voted_for` is the candidate that got the vote instead.
             event.number(Name::VotedFor).hash(&mut hasher);
-            // The reason for a refusal is which term is newer and which log is more up to date.
+            // Hash only how the terms and logs of candidate and voter compare, not their values,
+            // because that comparison is the reason for a refusal.
             compared(event, [Name::CandidateTerm, Name::Term]).hash(&mut hasher);
             compared(event, [Name::CandidateLastTerm, Name::LastTerm]).hash(&mut hasher);
             compared(event, [Name::CandidateLastIndex, Name::LastIndex]).hash(&mut hasher);
@@ -91,6 +92,7 @@ fn without_digits(reason: &str) -> String {
     reason.chars().filter(|character| !character.is_ascii_digit()).collect()
 }
 
+/// Compares two numeric fields of an event. Returns `None` if the event lacks either field.
 fn compared(event: &Event, [one, other]: [Name; 2]) -> Option<Ordering> {
     Some(event.number(one)?.cmp(&event.number(other)?))
 }

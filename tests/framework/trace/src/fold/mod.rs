@@ -40,12 +40,12 @@ impl Row {
     }
 }
 
-/// Omitted events of the same kinds as events that are shown.
+/// A sequence of events that is omitted, because each repeats an event that is shown.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Folded {
-    /// Their indices.
+    /// The indexes of the omitted events.
     pub events: Vec<usize>,
-    /// A summary of their number, kinds and duration.
+    /// A summary of how many events were omitted, of which kinds, and over how much time.
     pub text: String,
 }
 
@@ -63,12 +63,13 @@ pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -
     folding.rows
 }
 
+/// The state of [`rows`] while it goes through the events.
 #[derive(Default)]
 struct Folding {
     rows: Vec<Row>,
     /// The kinds of event that have been shown since the run last made progress.
     seen: HashSet<u64>,
-    /// Repetitions since the last row.
+    /// The indexes of the repeated events since the last row, which are not yet in `rows`.
     repeated: Vec<usize>,
     /// The start-up events, before anything else has happened.
     boot: Vec<usize>,
@@ -76,6 +77,8 @@ struct Folding {
 }
 
 impl Folding {
+    /// Processes the event at `index`. It becomes a row, or is kept for folding, unless `is_shown`
+    /// is false. `kind` is the hash that the event shares with its repetitions.
     fn take(
         &mut self,
         events: &[&Event],
@@ -117,14 +120,15 @@ impl Folding {
         }
     }
 
+    /// Outputs the start-up events as one folded row, or individually if there are only a few.
     fn close_boot(&mut self, events: &[&Event]) {
         let boot = std::mem::take(&mut self.boot);
         if boot.len() < BOOT_MIN {
             return self.rows.extend(boot.into_iter().map(Row::Event));
         }
         let text = tally::boot(boot.iter().map(|&index| events[index]));
-        // Insert it before the test's title, which may have been emitted while the servers were
-        // starting.
+        // Insert the folded row before the test's title, which may have been emitted while the
+        // servers were starting.
         self.rows.insert(0, Row::Folded(Folded { text, events: boot }));
     }
 }

@@ -46,8 +46,8 @@ fn folds(rows: &[Row]) -> Vec<&Folded> {
         .collect()
 }
 
-/// Candidates that take turns form one fold. An election that fails for a different reason is not
-/// part of it.
+/// Failed elections of alternating candidates are folded into one row. An election that fails for a
+/// different reason is not part of that row.
 #[test]
 fn failed_elections_are_counted() {
     let list: Vec<Value> =
@@ -87,8 +87,8 @@ fn heartbeats_are_counted() {
     assert_eq!(fold.text, "4.800 s, 196 events that repeat earlier ones: 98 × m from 0");
 }
 
-/// After the run makes progress, every event is new again, even if the event that shows the
-/// progress is filtered out.
+/// After the run makes progress, events that were seen before are shown once more. This holds even
+/// if the event that shows the progress is filtered out.
 #[test]
 fn folding_starts_again_after_progress() {
     let step = json!({"t": 5_000_000, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 3});
@@ -122,7 +122,7 @@ fn entries_that_nobody_commits_are_counted() {
     assert_eq!(rows.last(), Some(&Row::Event(20)), "{rows:?}");
 }
 
-/// A key event is shown, however often it has occurred before.
+/// An event that the caller lists in `keys` is shown, however often it has occurred before.
 #[test]
 fn a_key_event_is_never_folded() {
     let list: Vec<Value> =

@@ -7,7 +7,8 @@ use rustc_hash::FxHashMap;
 use super::{Line, Moment, contents};
 use crate::{Messages, Name, Trace, VALUE_CHARACTERS, What, cut, gid_of, seconds, table};
 
-/// Parts of the names of request fields that may change between the attempts of one call.
+/// A request field whose name contains one of these strings is assumed to only route the request,
+/// so it may change between the attempts of one call.
 const ROUTING_FIELDS: [&str; 10] =
     ["conf", "cfg", "gid", "group", "shard", "leader", "server", "epoch", "attempt", "retr"];
 
@@ -20,7 +21,8 @@ pub(super) struct Call<'a> {
     pub(super) op: &'a str,
     pub(super) key: &'a str,
     pub(super) value: Cow<'a, str>,
-    /// Whether the trace has the whole value and the whole output, and not only their ends.
+    /// Whether the trace has the call's complete value and output, and not only their last
+    /// characters.
     pub(super) is_whole: bool,
     pub(super) at: Moment,
     pub(super) attempts: Vec<Attempt<'a>>,
@@ -66,7 +68,8 @@ impl Attempt<'_> {
     }
 }
 
-/// Returns the values that the events of calls have only in part, by the index of the event.
+/// Returns the complete text of each long value, by the index of its call or return event. The
+/// event itself contains only the value's last characters.
 fn whole_values(trace: &Trace) -> FxHashMap<usize, String> {
     let mut values = FxHashMap::default();
     let take =
@@ -84,7 +87,8 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     };
     let (mut calls, messages) = (Vec::<Call<'_>>::new(), Messages::new(&trace.events));
     let (mut open, mut numbers) = (FxHashMap::default(), FxHashMap::default());
-    // Maps the number of a message to the positions of its call and its attempt.
+    // Maps a message's number to the index of the client call that sent it, and the index of the
+    // attempt within that call.
     let mut attempts = FxHashMap::default();
     let has_groups = trace.servers().iter().any(|server| gid_of(server).is_some());
     let moment = |event: usize| Moment { event, micros: trace.events[event].micros() };
@@ -254,6 +258,7 @@ impl<'a> Call<'a> {
         Line::at(first.at, format!("{} asks {target}{until}: {}", self.client, parts.join(", ")))
     }
 
+    /// Returns the history line that shows the call's result and which server sent it.
     pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
         let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
         let result = table::result(self.op, self.key, last_characters(&answer.output));
@@ -261,7 +266,7 @@ impl<'a> Call<'a> {
     }
 }
 
-/// Returns as much of a value's end as an event has.
+/// Returns the last `VALUE_CHARACTERS` characters of a value, which is as much as an event records.
 fn last_characters(text: &str) -> &str {
     text.char_indices().nth_back(VALUE_CHARACTERS - 1).map_or(text, |(at, _)| &text[at..])
 }

@@ -8,22 +8,22 @@ use rustc_hash::FxHashMap;
 use super::Moment;
 use crate::{Event, Name, Trace, payload};
 
-/// The limit for all decoded payloads of a trace.
+/// The maximum total size, in bytes, of the decoded payloads of a trace.
 const BYTES_MAX: usize = 1 << 30;
 
 /// A log entry.
 pub(super) struct Entry<'a> {
-    /// When a leader first sent it.
+    /// When a leader first sent the entry.
     pub(super) at: Moment,
-    /// That leader.
+    /// The leader that first sent the entry.
     pub(super) server: &'a str,
     pub(super) index: u64,
     pub(super) term: u64,
     prev_term: u64,
     pub(super) bytes: Vec<u8>,
-    /// When a leader first announced that it is committed.
+    /// When a leader first announced that the entry is committed.
     pub(super) committed: Option<Moment>,
-    /// The number of the configuration that it holds, if any.
+    /// The number of the shard configuration that the entry contains, if any.
     pub(super) configuration: Option<u64>,
 }
 
@@ -31,7 +31,7 @@ pub(super) struct Entry<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct Leader<'a> {
     pub(super) server: &'a str,
-    /// When it sent its first request as the leader of this term.
+    /// When the server sent its first request as the leader of this term.
     pub(super) since: Moment,
     pub(super) term: u64,
     pub(super) commit: u64,
@@ -63,7 +63,8 @@ impl<'a> Log<'a> {
         others.find(|other| other.term != entry.term && other.committed.is_some())
     }
 
-    /// Marks the entries up to a leader's commit index, following its log backwards.
+    /// Records the state of a leader's log, and marks the entries up to its commit index as
+    /// committed. It finds them by going backwards from the leader's last entry.
     fn update(&mut self, mut leader: Leader<'a>) {
         let mut next = (leader.last_index, leader.last_term);
         while let Some(entry) = self.positions.get(&next).map(|at| &mut self.entries[*at]) {
@@ -84,10 +85,12 @@ impl<'a> Log<'a> {
 
 /// A snapshot in a server's storage.
 pub(super) struct Snapshot<'a> {
-    /// When it was first seen there, which is at the server's next message after the save.
+    /// When the snapshot was first seen in storage, which is at the server's next message after the
+    /// save.
     pub(super) at: Moment,
     pub(super) server: &'a str,
-    /// The last entry that it covers, if the solution has `status()`.
+    /// The index of the last entry that the snapshot covers. It is known only if the solution
+    /// implements `status()`.
     pub(super) index: Option<u64>,
     pub(super) bytes: Vec<u8>,
 }
@@ -103,15 +106,15 @@ pub(super) struct Transfer<'a> {
 /// The decoded payloads. It is empty if the trace has none, or lacks some of them.
 #[derive(Default)]
 pub(super) struct Contents<'a> {
-    /// The logs by [`group_of`].
+    /// Each group's log, keyed by the name prefix that [`group_of`] returns.
     pub(super) logs: BTreeMap<&'a str, Log<'a>>,
     pub(super) snapshots: Vec<Snapshot<'a>>,
     pub(super) transfers: Vec<Transfer<'a>>,
 }
 
 impl<'a> Contents<'a> {
-    /// Decodes the payloads. If any is missing, all are ignored, because a diagnosis relies on what
-    /// is absent from them.
+    /// Decodes the payloads. If any is missing, all are ignored, because a diagnosis draws
+    /// conclusions from the fact that no payload contains a value.
     pub(super) fn new(trace: &'a Trace) -> Self {
         let mut contents = Contents::default();
         let is_whole = trace.broken.is_empty()
@@ -125,6 +128,8 @@ impl<'a> Contents<'a> {
         if is_whole { contents } else { Contents::default() }
     }
 
+    /// Adds one decoded payload: a log entry, the state of a leader's log, a snapshot or a message
+    /// between groups.
     fn add(&mut self, at: Moment, event: &'a Event, bytes: Vec<u8>) {
         let server = event.text("stream").unwrap_or_default();
         let number = |name: &str| event.number(name).unwrap_or(0);
@@ -187,7 +192,8 @@ pub(super) fn decode<'a>(
             continue;
         }
         let previous = previous.entry((event.name(), event.text("stream"))).or_default();
-        // The event that reports the recorder's limit has no data.
+        // When the recorder reaches its size limit, it writes a payload event without data, so the
+        // payloads are incomplete.
         let data = event.fields.get("data").and_then(|data| data.as_str());
         let Some(bytes) = data.and_then(|data| payload::decode(previous, data)) else {
             return false;

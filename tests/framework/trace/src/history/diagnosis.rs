@@ -20,13 +20,13 @@ const EVIDENCE_MAX: usize = 11;
 pub struct Diagnosis {
     /// What went wrong, in one sentence.
     pub summary: String,
-    /// The events that prove it, in time order.
+    /// The events that prove the summary, in time order.
     pub evidence: Vec<Line>,
     /// The cause and the rule that it breaks, if the evidence shows them.
     pub cause: Option<String>,
     /// The servers that a hanging call waits for. It is empty for other failures.
     pub blocked: Vec<String>,
-    /// The key whose history has more detail.
+    /// The key whose history shows the failure in more detail.
     pub subject: Option<Subject>,
 }
 
@@ -41,20 +41,22 @@ impl fmt::Display for Diagnosis {
 }
 
 impl Diagnosis {
-    /// The text that stands in for a cause that is not known.
+    /// The text that is printed as the cause if the cause is not known.
     pub const UNKNOWN: &str = "not known; the events above do not prove one";
 
     pub(super) fn new(summary: String, findings: Findings, cause: Option<String>) -> Self {
         let Findings { mut lines, blocked } = findings;
         lines.sort_by_key(|line| (line.event, line.micros));
         lines.dedup();
-        // The first line has the call, and the last lines are closest to the fault.
+        // If there are too many lines, drop some from the middle. The first line shows the client's
+        // call, and the last lines are closest to the fault.
         if lines.len() > EVIDENCE_MAX {
             lines.drain(1..=lines.len() - EVIDENCE_MAX);
         }
         Diagnosis { summary, evidence: lines, cause, blocked, subject: None }
     }
 
+    /// Sets the subject of the diagnosis to the call's key, if the call has a key.
     pub(super) fn about(self, call: &Call<'_>) -> Self {
         Diagnosis { subject: (!call.key.is_empty()).then(|| Subject::Key(call.key.into())), ..self }
     }
@@ -78,7 +80,7 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     if !evidence.has_shards() && trace.servers().iter().any(|server| gid_of(server).is_some()) {
         return None;
     }
-    // A panic of the solution is its own cause.
+    // A failure located outside `tests/` is a panic in the solution, which needs no diagnosis.
     if evidence.calls.is_empty() || !(is_stuck || file.is_empty() || file.starts_with("tests/")) {
         return None;
     }
@@ -104,12 +106,15 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         None if is_stuck || (reads.is_empty() && !file.is_empty()) => evidence.hang()?,
         found => found?,
     };
-    // The rules for a service assume a correct Raft.
+    // The causes that a diagnosis gives assume a correct Raft, so omit the cause if the failure
+    // also reports an earlier Raft violation.
     diagnosis.cause.take_if(|_| why.lines().any(|line| line.starts_with(Failure::EARLIER)));
     Some(diagnosis)
 }
 
 impl Evidence<'_> {
+    /// Diagnoses a Get that returned a wrong value. Returns `None` if the clients' calls do not
+    /// prove what is wrong with the value.
     fn wrong_read(&self, read: &Call<'_>) -> Option<Diagnosis> {
         let diagnosis = match wrong_read::fault(&self.calls, read)? {
             Fault::Lost { write, base } => self.lost(write, base, read),
@@ -129,7 +134,8 @@ impl Evidence<'_> {
         Some(diagnosis.about(read))
     }
 
-    /// Diagnoses the latest call of this kind, which has returned although it must not.
+    /// Diagnoses the latest completed call of the operation `op`, which should not have completed
+    /// because its client could reach only a minority of the servers.
     fn answered_alone(&self, op: &str) -> Option<Diagnosis> {
         let call = self.calls.iter().rfind(|call| call.op == op && call.answer.is_some())?;
         let server = call.answered_by().map_or("no server".to_owned(), server_name);

@@ -32,7 +32,8 @@ impl Evidence<'_> {
         Diagnosis::new(summary, findings, cause)
     }
 
-    /// Checks whether the attempts of one call identify themselves differently.
+    /// Returns a cause if the clerk changed the identifying fields of a request, such as its
+    /// sequence number, between two attempts of one call.
     fn renumbered(write: &Call<'_>, findings: &mut Findings) -> Option<String> {
         let (first, last) = (
             write.attempts.iter().find(|attempt| attempt.delivered.is_some())?,
@@ -48,7 +49,7 @@ impl Evidence<'_> {
         let (before, after) = (fields_text(&before), fields_text(&after));
         findings.add(
             last.at,
-            format!("the clerk sends it with {after}; an earlier attempt had {before}"),
+            format!("the clerk retries the request with {after}; an earlier attempt had {before}"),
         );
         Some(
             "the clerk changed the request's identity when it retried, so the servers saw a new request. Every \
@@ -57,8 +58,9 @@ impl Evidence<'_> {
         )
     }
 
-    /// Returns the first server that is known to have the write twice, and when. It is the first
-    /// whose snapshot shows that, or else the one that answered the read.
+    /// Returns the first server that is known to have applied the write twice, and when that was
+    /// observed. This is the first server whose snapshot contains the write twice, or else the
+    /// server that answered the read.
     fn first_witness<'s>(
         &'s self,
         write: &Call<'_>,
@@ -66,7 +68,8 @@ impl Evidence<'_> {
         findings: &mut Findings,
     ) -> Option<(&'s str, Moment)> {
         let answer = read.answer.as_ref()?;
-        // The value's text from the first copy to the second appears only in a state that has both.
+        // Search snapshots for the part of the value that runs from the first copy of the write to
+        // the last. Only a state with both copies contains that text.
         let (first, last) = (answer.output.find(&*write.value), answer.output.rfind(&*write.value));
         let span = first
             .zip(last)
@@ -89,7 +92,8 @@ impl Evidence<'_> {
         Some((snapshot.server, snapshot.at))
     }
 
-    /// Diagnoses a write that has only one committed entry.
+    /// Diagnoses a write that was applied twice although it has only one committed entry. Returns
+    /// the cause, if the evidence shows it.
     fn replayed(
         &self,
         write: &Call<'_>,
@@ -112,8 +116,8 @@ impl Evidence<'_> {
                  entry again. A snapshot's index must be that of the last entry in its state."
             ),
             _ => format!(
-                "the write is in the log only once, but {name} has it twice after restoring a snapshot that has \
-                 it. Entries that a snapshot covers must not be applied again."
+                "the write is in the log only once, but {name} applied it again after restoring a snapshot that already \
+                 contains it. Entries that a snapshot covers must not be applied again."
             ),
         })
     }
@@ -155,7 +159,7 @@ impl Evidence<'_> {
                 call.client == write.client && call.at > write.at && call.at < last.at
             };
             let detail = if self.calls.iter().any(|call| is_later(&call)) {
-                ", even after later requests of that client"
+                ", even after later requests of that client have been applied"
             } else {
                 ""
             };
@@ -167,11 +171,16 @@ impl Evidence<'_> {
         };
         let name = server_name(restore.snapshot.server);
         let Some(id) = self.id_of(write) else {
-            findings
-                .add(restore.at, format!("{}, which is between the entries", restore.describe()));
+            findings.add(
+                restore.at,
+                format!(
+                    "{}, which was taken between the two entries of the write",
+                    restore.describe()
+                ),
+            );
             return Some(format!(
                 "{name} applied the duplicate after it had restored a snapshot taken after the first entry. The \
-                 session table must be saved in the snapshot, restored from it, and checked on apply."
+                 session table must be saved in the snapshot, restored from it, and checked when an entry is applied."
             ));
         };
         if id.is_in(&restore.snapshot.bytes) {
@@ -191,7 +200,8 @@ impl Evidence<'_> {
         ))
     }
 
-    /// Diagnoses a write that two groups have committed. The second group has `count` entries.
+    /// Diagnoses a write that two groups have committed, one in entry `first` and the other in
+    /// entry `last`. `count` is the number of entries for this write in the second group's log.
     fn unrecognized_after_move(
         &self,
         write: &Call<'_>,
@@ -209,7 +219,8 @@ impl Evidence<'_> {
                 && contains(&transfer.bytes, marker.as_bytes())
         });
         let Some(transfer) = transfer else {
-            // The first group rejected the write, so both copies are from the second group.
+            // No transfer carried the write, so the first group must have rejected it, and the
+            // second group produced both copies.
             return (count > 1).then(|| format!(
                 "{destination} committed the same request {count} times and applied it more than once. \
                  Duplicates must be detected when an entry is applied."
@@ -220,8 +231,8 @@ impl Evidence<'_> {
         let Some(id) = self.id_of(write) else {
             findings.add(transfer.at, moved);
             return Some(format!(
-                "{source} applied the write, and {destination} applied its retry again after it got the shard. \
-                 The session table must move with the shard, and be checked on apply."
+                "{source} applied the write, and {destination} also applied the retry after it got the shard. \
+                 The session table must move with the shard, and be checked when an entry is applied."
             ));
         };
         let mut messages = self.contents.transfers.iter().filter(|other| {
@@ -231,7 +242,7 @@ impl Evidence<'_> {
             findings.add(transfer.at, format!("{moved}; the client's ID arrives too"));
             return Some(format!(
                 "{destination} got the write and the client's ID from {source}, and still applied the retry. It \
-                 must merge the session table that it receives, keep it, and check it on apply."
+                 must merge the session table that it receives, keep it, and check it when an entry is applied."
             ));
         }
         findings.add(transfer.at, format!("{moved}, but without the client's ID {}", id.text));

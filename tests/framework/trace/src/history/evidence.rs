@@ -76,7 +76,8 @@ impl Restore<'_> {
 impl<'a> Evidence<'a> {
     pub(super) fn new(trace: &'a Trace, end: Moment) -> Self {
         let (history, mut contents) = (History::new(trace), Contents::new(trace));
-        // An entry holds a configuration if it has its number followed by the shards' owners.
+        // An entry is taken to contain a configuration if its bytes include the configuration's
+        // number, followed by the owner of each shard.
         let encoded = |(num, owners): (u64, &[u64])| {
             let numbers = std::iter::once(num).chain(owners.iter().copied());
             (num, numbers.flat_map(encoded_number).collect::<Vec<u8>>())
@@ -93,8 +94,8 @@ impl<'a> Evidence<'a> {
         Moment { event, micros: self.trace.events[event].micros() }
     }
 
-    /// Returns whether writes can be recognized in the logs. If they cannot, a call without an
-    /// entry proves nothing.
+    /// Returns whether clients' writes can be recognized in the log entries. If they cannot,
+    /// finding no entry for a call does not prove that the call was never logged.
     pub(super) fn sees_entries(&self) -> bool {
         let writes = self.calls.iter().filter(|call| call.is_write());
         writes.take(20).any(|write| !self.entries_of(write).is_empty())
@@ -106,7 +107,8 @@ impl<'a> Evidence<'a> {
         if call.key.is_empty() {
             return Vec::new();
         }
-        // Without a value, a call cannot be told from the client's next call on the same key.
+        // Search only up to the client's next call with the same key and value, whose entries look
+        // the same. For a call without a value, that is its next call on the same key.
         let is_alike = |other: &&Call<'_>| {
             other.at > call.at
                 && (other.client, other.key) == (call.client, call.key)
@@ -172,7 +174,8 @@ impl<'a> Evidence<'a> {
         call.attempts.iter().all(|attempt| attempt.request.contains(&id.text)).then_some(id)
     }
 
-    /// Adds the call's start, its lost requests and replies, its entries and its answer.
+    /// Adds lines to `findings` for the call's start, its lost requests and replies, its log
+    /// entries and its answer.
     pub(super) fn describe_call(&self, call: &Call<'_>, findings: &mut Findings) {
         findings.add(call.at, format!("{} calls {}", call.client, call.operation()));
         let entries = self.entries_of(call);
@@ -298,12 +301,15 @@ impl<'a> Evidence<'a> {
         findings: &mut Findings,
     ) -> Option<String> {
         let (missed, received, at) = self.shards.skipped(gid).filter(|(.., at)| *at < until)?;
-        // Receiving the newest configuration is harmless. The group must also have committed it.
+        // Merely receiving a later configuration is harmless. The group has skipped one only if it
+        // has also committed a later configuration.
         let logged = self.logged_configurations(&format!("server-{gid}-0"));
         if !logged.iter().any(|(num, _)| *num > missed) {
             return None;
         }
-        let text = format!("group {gid} gets configuration {received}, but never gets {missed}");
+        let text = format!(
+            "group {gid} gets configuration {received}, but never gets configuration {missed}"
+        );
         findings.add(at, text);
         Some(format!(
             "group {gid} skipped configuration {missed}, which changes its shards. A group must \
@@ -320,7 +326,8 @@ pub(super) struct Id {
 }
 
 impl Id {
-    /// Returns the possible encodings of a field, or none if it is too short to be recognized.
+    /// Returns the byte sequences as which a field's value may appear in a payload. Returns none
+    /// for a number that is so small that it could appear by chance.
     fn encodings(text: &str) -> Vec<Id> {
         let encodings = match text.parse::<i128>() {
             Ok(number) if number.unsigned_abs() < 1 << 20 => Vec::new(),
@@ -334,17 +341,19 @@ impl Id {
         encodings.into_iter().map(|bytes| Id { text: text.to_owned(), bytes }).collect()
     }
 
+    /// Returns whether `bytes` contains the encoded ID.
     pub(super) fn is_in(&self, bytes: &[u8]) -> bool {
         contains(bytes, &self.bytes)
     }
 }
 
-/// Returns a server's name for a sentence. In Labs 3 and 4A, servers have only numbers.
+/// Returns a server's name as a report prints it. In Labs 3 and 4A, servers are named only by
+/// numbers, so the word "server" is added.
 pub(super) fn server_name(server: &str) -> String {
     if group_of(server).is_empty() { format!("server {server}") } else { server.to_owned() }
 }
 
-/// Returns the name of a server's group for a sentence.
+/// Returns the name of a server's group as a report prints it, such as "group 100".
 pub(super) fn group_name(server: &str) -> String {
     match gid_of(server) {
         Some(gid) => format!("group {gid}"),
@@ -353,6 +362,7 @@ pub(super) fn group_name(server: &str) -> String {
     }
 }
 
+/// Returns how a report refers to a snapshot, such as "snapshot up to entry 9".
 pub(super) fn snapshot_name(snapshot: &Snapshot<'_>) -> String {
     snapshot.index.map_or("snapshot".to_owned(), |index| format!("snapshot up to entry {index}"))
 }

@@ -28,13 +28,14 @@ struct Hang<'e> {
     findings: Findings,
 }
 
-/// Where a chain of waiting ends. The cause is `None` if the events do not show it.
+/// The result of following who waits for whom. It contains the cause of the hang, or `None` if the
+/// events do not show the cause.
 struct End(Option<String>);
 
 /// How one group waits for another.
 struct Wait {
     gid: u64,
-    /// Whether a request to that group has arrived and is never answered.
+    /// Whether a request from the waiting group has reached group `gid`, but is never answered.
     is_blocked: bool,
     /// The shard whose data is missing, and the configuration that moves it.
     shard: Option<(u64, u64)>,
@@ -56,8 +57,8 @@ impl ShardData<'_> {
 }
 
 impl Evidence<'_> {
-    /// Diagnoses one of the calls that have been pending longest. A test may expect some of them to
-    /// wait, so one whose cause is known is preferred.
+    /// Diagnoses one of the calls that have been pending longest. A test may expect some of these
+    /// calls to wait, so a call with a known cause is preferred.
     pub(super) fn hang(&self) -> Option<Diagnosis> {
         let is_open = |call: &&Call<'_>| {
             !call.has_ended(self.end.event) && call.at.micros + STUCK_AFTER <= self.end.micros
@@ -70,6 +71,7 @@ impl Evidence<'_> {
         Some(explained.flatten().unwrap_or(first))
     }
 
+    /// Diagnoses why this call has not returned.
     fn hang_of(&self, call: &Call<'_>) -> Diagnosis {
         let middle = call.at.micros.midpoint(self.end.micros);
         let event = self.trace.events.partition_point(|event| event.micros() < middle);
@@ -82,17 +84,19 @@ impl Evidence<'_> {
     }
 }
 
-/// Returns the name of a group's first server, by which queries find the group.
+/// Returns the name of a group's first server. Functions that look up a group's log take the name
+/// of one of its servers.
 fn member(gid: u64) -> String {
     format!("server-{gid}-0")
 }
 
 impl<'e> Hang<'e> {
-    /// Adds a fact about the end of the run.
+    /// Adds a line of evidence that describes the state at the end of the run.
     fn state(&mut self, text: String) {
         self.findings.add(self.evidence.end, text);
     }
 
+    /// Returns the messages that were sent during the second half of the call's wait.
     fn recent(&self) -> impl DoubleEndedIterator<Item = &'e Message<'e>> + use<'e> {
         self.evidence.sent_since(self.recently.event).iter()
     }
@@ -101,10 +105,13 @@ impl<'e> Hang<'e> {
         self.evidence.has_shards() && server != "nobody" && gid_of(server).is_none()
     }
 
+    /// Returns the leader of the highest term in this server's group.
     fn leader(&self, server: &str) -> Option<Leader<'e>> {
         self.evidence.contents.log(server)?.leader
     }
 
+    /// Starts the investigation at the client, by examining where its requests go and how they are
+    /// answered.
     fn follow_client(&mut self) -> End {
         let (evidence, call) = (self.evidence, self.call);
         let is_pending = |attempt: &&Attempt<'_>| {
@@ -177,7 +184,8 @@ impl<'e> Hang<'e> {
         self.follow_raft("0").unwrap_or_else(|| self.follow_commits())
     }
 
-    /// Follows a client that no longer sends its request to any server.
+    /// Diagnoses a call whose request has not been sent to a reachable server during the second
+    /// half of its wait.
     fn follow_silent_client(&mut self, query: Option<&Message<'_>>) -> End {
         if self.recent().any(|message| message.from == self.call.client && message.to == "nobody") {
             self.state(
@@ -194,7 +202,8 @@ impl<'e> Hang<'e> {
                 made,
                 format!("shard {shard} is assigned to group {owner}, which {state} at the end"),
             );
-            // Unless some group is down, the clerk itself may be cut off.
+            // Blame the clerk only if some group is down. Otherwise the clerk may reach no server
+            // because it is cut off itself.
             let is_stale = query.is_none()
                 && !is_down
                 && made < self.recently
@@ -213,7 +222,7 @@ impl<'e> Hang<'e> {
         }
         if let Some(query) = query {
             self.state(format!(
-                "the clerk sends requests only to the controller, the last one {}",
+                "the clerk sends requests only to the controller; the last one is {}",
                 self.request(query)
             ));
             return self.follow_raft(query.to).unwrap_or(End(None));
@@ -232,22 +241,25 @@ impl<'e> Hang<'e> {
         End(None)
     }
 
+    /// Formats a message's method and request for a report.
     fn request(&self, message: &Message<'_>) -> String {
         let says = self.evidence.trace.events[message.sent].text(Name::Says).unwrap_or_default();
         shown(&format!("{} {says}", message.method))
     }
 
+    /// Formats a message's reply for a report. Returns `None` if no reply reached the sender.
     fn reply(&self, message: &Message<'_>) -> Option<String> {
         let event = message.returned.and(message.replied)?;
         Some(shown(self.evidence.trace.events[event].text(Name::Says).unwrap_or_default()))
     }
 
+    /// Returns a phrase that gives a message's reply, or states that there is none.
     fn outcome(&self, message: &Message<'_>) -> String {
         self.reply(message)
             .map_or("it gets no reply".to_owned(), |reply| format!("the reply is {reply}"))
     }
 
-    /// Follows a request that has arrived at a server and is never answered.
+    /// Diagnoses a request that has arrived at a server but is never answered.
     fn follow_handler(&mut self, attempt: &Attempt<'_>) -> End {
         let (evidence, server) = (self.evidence, server_name(attempt.to));
         let delivered = attempt.delivered.unwrap_or(attempt.at);
@@ -292,7 +304,7 @@ impl<'e> Hang<'e> {
         )))
     }
 
-    /// Follows a call that is committed again and again.
+    /// Diagnoses a call that does not return although its request is committed repeatedly.
     fn follow_commits(&mut self) -> End {
         let mut entries = self.evidence.entries_of(self.call);
         entries.retain(|entry| entry.committed.is_some());
@@ -388,6 +400,7 @@ impl<'e> Hang<'e> {
         }
     }
 
+    /// Returns whether no server of the group is running when the run fails.
     fn is_down(&self, gid: u64) -> bool {
         let mut running = BTreeSet::new();
         for event in self.evidence.trace.events[..self.evidence.end.event]
@@ -457,11 +470,13 @@ impl<'e> Hang<'e> {
         })
     }
 
+    /// Returns whether a message goes from group `gid` to another group that stores shards.
     fn leaves(gid: u64, message: &Message<'_>) -> bool {
         gid_of(message.from) == Some(gid) && gid_of(message.to).is_some_and(|to| to != gid)
     }
 
-    /// Returns the group that `gid` waits for, if any, or else the end of the chain.
+    /// Finds the group that group `gid` waits for. Returns `Ok(None)` if it waits for no group, and
+    /// `Err` with the result if the investigation ends here.
     fn wait_of(&mut self, gid: u64) -> Result<Option<Wait>, End> {
         let (evidence, num) = (self.evidence, self.configuration(gid));
         let awaited = self.awaited(gid, num);
@@ -507,8 +522,8 @@ impl<'e> Hang<'e> {
                 reply: None,
             }));
         }
-        // A shard without data cannot be seen in messages, but it cannot have moved yet if the
-        // other group has not reached the configuration.
+        // The transfer of an empty shard cannot be recognized in messages. But it cannot have
+        // happened yet if the other group has not reached the configuration that moves the shard.
         let moves = evidence.shards.all().flat_map(|shard| {
             evidence.shards.moves(shard).into_iter().map(move |step| (shard, step))
         });
@@ -525,8 +540,9 @@ impl<'e> Hang<'e> {
         Ok(Some(Wait { gid: to, is_blocked: false, shard: None, reply: None }))
     }
 
-    /// Describes the request that group `gid` keeps sending to group `to`, and returns its reply.
-    /// Ends the chain if the request never goes to that group's leader.
+    /// Adds a line about the request that group `gid` keeps sending to group `to`, and returns the
+    /// reply to it, if any. Returns `Err` with the cause of the hang if the request always goes to
+    /// one server that is not that group's leader.
     fn repeated_request(
         &mut self,
         gid: u64,
@@ -572,7 +588,8 @@ impl<'e> Hang<'e> {
                 data.0.entry(write.key).or_default().push(&write.value);
             }
         }
-        // A value that was emptied cannot be recognized.
+        // Omit keys whose value was last set to the empty string, because an empty value cannot be
+        // found in a payload.
         data.0.retain(|key, _| started.contains(key));
         data
     }
@@ -589,7 +606,8 @@ impl<'e> Hang<'e> {
             let data = self.shard_data(gid, shard, step.num);
             let mut messages = self.incoming(gid, step.num);
             let is_installed = if data.0.is_empty() {
-                // A shard without data cannot be recognized, but it needs some message.
+                // An empty shard cannot be recognized in a payload, so any message from its
+                // previous owner counts as its transfer.
                 messages.any(|message| gid_of(message.from) == Some(step.from))
             } else {
                 let previous = logged.iter().find(|(num, _)| *num + 1 == step.num);
@@ -608,7 +626,8 @@ impl<'e> Hang<'e> {
     }
 
     /// Returns the messages to the group that may belong to configuration `num`. The test can learn
-    /// of a configuration later than the servers do, so they begin at the previous one.
+    /// of a configuration later than the servers do, so this includes all messages since
+    /// configuration `num - 1` was created.
     fn incoming(
         &self,
         gid: u64,
@@ -643,10 +662,12 @@ impl<'e> Hang<'e> {
             .arrivals(gid, shard, num)
             .all(|transfer| transfer.at < self.recently || transfer.to != leader);
         if *at > self.recently && is_misdirected {
-            // The sender's own requests show this better.
+            // The sender never reaches the leader. The diagnosis of the sender's repeated requests
+            // reports that more clearly.
             return None;
         }
-        // If the sender is stuck, that is why the data is not sent again.
+        // If the sending group is down or stuck, that explains why the data is not sent again, so
+        // the receiver is not blamed.
         let lines = self.findings.lines.len();
         let is_stuck = self.is_down(source)
             || self.unanswered(source).is_some()
@@ -688,7 +709,8 @@ impl<'e> Hang<'e> {
         })))
     }
 
-    /// Checks whether the first group has the call's shard, and only waits for other shards.
+    /// Returns a cause if the first group in `chain` already has the call's shard, but does not
+    /// serve it while it waits for other shards.
     fn blocked_by_other_shard(&self, chain: &[u64]) -> End {
         let (shards, owner) = (&self.evidence.shards, chain[0]);
         let (shard, num) = (shards.of_key(self.call.key), self.configuration(owner));
@@ -700,7 +722,7 @@ impl<'e> Hang<'e> {
             && self.awaited(owner, num).iter().all(|(other, ..)| *other != shard);
         End(is_ready.then(|| format!(
             "group {owner} has shard {shard}, but does not serve it while it waits for a group that is down. It \
-             must serve each shard as soon as it has it, even if others are missing."
+             must serve each shard as soon as that shard has arrived, even if other shards are missing."
         )))
     }
 
@@ -771,8 +793,8 @@ impl<'e> Hang<'e> {
         }))
     }
 
-    /// Adds the last request between this group and another, if configuration `num` moves any of
-    /// its shards. Returns whether it does.
+    /// If configuration `num` moves a shard to or from group `gid`, adds lines about that move and
+    /// the last answered request between the two groups. Returns whether there is such a move.
     fn describe_last_transfer(&mut self, gid: u64, num: u64) -> bool {
         let evidence = self.evidence;
         let mut moves = evidence.shards.all().flat_map(|shard| evidence.shards.moves(shard));
@@ -796,8 +818,10 @@ impl<'e> Hang<'e> {
         };
         if let Some(last) = evidence.sent_since(made.event).iter().rfind(is_between) {
             let (request, outcome) = (self.request(last), self.outcome(last));
-            let text =
-                format!("their last answered request, from {}, is {request}; {outcome}", last.from);
+            let text = format!(
+                "the last answered request between these groups, from {}, is {request}; {outcome}",
+                last.from
+            );
             self.findings.add(evidence.moment(last.sent), text);
         }
         true

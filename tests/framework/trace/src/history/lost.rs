@@ -23,14 +23,16 @@ struct LostWrite<'e> {
     entry: &'e Entry<'e>,
     /// The server that answered the read, and when its reply left.
     reader: (&'e str, Moment),
-    /// Text that shows the write in a payload.
+    /// A text whose presence in a payload proves that the payload contains the write.
     marker: String,
-    /// Texts that show the key's data in a payload, with or without the write.
+    /// Texts whose presence in a payload shows that it contains the key's value, whether or not
+    /// that value includes the write.
     anchors: Vec<&'e str>,
 }
 
 impl<'e> Evidence<'e> {
-    /// Diagnoses a read that lacks `write`, and that begins with the value of `base`.
+    /// Diagnoses a read whose value lacks `write`. `base` is the Put with which that value begins,
+    /// if any.
     pub(super) fn lost(
         &self,
         write: &Call<'_>,
@@ -57,7 +59,8 @@ impl<'e> Evidence<'e> {
         Diagnosis::new(summary, findings, cause)
     }
 
-    /// Adds the wrong read. `fault` says what is wrong with a value that is not empty.
+    /// Adds a line about the wrong result of `read` to `findings`. `fault` describes what is wrong
+    /// with the value, and is used unless the value is empty.
     pub(super) fn describe_read(&self, read: &Call<'_>, fault: &str, findings: &mut Findings) {
         let Some(answer) = &read.answer else { return };
         let value = if answer.output.is_empty() {
@@ -98,7 +101,7 @@ impl<'e> Evidence<'e> {
         ))
     }
 
-    /// Checks whether the clerk returned without a successful reply.
+    /// Returns a cause if the clerk returned from the call without a successful reply.
     fn impatient_clerk(&self, call: &Call<'_>) -> Option<String> {
         let Some(attempt) = call.last_reply() else {
             return Some(
@@ -111,7 +114,8 @@ impl<'e> Evidence<'e> {
             self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
         let alike =
             others.filter(|(_, other)| other.returned().is_some() && other.reply == attempt.reply);
-        // A clerk with a timeout also retries after some successful replies, but not after most.
+        // A clerk with a timeout also retries after some successful replies. A reply therefore
+        // counts as a failure only if clerks retried after most replies with the same text.
         let (retried, accepted): (Vec<_>, Vec<_>) =
             alike.partition(|(call, other)| call.is_retried(other));
         (!attempt.reply.is_empty() && retried.len() > accepted.len()).then(|| {
@@ -159,7 +163,8 @@ impl<'e> Evidence<'e> {
         }
     }
 
-    /// Describes a successful reply whose entry is not committed, if that is certain.
+    /// Returns the cause for a server that reported success although `entry` was not committed.
+    /// Returns `None` if the entry may have been committed after all.
     fn answered_without_commit(
         &self,
         entry: &Entry<'_>,
@@ -169,7 +174,8 @@ impl<'e> Evidence<'e> {
     ) -> Option<String> {
         let (name, index, log) = (server_name(server), entry.index, self.contents.log(server)?);
         let Some(other) = log.replacement(entry) else {
-            // The leader announces a commit only with its next request.
+            // A leader announces a commit only with its next AppendEntries request, so the entry is
+            // certainly uncommitted only if such a request followed the reply.
             let is_announced = self.sent_since(replied.event).iter().any(|message| {
                 message.from == server && message.method.to_lowercase().contains("append")
             });
@@ -185,8 +191,8 @@ impl<'e> Evidence<'e> {
         ))
     }
 
-    /// Checks whether a read was answered without a committed entry or a confirmation of the
-    /// leader.
+    /// Returns a cause if a read was answered without a committed log entry, and without the server
+    /// confirming with a peer that it is still the leader.
     pub(super) fn unconfirmed_read(
         &self,
         read: &Call<'_>,
@@ -224,7 +230,7 @@ impl<'e> Evidence<'e> {
             return None;
         }
         let text = format!(
-            "{server} answers {} with no log entry and no reply from a peer",
+            "{server} answers {} without a log entry for it, and without confirming with a peer that it is the leader",
             read.operation()
         );
         findings.add(replied, text);
@@ -240,7 +246,7 @@ impl<'e> Evidence<'e> {
         events.any(|event| event.topic() == "CRASH" && event.server() == server)
     }
 
-    /// Checks whether a Get that was committed twice returned nothing.
+    /// Returns a cause if the retry of a Get that was already committed returned an empty value.
     fn empty_repeated_read(&self, read: &Call<'_>, findings: &mut Findings) -> Option<String> {
         read.answer.as_ref().filter(|answer| answer.output.is_empty())?;
         let attempt = read.last_reply()?;
@@ -250,8 +256,8 @@ impl<'e> Evidence<'e> {
         let is_source =
             |source: &&Attempt<'_>| source.to == first.server && source.delivered <= Some(first.at);
         let source = read.attempts.iter().rfind(is_source)?;
-        // The server must still have had the value, and the first entry must not have been
-        // rejected.
+        // Blame the handling of the retry only if the server still had the key's value, and the
+        // Get's first entry cannot have been rejected.
         let is_intact = self.restores(attempt.to).is_empty()
             || self
                 .snapshots_of(attempt.to)
@@ -275,7 +281,8 @@ impl<'e> Evidence<'e> {
         )
     }
 
-    /// Prepares the search for a committed write. Returns `None` if it cannot be recognized.
+    /// Collects what is needed to follow a committed write through the payloads. Returns `None` if
+    /// the write cannot be recognized in them.
     fn trail(&'e self, write: &'e Call<'e>, read: &'e Call<'e>) -> Option<LostWrite<'e>> {
         let acknowledged = write.answered_at()?;
         let group = group_of(write.answered_by()?);
@@ -301,8 +308,9 @@ impl<'e> Evidence<'e> {
         Some(LostWrite { evidence: self, write, read, entry, reader, marker, anchors })
     }
 
-    /// Returns text that shows this write in a payload. If its value is short or also goes to
-    /// another key, the text begins with the writes that directly precede it.
+    /// Returns a text whose presence in a payload proves that the payload contains this write, or
+    /// `None` if there is no such text. If the written value is short or is also written to another
+    /// key, the text begins with the values of the directly preceding writes.
     pub(super) fn marker(&self, write: &Call<'_>) -> Option<String> {
         let writes = || self.calls.iter().filter(|call| call.is_write());
         let is_shared = writes().any(|other| other.key != write.key && other.value == write.value);
@@ -326,7 +334,8 @@ impl<'e> Evidence<'e> {
         }
         match marker.len() {
             0 => None,
-            // The whole value is one byte, so its length precedes it.
+            // The key's whole value is a single byte. To make the text more distinctive, include
+            // the length (1) that precedes the value in a payload.
             1 => Some(format!("\u{1}{marker}")),
             _ => (!is_shared || marker.len() > write.value.len()).then_some(marker),
         }
@@ -334,6 +343,7 @@ impl<'e> Evidence<'e> {
 }
 
 impl<'e> LostWrite<'e> {
+    /// Returns whether a payload contains the lost write.
     fn has_write(&self, bytes: &[u8]) -> bool {
         contains(bytes, self.marker.as_bytes())
     }
@@ -388,8 +398,9 @@ impl<'e> LostWrite<'e> {
         if self.evidence.logged_configurations(entry.server).is_empty() {
             return transfers.next();
         }
-        // Other messages may hold the key too: a late copy of an earlier transfer, or a whole
-        // store.
+        // Other messages may contain the key too, such as a late copy of an earlier transfer or a
+        // copy of a group's whole store. So require that the transfer goes to the next owner, after
+        // the configuration that moves the shard.
         let ((num, left), shards) = (self.departure(entry)?, &self.evidence.shards);
         let step =
             shards.moves(shards.of_key(self.write.key)).into_iter().find(|step| step.num >= num)?;
@@ -447,8 +458,9 @@ impl<'e> LostWrite<'e> {
         })
     }
 
-    /// Returns the newest configuration in the log before `at`, and whether it gives the shard to
-    /// the server's group.
+    /// Finds the newest configuration among the committed entries of the server's group for which
+    /// `at` returns true. Returns its number, its entry, and whether it assigns the write's shard
+    /// to that group.
     fn configuration(
         &self,
         server: &str,
@@ -487,7 +499,8 @@ impl<'e> LostWrite<'e> {
         if committed.any(|other| configuration(other).is_none_or(|(.., is_owner)| is_owner)) {
             return None;
         }
-        // A group may log a configuration without applying it. It then hands the write over later.
+        // A group may log a configuration without applying it yet. If a later transfer contains the
+        // write, the write was not lost here.
         if self.transfers().any(|transfer| {
             transfer.at > entry.at
                 && self.has_write(&transfer.bytes)
@@ -571,7 +584,7 @@ impl<'e> LostWrite<'e> {
             evidence.contents.transfers.iter().rfind(is_incoming)
         {
             let text = format!(
-                "{to} gets its group's last message, from {from}: {} bytes, without this key",
+                "{to} gets the last message that reaches its group, from {from}; its {} bytes do not contain this key",
                 bytes.len()
             );
             findings.add(*at, text);
@@ -621,7 +634,8 @@ impl<'e> LostWrite<'e> {
         ))
     }
 
-    /// Diagnoses a write that a group had in `entry`, and that `observer` lacks later.
+    /// Diagnoses a write that a group committed in `entry`, but lost while it owned the shard.
+    /// `observer` is the server that later lacks the write, and the moment at which that was seen.
     fn lost_while_owned(
         &self,
         entry: &'e Entry<'e>,
@@ -635,8 +649,8 @@ impl<'e> LostWrite<'e> {
         let stale = installs
             .iter()
             .find(|install| install.index > entry.index && !self.has_write(&install.bytes));
-        // Correct groups also log old copies, and ignore them. The copy is at fault only if the
-        // write is not already missing before it.
+        // Correct groups also log old copies of a shard, but ignore them. Such a copy is blamed
+        // only if the write was not already missing before the copy was logged.
         let until = stale.map_or(observer, |stale| (observer.0, stale.at));
         if self.first_lacking(entry, until.1).is_some() || stale.is_none() {
             return self
@@ -704,7 +718,7 @@ impl<'e> LostWrite<'e> {
                 && write.is_retried(attempt)
         })?;
         rejection.returned().map(|_| format!(
-            "the write was committed and rejected with {}, and its retry was acknowledged but had no effect. \
+            "the write was committed but rejected with the reply {}. Its retry was acknowledged, but had no effect. \
              A rejected request must not be recorded in the session table.",
             shown(rejection.reply)
         ))
@@ -715,7 +729,8 @@ impl<'e> LostWrite<'e> {
         if let Some(index) = snapshot.index {
             return index >= entry.index;
         }
-        // Without an index, rely on the server's own acknowledgement before its previous snapshot.
+        // If the snapshot's index is unknown, it must reflect the entry if the server's previous
+        // snapshot contained the write, or was taken after this server acknowledged the write.
         let previous =
             self.evidence.snapshots_of(snapshot.server).rfind(|other| other.at < snapshot.at);
         previous.is_some_and(|previous| {
@@ -752,7 +767,8 @@ impl<'e> LostWrite<'e> {
         if let Some(cause) = self.not_restored(entry, (snapshot.server, snapshot.at), findings) {
             return Some(cause);
         }
-        // If the server has the write later, its state was only behind the snapshot's index.
+        // If the server has the write later, it has not lost the write. It only labelled the
+        // snapshot with an index that its state had not reached yet.
         let is_behind = snapshot.index == Some(entry.index)
             || self.is_observed_on(snapshot.server, snapshot.at..observer.1);
         if let Some(cause) =
@@ -799,8 +815,8 @@ impl<'e> LostWrite<'e> {
         ))
     }
 
-    /// Checks whether another server of the group has the write at the index at which `lacking`
-    /// does not.
+    /// Returns a cause if the snapshot `lacking` lacks the write, but a snapshot in the same group
+    /// with the same or a higher index contains it.
     fn diverged(
         &self,
         entry: &Entry<'_>,
@@ -842,7 +858,8 @@ impl<'e> LostWrite<'e> {
             && snapshot.index.is_none_or(|index| index >= entry.index)
             && self.has_write(&snapshot.bytes)
         {
-            // A server that starts empty loses all older data, and never shows the write again.
+            // A server that ignores its snapshot would also lose all older data, and would never
+            // show the write again. If the evidence contradicts that, the cause is elsewhere.
             if (restore.is_restart && self.keeps_older_data())
                 || self.is_observed_on(server, restore.at..until)
             {
@@ -851,12 +868,12 @@ impl<'e> LostWrite<'e> {
             findings.add(restore.at, format!("{}, which contains the write", restore.describe()));
             return Some(if restore.is_restart {
                 format!(
-                    "{name} restarted from a snapshot that has the write, and lacks the write afterwards. The \
+                    "{name} restarted from a snapshot that contains the write, but its state lacks the write afterwards. The \
                      service must restore its whole state from the persister's snapshot when it starts."
                 )
             } else {
                 format!(
-                    "{name} got a snapshot that has the write, and lacks the write afterwards. The service must \
+                    "{name} got a snapshot that contains the write, but its state lacks the write afterwards. The service must \
                      replace its state with a snapshot that arrives on the apply channel."
                 )
             });

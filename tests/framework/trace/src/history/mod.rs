@@ -61,8 +61,8 @@ pub enum Subject {
 pub struct Line {
     /// The time on the run's clock.
     pub micros: u64,
-    /// The index of the event behind the line. It keeps simultaneous lines in the order of the
-    /// trace.
+    /// The index of the event that this line describes. It keeps simultaneous lines in the order of
+    /// the trace.
     pub event: usize,
     /// What happens.
     pub text: String,
@@ -82,8 +82,8 @@ impl Line {
     }
 }
 
-/// Returns the last lines, at most `most` of them. Up to half of that number is reserved for the
-/// shard's steps, however long ago they happened.
+/// Returns the last lines, at most `most` of them. Up to half of that number is reserved for lines
+/// about a shard's changes of owner and transfers, however long ago they happened.
 pub fn shortened<'a>(lines: &[&'a Line], most: usize) -> Vec<&'a Line> {
     let steps = lines.iter().filter(|line| line.is_step).count().min(most / 2);
     let mut room = [most - steps, steps];
@@ -156,8 +156,8 @@ impl<'a> History<'a> {
         }
     }
 
-    /// Returns a shard's steps, both those that the framework observed and those that the solution
-    /// reported.
+    /// Returns the lines about a shard's owners and transfers, both those that the framework
+    /// observed and those that the solution reported.
     fn of_shard(&self, shard: u64) -> Vec<Line> {
         if !self.has_shards() {
             return Vec::new();
@@ -193,9 +193,9 @@ impl<'a> History<'a> {
 
 /// The history that led to the first bad event of a run with shards.
 pub struct Way {
-    /// Which key and shard it is about.
+    /// The heading, which names the key and the shard that the history is about.
     pub heading: String,
-    /// What happened to them, across all groups.
+    /// What happened to that key and shard, across all groups.
     pub lines: Vec<Line>,
 }
 

@@ -34,6 +34,7 @@ pub(super) struct Move {
     pub(super) to: u64,
 }
 
+/// What a trace shows about configurations and shard transfers.
 pub(super) struct Shards<'a> {
     configurations: BTreeMap<u64, Configuration>,
     /// For each group and configuration, when the group first learned of it and on which server.
@@ -105,6 +106,7 @@ impl<'a> Shards<'a> {
         unchanged.last().copied().unwrap_or(0)
     }
 
+    /// Returns whether the run has shards, which is the case if the trace has any configuration.
     pub(super) fn exist(&self) -> bool {
         !self.configurations.is_empty()
     }
@@ -161,8 +163,9 @@ impl<'a> Shards<'a> {
         lines
     }
 
-    /// Returns the moves that the shard should have made so far. While it is unassigned, it stays
-    /// where it was.
+    /// Returns the shard's changes of owner, as the configurations require them. Configurations
+    /// that assign the shard to no group are skipped, because its data then stays with the previous
+    /// owner.
     pub(super) fn moves(&self, shard: u64) -> Vec<Move> {
         let owners = self.configurations.keys().map(|&num| (num, self.owner(num, shard)));
         let owners: Vec<(u64, u64)> = owners.filter(|(_, owner)| *owner != 0).collect();
@@ -186,9 +189,9 @@ impl<'a> Shards<'a> {
         0..self.configurations.values().next().map_or(0, |config| config.owners.len() as u64)
     }
 
-    /// Looks for a configuration that the group skipped although it changes the group's shards.
-    /// Returns its number, the number of a later one that the group received, and the time of that
-    /// receipt.
+    /// Finds the first configuration that changes the shards of group `gid`, but that the group
+    /// never received although it received a later one. Returns the number of the skipped
+    /// configuration, the number of the later one, and when the group received the later one.
     pub(super) fn skipped(&self, gid: u64) -> Option<(u64, u64, Moment)> {
         let owns = |num: u64, shard: u64| self.owner(num, shard) == gid;
         let changes = |num: &u64| {
@@ -202,6 +205,7 @@ impl<'a> Shards<'a> {
     }
 }
 
+/// Returns the history line that states which group a configuration assigns a shard to.
 fn assignment(num: u64, shard: u64, owner: u64) -> String {
     match owner {
         0 => format!("configuration {num} gives shard {shard} to nobody"),

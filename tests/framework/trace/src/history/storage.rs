@@ -51,7 +51,8 @@ impl Evidence<'_> {
             first.index, last.index
         );
         findings.add(last.at, text);
-        // The newer half of the entries is certainly past the limit.
+        // Examine only the newer half of the entries, by which time the log had certainly exceeded
+        // its size limit.
         let since = entries[count / 2].at;
         let calls = self
             .calls
@@ -128,7 +129,7 @@ impl Evidence<'_> {
         }
         let stored: usize = sizes.iter().map(|(key, size)| key.len() + size).sum();
         let cause = (last.bytes.len() > 2 * (first.bytes.len() + stored)).then(|| {
-            "the snapshot grows with the number of calls, while the data does not. Apart from the data, it needs \
+            "the snapshot grows with the number of calls, while the data does not. Apart from the data, a snapshot needs \
              only each client's latest request."
                 .to_owned()
         });

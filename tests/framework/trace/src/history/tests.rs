@@ -35,10 +35,12 @@ fn configuration(t: u64, num: u64, owner: u64) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "configuration", "num": num, "shards": format!("{:?}", [owner; 10])})
 }
 
+/// Returns the event in which a server learns of configuration `num`.
 fn hears(t: u64, server: &str, num: u64) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "hears", "server": server, "num": num})
 }
 
+/// Returns the event in which a message carries the data of shard 8 from one server to another.
 fn carried(t: u64, from: &str, to: &str) -> Value {
     json!({"t": t, "topic": "SHARD", "event": "carried", "server": from, "to": to, "shard": 8, "keys": "0", "bytes": 99})
 }
@@ -63,6 +65,7 @@ fn trace(events: &[Value]) -> Trace {
     Trace::hear(&text[..]).expect("the trace has a header")
 }
 
+/// Asserts that `text` contains each of `parts`.
 #[track_caller]
 fn contains(text: &str, parts: &[&str]) {
     for part in parts {
@@ -94,8 +97,8 @@ fn read_wrong(number: u64, server: &str) -> Vec<Value> {
         .concat()
 }
 
-/// A long history is shortened to its end and the shard's steps. The test has twenty lines, of
-/// which the first are steps.
+/// A long history is shortened to its last lines and the lines about the shard's moves. The test
+/// has twenty lines, of which the first few are about moves.
 #[test]
 fn the_last_lines_and_steps_are_kept() {
     let kept = |steps: usize| {

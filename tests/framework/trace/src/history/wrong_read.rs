@@ -38,7 +38,8 @@ pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<
     let splits = splits(value, &texts);
     let puts = writes.iter().rev().filter(|put| put.op == "Put" && value.starts_with(&*put.value));
     let bases = puts.take(PUTS_MAX).map(|put| Some(*put)).chain([None]);
-    // Several Puts may fit, so take the one that needs the fewest faults to explain the value.
+    // The value may begin with the text of several Puts, so choose the Put that explains the value
+    // with the fewest faults.
     let explanations = bases.filter_map(|base| {
         let mut at = base.map_or(0, |put| put.value.len());
         let mut pieces = Vec::new();
@@ -61,8 +62,9 @@ pub(super) fn fault<'a>(calls: &'a [Call<'a>], read: &Call<'_>) -> Option<Fault<
     }
 }
 
-/// Returns, for each offset from which the rest of `value` consists of `texts`, the length of the
-/// text at that offset.
+/// Works out how to split `value` into the appended `texts`. For each byte offset, returns the
+/// length of the text that starts there, or `None` if the rest of `value` cannot be split into
+/// `texts`.
 fn splits(value: &str, texts: &BTreeSet<&str>) -> Vec<Option<usize>> {
     let lengths: BTreeSet<usize> = texts.iter().map(|text| text.len()).collect();
     let mut splits = vec![None; value.len()];
@@ -99,7 +101,8 @@ fn faults<'a>(
     for (position, write) in possible.iter().enumerate() {
         by_text.entry(&write.value).or_default().1.push(position);
     }
-    // Among writes of the same text, the fault is where the value first departs from their order.
+    // If several writes have the same text, blame the one nearest to the point where the value
+    // first differs from the order of the calls.
     let same =
         possible.iter().zip(pieces).take_while(|(write, piece)| write.value == **piece).count();
     for (text, (count, positions)) in by_text {
@@ -112,7 +115,8 @@ fn faults<'a>(
         } else if count > positions.len() {
             let at =
                 positions.iter().copied().rfind(|at| *at < same).or(positions.first().copied());
-            // If no such append can follow the Put, an older one has been applied again.
+            // If no append of this text can have come after the Put, an append from before the Put
+            // has been applied again.
             let older = || {
                 writes.iter().copied().rfind(|write| write.op == "Append" && write.value == text)
             };

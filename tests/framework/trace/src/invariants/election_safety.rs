@@ -40,8 +40,8 @@ impl ElectionSafety {
         violation!("servers {name} and {server} have both led term {term}")
     }
 
-    /// Forgets the votes that were not on disk when the power failed, because they never left the
-    /// server.
+    /// Forgets the server's votes that were not on disk when the power failed. Such a vote was
+    /// never sent to the candidate, so the server may vote again.
     pub(super) fn lost_power(&mut self, who: &ServerIndex, saved: &Saved) {
         let is_saved =
             |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;

@@ -3,8 +3,8 @@
 use super::tables::Table;
 use crate::{Fields, Name, What};
 
-/// Identifies a server by numbers instead of its name, because there are many events and few
-/// servers.
+/// Identifies a server by numbers instead of its name, so that the checks need not compare strings
+/// for every event.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct ServerIndex {
     pub(super) server: usize,
@@ -26,6 +26,7 @@ pub(super) struct Names {
 }
 
 impl Names {
+    /// Returns the numbers that identify this server, and assigns them if the name is new.
     pub(super) fn of(&mut self, server: &str) -> ServerIndex {
         if let Some(known) = self.servers.get(server) {
             return *known;
@@ -40,7 +41,8 @@ impl Names {
         who
     }
 
-    /// Forgets a server and its group, so that their names denote new ones from now on.
+    /// Forgets a server and its group, so that from now on their names refer to a new server and a
+    /// new group.
     pub(super) fn forget(&mut self, server: &str) {
         self.servers.remove(server);
         self.groups.remove(server.trim_end_matches(|c: char| c.is_ascii_digit()));
@@ -65,6 +67,8 @@ pub(super) struct State<'a> {
 }
 
 impl<'a> State<'a> {
+    /// Extracts the state from an event. Returns `None` if the event lacks a server, topic, term or
+    /// commit index.
     pub(super) fn read(names: &mut Names, event: &'a dyn Fields) -> Option<Self> {
         let server = event.text(Name::Server)?;
         Some(State {
@@ -113,6 +117,7 @@ impl<'a> State<'a> {
     }
 }
 
+/// Parses a log entry of the form `index:term`.
 fn entry(text: &str) -> Option<(u64, u64)> {
     let (index, term) = text.split_once(':')?;
     Some((index.parse().ok()?, term.parse().ok()?))

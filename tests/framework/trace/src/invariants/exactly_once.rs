@@ -17,14 +17,14 @@ pub(super) struct ExactlyOnce {
 /// The tracked state of one key.
 #[derive(Default)]
 struct Key {
-    /// How often clients have appended each mark.
+    /// How often clients have appended each mark (a text of the form `x client number y`).
     asked: Table<String, u32>,
     /// The longest recent value, and how often each mark appears in it. Values grow, so the next
     /// value usually starts with this one.
     value: String,
     found: Table<String, u32>,
-    /// Whether that value has a mark that no client wrote to this key. It may then be another key's
-    /// value, whose marks have different counts.
+    /// Whether `value` contains a mark that no client wrote to this key. If so, it may be another
+    /// key's value, whose marks have different counts.
     is_foreign: bool,
 }
 
@@ -33,7 +33,7 @@ impl ExactlyOnce {
         let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
             return None;
         };
-        // Other kinds of state machine have no keys.
+        // Calls to a state machine that is not a key/value store have no key, and are not checked.
         if name.is_empty() {
             return None;
         }

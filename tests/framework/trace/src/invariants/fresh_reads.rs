@@ -28,11 +28,12 @@ struct Key {
     starts: Vec<usize>,
     /// The value that the last Put replaced.
     replaced: String,
-    /// Whether an unknown client writes to the key, in which case nothing is certain any more.
+    /// Whether a read has returned a value that the known writes cannot explain. An unknown client
+    /// may then be writing to the key, so its reads are no longer checked.
     has_strangers: bool,
     /// The number of writes in progress. A write that never returns stays counted.
     writing: usize,
-    /// Writes so far.
+    /// The number of writes to the key that have begun so far.
     writes: usize,
     /// The text of the write in progress, if no other write was in progress when it began.
     text: String,
@@ -46,7 +47,7 @@ impl FreshReads {
         let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
             return None;
         };
-        // Other kinds of state machine have no keys.
+        // Calls to a state machine that is not a key/value store have no key, and are not checked.
         if name.is_empty() {
             return None;
         }
@@ -67,6 +68,7 @@ impl FreshReads {
 }
 
 impl Key {
+    /// Records the start of a client's call.
     fn called(&mut self, client: &str, op: &str, value: &str) {
         if op == "Get" {
             let quiet = (self.writing == 0).then_some(self.writes);
@@ -104,6 +106,8 @@ impl Key {
         None
     }
 
+    /// Checks the output of a read that overlapped no write, and returns what is wrong with it, if
+    /// anything.
     fn read(&mut self, output: &str) -> Option<String> {
         let Some(value) = &self.value else {
             self.value = Some(output.to_owned());
@@ -116,13 +120,13 @@ impl Key {
         let shown = |text: &str| crate::cut(text, SHOWN);
         if let Some(missing) = missing(value, &self.starts, output).map(shown) {
             return Some(format!(
-                "has returned a value without {missing:?}, which was written before it began"
+                "has returned a value without {missing:?}, which was written before the read began"
             ));
         }
         if self.replaced == output && !output.is_empty() {
             let found = shown(output);
             return Some(format!(
-                "has returned an old value, {found:?}, which was replaced before it began"
+                "has returned an old value, {found:?}, which was replaced before the read began"
             ));
         }
         self.has_strangers = true;
@@ -130,9 +134,9 @@ impl Key {
     }
 }
 
-/// Returns the part of `value` that `output` lacks, if that is their only difference. If writes
-/// begin alike, several offsets fit. An offset in `starts` or at the start of a mark is then
-/// preferred.
+/// Returns the part of `value` that `output` lacks, if that is their only difference. If several
+/// writes begin with the same characters, the missing part can start at several offsets. The start
+/// of a write (an offset in `starts`) or of a mark is then preferred.
 fn missing<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
     let fits = |at: &usize| {

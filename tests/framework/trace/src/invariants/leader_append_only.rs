@@ -23,7 +23,7 @@ struct LeaderLog {
 #[derive(Default)]
 pub(super) struct LeaderAppendOnly {
     logs: PerServer<LeaderLog>,
-    /// A spare buffer, kept from the previous tail for reuse.
+    /// The buffer that held the previous end of a log. It is reused to avoid an allocation.
     spare: Vec<(u64, u64)>,
 }
 

@@ -53,7 +53,7 @@ pub(super) fn vote(state: &State<'_>) -> Option<Violation> {
     let (server, candidate) = (state.server, state.peer(candidate));
     let (end, own) = (end(theirs), end(ours));
     violation!(
-        "server {server} votes for {candidate}, whose log {end}, while its own {own}: the candidate is not up-to-date (§5.4.1)"
+        "server {server} votes for {candidate}, whose log {end}, while its own log {own}: the candidate is not up-to-date (§5.4.1)"
     )
 }
 

@@ -44,6 +44,8 @@ impl LogMatching {
         None
     }
 
+    /// Records that the entry with `index` and `term` follows an entry of term `before`. Returns a
+    /// violation if a server has reported another term for the preceding entry.
     fn compare(
         &mut self,
         state: &State<'_>,

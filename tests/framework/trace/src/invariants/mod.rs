@@ -115,7 +115,7 @@ pub struct Invariants {
     /// an earlier incarnation still does.
     incarnations: PerServer<u64>,
     election_safety: election_safety::ElectionSafety,
-    /// The same check on the results of `get_state` alone, without any events.
+    /// A second Election Safety check, which uses only the results of `get_state` and no events.
     confirmed_leaders: election_safety::ElectionSafety,
     leader_append_only: leader_append_only::LeaderAppendOnly,
     log_matching: log_matching::LogMatching,
@@ -171,8 +171,9 @@ impl Invariants {
             .or_else(|| is_leader.then(|| self.election_safety.leader(&who, server, term))?)
     }
 
-    /// Records that `get_state` on `server` has returned that it leads `term`. A violation that
-    /// this returns rests on the required interface alone.
+    /// Records that `get_state` on `server` has reported it as the leader of `term`. Returns a
+    /// violation if `get_state` has reported another leader for that term. This check uses only the
+    /// interface that the lab requires, and no events.
     pub fn confirmed_leader(&mut self, server: &str, term: u64) -> Option<Violation> {
         self.confirmed_leaders.leader(&self.names.of(server), server, term)
     }
@@ -188,6 +189,7 @@ impl Invariants {
         self.persisted.recorded();
     }
 
+    /// Checks an event in which a server is elected leader. Other events are ignored.
     fn leader(&mut self, state: &State<'_>) -> Option<Violation> {
         let What::Leads { last_log_index } = state.what else { return None };
         self.election_safety
@@ -195,12 +197,14 @@ impl Invariants {
             .or_else(|| leader_completeness::leader(state, last_log_index, &self.committed))
     }
 
+    /// Updates all checks for a server that crashes or restarts. Returns a violation if it crashes
+    /// after taking part in a term without ever having saved anything.
     fn crashed(&mut self, event: &dyn Fields) -> Option<Violation> {
         let server = event.text(Name::Server)?;
         let who = self.names.of(server);
         let said = self.monotonic.term(&who);
-        // A recorded run shows only that there was a disk, and not its contents. Assuming that it
-        // was empty avoids false reports.
+        // A recorded run shows only that the server had a disk, and not what was on it. Assuming
+        // that the disk was empty avoids false reports.
         let saved = self.persisted.on_disk(&who);
         let saved = saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::Saved::default()));
         let saved = event.flag(Name::OnThreads).map(|_| self.persisted.interrupted(&who)).or(saved);
@@ -219,7 +223,8 @@ impl Invariants {
         self.persisted.crashed(&who, server, said)
     }
 
-    /// Records that a server's disk was replaced. Its earlier votes still bind it.
+    /// Records that a server's disk was replaced with an empty one. The server still must not vote
+    /// again in a term in which it has voted.
     fn emptied(&mut self, server: &str) {
         let who = self.names.of(server);
         self.monotonic.crashed(&who, Some(0));

@@ -15,8 +15,8 @@ const RULE: &str = "Terms and commit index never go back (Figure 2)";
 #[derive(Default)]
 pub(super) struct Monotonic {
     terms: PerServer<u64>,
-    /// The terms that servers report through the interface. In real time these may lag behind the
-    /// events, so they are compared only with each other.
+    /// The terms that servers report through `get_state`. On the real clock these may lag behind
+    /// the terms in events, so they are compared only with each other.
     said: PerServer<u64>,
     commits: PerServer<u64>,
     /// The servers that have crashed at least once.
@@ -73,6 +73,7 @@ impl Monotonic {
         self.has_crashed.insert(who.server, ());
     }
 
+    /// Returns a violation if the server's `term` is lower than its earlier term `before`.
     fn term_goes_back(
         &self,
         who: &ServerIndex,
@@ -89,7 +90,7 @@ impl Monotonic {
             ""
         };
         violation!(
-            "server {server} was in term {before} and is in {term}: a term never decreases{crash}"
+            "server {server} was in term {before}, but is now in term {term}: a term never decreases{crash}"
         )
     }
 }

@@ -24,7 +24,7 @@ use crate::What;
 const RULE: &str = "Persisted before answered (Figure 2, §5.1)";
 const MAJORITY: &str = "A majority decides (§5.2, §5.3)";
 
-/// What a save holds.
+/// The Raft state that one save contains.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Saved {
     pub(super) term: u64,
@@ -32,20 +32,21 @@ pub(super) struct Saved {
     last_index: u64,
 }
 
+/// What is known about one server's storage.
 struct Storage {
     group: usize,
     saves: Saves,
-    /// The announced saves, each with the number of saves that the storage had observed at that
-    /// time.
+    /// The saves that the server has announced in events, but that are not yet known to be durable.
+    /// Each comes with the number of saves that the storage had observed when it was announced.
     announced: VecDeque<(u64, Saved)>,
     durable: Saved,
-    /// The durable state of a disk that has since been replaced. An election or a commit that
-    /// relied on it was valid.
+    /// The durable state of a disk that has since been replaced. It still counts towards a
+    /// majority, because an election or a commit that relied on it was valid.
     replaced: Option<Saved>,
     /// The saves that were in progress when the power failed, which may have reached the disk.
     left: Vec<Saved>,
-    /// Whether the server crashed while running on threads. Its stored state is then unknown until
-    /// it restarts.
+    /// Whether the server crashed while it ran on real threads, where the exact moment of a crash
+    /// is not known. Its stored state is then unknown until it restarts.
     is_unknown: bool,
     /// The server's state in memory, whether saved or not.
     held: Saved,
@@ -130,7 +131,8 @@ impl Persisted {
         storage.durable()
     }
 
-    /// Switches to a recorded run, whose storages are only stand-ins.
+    /// Switches to checking a recorded run. There is no real storage then, so every announced save
+    /// is trusted.
     pub(super) fn recorded(&mut self) {
         self.is_recorded = true;
     }
@@ -140,7 +142,8 @@ impl Persisted {
             let State { term, voted_for, .. } = *state;
             storage.held = Saved { term, voted_for, last_index: state.last_index() };
             if state.topic == "PERSIST" {
-                // Update the durable state, so that this list stays short.
+                // Remove the saves that have become durable from `announced`, so that it stays
+                // short.
                 storage.durable();
                 storage.announced.push_back(((storage.saves)().saves, storage.held));
             }
@@ -195,13 +198,14 @@ impl Persisted {
             |vote: Option<u64>| vote.map_or("nobody".to_owned(), |server| server.to_string());
         let (voted_for, saved_vote) = (vote(voted_for), vote(saved.voted_for));
         violation!(
-            "server {server} comes up in term {term}, voted for {voted_for}, with a log up to {last}; it had saved term {}, vote for \
-             {saved_vote}, a log up to {}",
+            "server {server} comes up in term {term}, voted for {voted_for}, with a log up to {last}, but it had saved term {}, a vote for \
+             {saved_vote} and a log up to {}",
             saved.term,
             saved.last_index
         )
     }
 
+    /// Checks that a majority has saved its vote for a server that has just been elected.
     fn elected(&mut self, state: &State<'_>) -> Option<Violation> {
         let (server, term) = (state.server, state.term);
         let support = self.support(&state.who, |saved| {
@@ -216,6 +220,7 @@ impl Persisted {
         )
     }
 
+    /// Checks that a majority has saved the entry at `index`, which a leader has just committed.
     fn committed(&mut self, state: &State<'_>, index: u64) -> Option<Violation> {
         let server = state.server;
         let support = self.support(&state.who, |saved| saved.last_index >= index)?;
@@ -244,7 +249,7 @@ impl Persisted {
             support.servers += 1;
             let was_there = storage.replaced.is_some_and(&holds);
             support.held += usize::from(is_itself || was_there || holds(storage.held));
-            // With in-memory storage, the server's own save happens at the same instant.
+            // With in-memory storage, this server's own save takes no time, so it counts as done.
             let is_saved = is_itself && seen.durable.is_none();
             support.durable += usize::from(is_saved || was_there || holds(storage.durable()));
         }

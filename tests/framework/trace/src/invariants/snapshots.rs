@@ -41,8 +41,9 @@ impl Snapshots {
         None
     }
 
-    /// Records a power failure during a disk write. The server may fall back to its previous
-    /// snapshot, which with the following log holds the same state.
+    /// Records a power failure during a disk write. The server may then restart from its previous
+    /// snapshot, which is allowed because that snapshot and the log after it contain the same
+    /// state.
     pub(super) fn lost_power(&mut self, who: &ServerIndex) {
         self.newest.remove(who.server);
     }

@@ -28,7 +28,8 @@ struct Committed {
 #[derive(Default)]
 pub(super) struct StateMachineSafety {
     entries: BTreeMap<(usize, u64), Committed>,
-    /// For each server, the last index that has been compared.
+    /// For each server, the last committed index that has been compared with the other servers'
+    /// entries.
     compared: PerServer<u64>,
 }
 
@@ -48,6 +49,8 @@ impl StateMachineSafety {
         self.compared.remove(who.server);
     }
 
+    /// Records that a server has committed the entry with `index` and `term`. Returns a violation
+    /// if an entry of another term was committed at that index.
     fn commit(&mut self, state: &State<'_>, index: u64, term: u64) -> Option<Violation> {
         let new = || Committed { term, in_term: state.term, by: state.who };
         let first = self.entries.entry((state.who.group, index)).or_insert_with(new);

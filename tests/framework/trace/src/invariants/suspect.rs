@@ -37,14 +37,16 @@ pub fn first_bad(trace: &Trace) -> Option<Finding> {
     broken.or_else(|| misfit(trace)).or_else(|| failure(trace))
 }
 
-/// Moves a referee's finding to the event of the server that caused it, and returns any other
-/// finding unchanged. The referee ends its line of a failure message with the time of its
-/// observation (`…, at 1.276 s`), which may be long before the test noticed.
+/// If `found` is a test failure that quotes the referee, moves it back to the last event of the
+/// accused server at the time that the referee gives. Returns any other finding unchanged. The
+/// referee ends its line of a failure message with that time (`…, at 1.276 s`), which may be long
+/// before the test noticed.
 pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
     let earlier = || {
         let mut lines = found.why.strip_prefix(TEST_FAILURE_PREFIX)?.lines();
         let first = lines.next()?;
-        // A heuristic's guess does not show that any event is wrong.
+        // Use only a rule that the referee found broken, and not one of its suspicions, because a
+        // suspicion does not prove that any event is wrong.
         let cause =
             lines.next().and_then(|line| line.strip_prefix(Failure::EARLIER)).unwrap_or(first);
         let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
@@ -97,6 +99,7 @@ fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
     }
 }
 
+/// Returns the event at which the test failed, as a finding.
 fn failure(trace: &Trace) -> Option<Finding> {
     trace.events.iter().enumerate().find_map(|(event, fields)| match fields.what() {
         What::Fails { why, .. } => {

@@ -17,7 +17,7 @@ fn broken(events: &[Value]) -> Vec<&'static str> {
     assert_eq!(
         topics.filter(|topic| !is_checked(topic)).collect::<Vec<_>>(),
         [""; 0],
-        "a run that goes on hides them"
+        "a live run does not pass events of these topics to the checks"
     );
     let mut invariants = Invariants::default();
     let events = events.iter().map(event);
@@ -42,7 +42,7 @@ fn raft(
     let mut fields = json!({
         "topic": what.0, "event": what.1, "server": server, "term": term, "role": role, "commit": commit, "log": log
     });
-    let all = fields.as_object_mut().expect("it is one");
+    let all = fields.as_object_mut().expect("the fields are a JSON object");
     all.extend(more.as_object().expect("fields").clone());
     fields
 }
@@ -51,6 +51,7 @@ fn elected(server: &str, term: u64, last: u64, log: &str) -> Value {
     raft(("LEADER", "elected"), server, term, "leader", 0, log, json!({"last_log_index": last}))
 }
 
+/// Builds the event in which a server's log has changed from index `from` on, and is now `log`.
 fn stored(server: &str, term: u64, role: &str, from: u64, log: &str) -> Value {
     let last = log.split(' ').count();
     raft(
@@ -76,6 +77,8 @@ fn committed(server: &str, term: u64, index: u64, log: &str) -> Value {
     )
 }
 
+/// Builds the event in which `server` grants its vote. `theirs` and `ours` are the index and term
+/// of the last log entry of the candidate and of the voter.
 fn vote(server: &str, candidate: u64, term: u64, theirs: (u64, u64), ours: (u64, u64)) -> Value {
     let more = json!({
         "vote_granted": true, "candidate": candidate, "candidate_term": term,
@@ -101,7 +104,7 @@ fn states_reported_by_servers_are_checked_too() {
     let mut invariants = Invariants::default();
     assert_eq!(invariants.state("0", 1, true), None);
     assert_eq!(invariants.state("1", 1, false), None);
-    let violation = invariants.state("1", 1, true).expect("two lead term 1");
+    let violation = invariants.state("1", 1, true).expect("two servers lead term 1");
     assert!(violation.message().starts_with("Election Safety (Figure 3, §5.2): servers 0 and 1"));
     assert!(
         invariants
@@ -112,7 +115,7 @@ fn states_reported_by_servers_are_checked_too() {
     assert_eq!(
         invariants.state("2", 2, false),
         None,
-        "in real time that may come after a newer event"
+        "on the real clock, a reported term may be older than the term of the last event"
     );
 }
 
@@ -130,7 +133,7 @@ fn leader_append_only() {
     );
     let next =
         [elected("0", 2, 0, ""), elected("1", 3, 2, "1:1 2:1"), stored("1", 3, "leader", 2, "1:1")];
-    assert_eq!(broken(&next), [RULE], "the leader after it");
+    assert_eq!(broken(&next), [RULE], "the next leader is checked too");
 }
 
 #[test]
@@ -161,7 +164,8 @@ fn leader_completeness() {
     assert!(broken(&[entry.clone(), elected("1", 3, 3, "1:1 2:2 3:2")]).is_empty());
     // A leader that is elected late, in a term before that of the commit, need not have the entry.
     assert!(broken(&[entry, elected("1", 1, 0, "")]).is_empty());
-    // The entry was committed in the earlier of two terms, though its leader said so later.
+    // The entry counts as committed in the earlier of the two terms (3), although the commit in
+    // term 5 is reported first.
     let late = [committed("0", 5, 1, "1:1"), committed("1", 3, 1, "1:1"), elected("2", 4, 0, "")];
     assert_eq!(broken(&late), [RULE]);
     assert_eq!(broken(&[vote("0", 1, 3, (9, 1), (2, 2))]), [RULE]);
@@ -182,7 +186,7 @@ fn state_machine_safety() {
     assert_eq!(
         broken(&[committed("0", 3, 2, "1:1 2:2"), crash, after]),
         [RULE],
-        "it commits both once more"
+        "the entries that a server commits again after a crash are checked again"
     );
 }
 
@@ -237,10 +241,14 @@ fn snapshots_cover_what_is_committed_and_never_go_back() {
     assert_eq!(broken(&[taken(5, 5), crash.clone(), taken(9, 4)]), [RULE]);
     let installed =
         raft(("SNAP", "installed from the leader"), "0", 1, "follower", 9, "", json!({"index": 4}));
-    assert_eq!(broken(&[taken(5, 5), installed.clone()]), [RULE], "an old one from the leader");
+    assert_eq!(
+        broken(&[taken(5, 5), installed.clone()]),
+        [RULE],
+        "an older snapshot from the leader replaces a newer snapshot"
+    );
     let mut other = installed;
     other["server"] = json!("1");
-    assert!(broken(&[taken(5, 5), other]).is_empty(), "each server has its own");
+    assert!(broken(&[taken(5, 5), other]).is_empty(), "each server has its own snapshots");
 }
 
 #[test]
@@ -282,25 +290,28 @@ fn exactly_once() {
     assert_eq!(
         broken(&[vec![a.clone(), b.clone()], shorter.into()].concat()),
         [RULE],
-        "no longer than before"
+        "a value is checked even if it is not longer than the previous value"
     );
     let replaced = [read("x 0 1 y"), read("x 1 1 yx 0 1 y")];
     assert!(
         broken(&[vec![a.clone(), b.clone()], replaced.into()].concat()).is_empty(),
-        "a Put has come between"
+        "a Put may have replaced the value between the reads"
     );
-    assert!(broken(&[a.clone(), a, read("x 0 1 yx 0 1 y")]).is_empty(), "asked for twice");
+    assert!(
+        broken(&[a.clone(), a, read("x 0 1 yx 0 1 y")]).is_empty(),
+        "the client appended the mark twice"
+    );
     let mut other_key = append("x 0 1 y");
     other_key["key"] = json!("other");
     assert_eq!(
         broken(&[append("x 0 1 y"), other_key, read("x 0 1 yx 0 1 y")]),
         [RULE],
-        "once for each key"
+        "an append to another key does not count for this key"
     );
     let foreign = [append("x 0 1 y"), read("x 0 1 yx 0 1 yx 7 7 y")];
     assert!(broken(&foreign).is_empty(), "it may be the value of another key");
     let whole = "x 0 1 yx 0 1 y";
-    assert!(broken(&[append(whole), read(whole)]).is_empty(), "both come from one command");
+    assert!(broken(&[append(whole), read(whole)]).is_empty(), "both marks come from one append");
 }
 
 /// Builds client events for one key from tuples of client, event, operation and text.
@@ -365,6 +376,8 @@ fn a_lost_append_is_quoted_in_full() {
     }
 }
 
+/// Builds the event in which group `gid` serves a shard that configuration `num` assigns to
+/// `owner`.
 fn served(gid: u64, num: u64, owner: u64) -> Value {
     json!({"topic": "SHARD", "event": "served", "gid": gid, "num": num, "shard": 3, "owner": owner})
 }
@@ -420,7 +433,11 @@ fn every_invariant_can_be_broken() {
         [after_saves(0, commit("by majority", 2, 4)), after_saves(1, commit("by majority", 3, 4))];
     let found: BTreeSet<String> =
         found.chain(of_storage.into_iter().flatten()).map(str::to_owned).collect();
-    assert_eq!(found, rules(), "on the left what these runs break, on the right what there is");
+    assert_eq!(
+        found,
+        rules(),
+        "every defined rule (right) must be violated by one of these runs (left)"
+    );
 }
 
 /// Returns all rules that this module's files define.

@@ -5,8 +5,11 @@ use std::collections::BTreeMap;
 use super::*;
 use crate::{history::contents::encoded_number, payload};
 
+/// The leader of group 100.
 const A: &str = "server-100-0";
+/// The leader of group 101.
 const B: &str = "server-101-0";
+/// The client's ID, which is large enough to be recognized in a payload.
 const ID: u64 = 7_000_000_000;
 
 /// Builds a trace step by step. All calls are those of one client on key `0`.
@@ -22,11 +25,13 @@ struct Script {
     indexes: BTreeMap<&'static str, u64>,
 }
 
+/// Encodes a string as its length followed by its bytes.
 fn string(text: &str) -> Vec<u8> {
     [&encoded_number(text.len() as u64), text.as_bytes()].concat()
 }
 
-/// Returns the bytes of a snapshot or a shard with this value, and perhaps the session table.
+/// Returns the bytes of a snapshot or a shard in which key `0` has this value. If `has_sessions` is
+/// true, they also contain the client's ID, as a session table would.
 fn state(value: &str, has_sessions: bool) -> Vec<u8> {
     [string("0"), string(value), if has_sessions { encoded_number(ID) } else { Vec::new() }]
         .concat()
@@ -49,7 +54,7 @@ impl Script {
         ] {
             event[field] = json!(text);
         }
-        // A payload follows an event of its own moment.
+        // A payload belongs to the event before it, so add a dummy event first.
         self.add(json!({"topic": "NOTE", "event": "tick"})).add(event)
     }
 
@@ -96,6 +101,8 @@ impl Script {
         self.heartbeat(server).log(server, term, index - u64::from(!is_committed), (index, term))
     }
 
+    /// Adds a payload with the state of a leader's log. `last` is the index and term of its last
+    /// entry.
     fn log(&mut self, server: &str, term: u64, commit: u64, last: (u64, u64)) -> &mut Self {
         self.payload(
             "log",
@@ -105,20 +112,24 @@ impl Script {
         )
     }
 
+    /// Sends the current call's request to `server`, and returns the number of the message.
     fn request(&mut self, server: &str) -> u64 {
         self.send("client 0", server, &format!("client={ID} seq={} key=\"0\"", self.sequence))
     }
 
+    /// Returns the bytes of the current call's log entry.
     fn command(&self) -> Vec<u8> {
         state(self.call.1, true)
     }
 
-    /// An attempt of the current call that `server` commits.
+    /// Adds an attempt of the current call whose entry `server` commits. If `reply` is `None`, the
+    /// reply is lost.
     fn attempt(&mut self, server: &'static str, reply: Option<&str>) -> &mut Self {
         let (call, command) = (self.request(server), self.command());
         self.entry(server, &command, true).reply(call, reply)
     }
 
+    /// Completes the current call with this output.
     fn returns(&mut self, output: &str) -> &mut Self {
         self.add(answer(0, "client 0", self.call.0, output))
     }
@@ -146,10 +157,12 @@ impl Script {
         self
     }
 
+    /// Sends a shard with these bytes from group 100 to group 101, which commits it.
     fn transfer(&mut self, bytes: &[u8]) -> &mut Self {
         self.payload("message", A, bytes, json!({"to": B})).entry(B, bytes, true)
     }
 
+    /// Ends the run with this failure message, and returns the diagnosis.
     fn fail(&mut self, why: &str) -> Diagnosis {
         self.events.push(json!({"t": self.millis, "topic": "TEST", "event": "failure", "why": why, "file": "tests/a.rs"}));
         diagnose(&trace(&self.events)).expect("the failure is diagnosed")
@@ -185,6 +198,7 @@ fn sharded() -> Script {
     script
 }
 
+/// Asserts that the cause in the diagnosis contains the text `cause`.
 #[track_caller]
 fn names(diagnosis: &Diagnosis, cause: &str) {
     assert!(
@@ -194,7 +208,7 @@ fn names(diagnosis: &Diagnosis, cause: &str) {
 }
 
 #[test]
-fn without_evidence_the_facts_are_given_and_no_cause() {
+fn a_diagnosis_lists_the_facts_even_if_they_prove_no_cause() {
     let diagnosis = single().write("0", "Append", "second").read("0", "first");
     assert_eq!(diagnosis.cause, None);
     contains(
@@ -212,7 +226,7 @@ fn a_duplicated_write_is_found_among_writes_of_the_same_text() {
 }
 
 #[test]
-fn a_clerk_that_renumbers_a_retry_is_named() {
+fn a_clerk_that_renumbers_a_retry_is_diagnosed() {
     let mut script = single();
     script.call("Append", "second").attempt("0", None).sequence += 1;
     names(
@@ -278,7 +292,7 @@ fn a_read_that_bypasses_the_log_is_diagnosed() {
 }
 
 #[test]
-fn a_write_after_the_shard_has_left_is_named() {
+fn a_write_after_the_shard_has_left_is_diagnosed() {
     let mut script = sharded();
     script.configure(2, 101, &[A, B]).write(A, "Append", "second").transfer(&state("first", true));
     names(&script.read(B, "first"), "Ownership must be checked when the entry is applied");
@@ -317,7 +331,7 @@ fn a_hang_is_followed_to_the_group_that_does_not_poll() {
 }
 
 #[test]
-fn an_uncommitted_tail_from_an_older_term_is_named() {
+fn an_uncommitted_tail_from_an_older_term_is_diagnosed() {
     let mut script = sharded();
     script.configure(2, 101, &[B]).entry(A, b"tail", false).log(A, 2, 2, (3, 1));
     names(&script.hang(B), "uncommitted entries from an older term");
@@ -334,7 +348,7 @@ fn groups_that_wait_for_each_other_are_a_deadlock() {
 }
 
 #[test]
-fn a_shard_that_is_deleted_before_it_has_arrived_is_named() {
+fn a_shard_that_is_deleted_before_it_has_arrived_is_diagnosed() {
     let mut script = sharded();
     script
         .snapshot(A, 2, &state("first", true))
@@ -372,14 +386,14 @@ fn a_restart_is_not_blamed_if_older_data_has_survived_it() {
 }
 
 #[test]
-fn a_snapshot_that_grows_with_the_calls_is_named() {
+fn a_snapshot_that_grows_with_the_calls_is_diagnosed() {
     let mut script = single();
     script.snapshot("0", 1, &[0; 20]).write("0", "Put", "other").snapshot("0", 2, &[0; 600]);
     names(&script.fail("snapshot too large (600 > 500)"), "grows with the number of calls");
 }
 
 #[test]
-fn servers_that_get_different_states_from_one_log_are_named() {
+fn servers_that_get_different_states_from_one_log_are_diagnosed() {
     let mut script = single();
     script.write("0", "Append", "second").write("0", "Append", "third");
     script.snapshot("2", 3, &state("firstsecondthird", true)).snapshot(

@@ -54,8 +54,8 @@ fn the_history_ends_at_the_failure() {
     events.push(carried(95, "server-100-1", "server-101-0"));
     let history = trace(&events);
     let heading = History::new(&history).heading(&Subject::Key("07".to_owned()));
-    assert_eq!(heading, "key '07' is in shard 8\n", "by its first character");
-    let way = way(&history, 20).expect("it is about a key of a shard");
+    assert_eq!(heading, "key '07' is in shard 8\n", "a key's first character selects its shard");
+    let way = way(&history, 20).expect("the failure is about a key in a shard");
     assert_eq!(way.heading, "key '0' is in shard 8");
     assert_eq!(
         way.lines.last().expect("lines").text,

@@ -10,6 +10,8 @@ fn found(events: &[Value]) -> Option<(usize, String)> {
     found_by(Clock::Virtual, events)
 }
 
+/// Returns the index of the first bad event and the reason, for a run that was recorded on this
+/// clock.
 fn found_by(clock: Clock, events: &[Value]) -> Option<(usize, String)> {
     let (part, test) = ("2C".into(), "TestMine".into());
     let header = Header { trace: VERSION, part, test, seed: 7, clock, schedule: Vec::new() };
@@ -71,7 +73,9 @@ fn a_disk_may_forget_a_vote() {
         found(&[vote("0", 1, 4, (0, 0), (0, 0)), crash, up, vote("0", 2, 4, (0, 0), (0, 0))])
     };
     assert_eq!(after(on_disk), None);
-    assert!(after(crash).is_some_and(|found| found.1.contains("was in term 4 and is in 3")));
+    assert!(
+        after(crash).is_some_and(|found| found.1.contains("was in term 4, but is now in term 3"))
+    );
 }
 
 /// Events that threads wrote out of order do not cause a false report. Here an election is recorded

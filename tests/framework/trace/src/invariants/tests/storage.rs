@@ -34,6 +34,7 @@ pub(super) fn after_saves(saves: u64, last: Value) -> Option<&'static str> {
     after_more_saves(1, saves, last)
 }
 
+/// Like `after_saves`, but each storage starts with `before` saves.
 fn after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let count = Arc::new(AtomicU64::new(before));
@@ -70,11 +71,16 @@ fn a_server_restarts_with_its_saved_state() {
     assert_eq!(comes_up(4, Some(1), ""), None, "all of the log has gone into a snapshot");
     assert_eq!(comes_up(4, None, "1:4 2:4"), PERSISTED, "the vote is forgotten");
     assert_eq!(comes_up(4, Some(1), "1:4"), PERSISTED, "an entry is forgotten");
-    assert_eq!(comes_up(5, None, "1:4 2:4"), PERSISTED, "a term that was never saved");
+    assert_eq!(
+        comes_up(5, None, "1:4 2:4"),
+        PERSISTED,
+        "the server restarts in a term that it never saved"
+    );
 }
 
-/// On threads, a crash has no exact instant. The server either saves once more after the crash, or
-/// has not yet saved its new term. Afterwards, the log that it restarts with counts.
+/// On real threads, a crash does not happen at an exact instant. The server may save once more
+/// after the crash, or may not yet have saved its new term. Later checks use the log that the
+/// server restarts with.
 #[test]
 fn a_crash_on_threads_may_come_in_the_middle_of_a_step() {
     let after = |on_threads: Option<bool>, term: u64, log: &str| {
@@ -120,7 +126,7 @@ fn persisted_before_answered() {
     assert_eq!(
         after_saves(1, elected("0", 3, 0, "")),
         None,
-        "since then, they have voted in a later term"
+        "the voters have since saved a later term, so their old votes are not known"
     );
     assert_eq!(after_saves(1, commit(2)), None);
     assert_eq!(after_saves(0, commit(2)), PERSISTED);
@@ -129,7 +135,7 @@ fn persisted_before_answered() {
     assert_eq!(
         after_saves(1, elected("1", 4, 0, "")),
         MAJORITY,
-        "the others have voted in this term, but for 0"
+        "the saved votes of this term are for server 0, not for server 1"
     );
     assert_eq!(after_more_saves(0, 0, elected("0", 4, 0, "")), None, "before Lab 2C nobody saves");
 }
@@ -158,12 +164,12 @@ fn a_save_counts_when_its_disk_has_it() {
     assert_eq!(
         elected_after([on_disk(0), on_disk(1), on_disk(0)]),
         PERSISTED,
-        "one vote is written, and not synced"
+        "one vote is written but not synced"
     );
     assert_eq!(
         elected_after([1, 0, 0].map(Seen::from)),
         PERSISTED,
-        "who saves at all must save before it answers"
+        "once any server has saved, every server must save its vote before it answers"
     );
 }
 
@@ -187,7 +193,7 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
         assert_eq!(
             invariants.observe(&event(&saved("0", 5, 1, ""))),
             None,
-            "it never comes to the disk"
+            "the save of term 5 is announced, but never reaches the disk"
         );
         assert_eq!(invariants.state("0", 4, false), None);
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
@@ -196,13 +202,13 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
         assert_eq!(
             invariants.state("0", 3, false),
             None,
-            "it is in the last term that its disk knows"
+            "the server may restart in the last term that was synced to its disk"
         );
         let up = raft(("TERM", "comes up"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
         Some(invariants.observe(&event(&up))?.rule)
     };
     assert_eq!([3, 4].map(comes_up), [None; 2]);
-    assert_eq!(comes_up(5), PERSISTED, "a term that was never saved");
+    assert_eq!(comes_up(5), PERSISTED, "the server restarts in a term that it never saved");
 }
 
 /// Half of the servers are not a majority, and servers of another group do not count. Two or three
@@ -213,7 +219,8 @@ fn a_majority_is_counted_within_one_group() {
         let mut invariants = Invariants::default();
         for server in ["0", "1", "2", "3", "other-0", "other-1", "other-2"] {
             let looked_at = AtomicU64::new(0);
-            // Every announced save has completed by the next query.
+            // The count of saves grows each time that it is queried, so every announced save
+            // appears to have completed.
             invariants.storage(
                 server,
                 Arc::new(move || looked_at.fetch_add(1, Ordering::Relaxed).into()),
@@ -242,7 +249,7 @@ fn a_server_that_announces_no_save_may_restart_in_any_term() {
 /// A server is bound only by votes that others may have seen. Here it crashes before or after its
 /// vote reaches the disk, and then votes for another candidate.
 #[test]
-fn a_vote_counts_when_its_disk_has_it() {
+fn a_vote_binds_a_server_only_once_it_is_on_disk() {
     let votes_again = |durable: u64| {
         let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(0)));
         let saves = count.clone();
