@@ -1,15 +1,15 @@
-//! Measures the word count against a simple loop that runs on the same machine. Each round of
-//! measurements times both.
+//! Measures the MapReduce word count against a baseline, a simple counting loop that runs on the
+//! same machine. Each repetition of the measurement times both.
 //!
 //! ```text
 //! cargo build --release -p mapreduce --bins
 //! cargo run --release -p mapreduce --example speed -- FILE...
 //! ```
 //!
-//! The input is repeated up to 198 MB, once in eight files and once in a single file, and up to
-//! 5 MB. A coordinator and two single-threaded workers count it, timed from the start of the first
-//! program to the exit of the last. For comparison, two threads count the same bytes with one hash
-//! table each.
+//! The given files are repeated to make three inputs: 198 MB in eight files, 198 MB in a single
+//! file, and 5 MB in eight files. A coordinator and two single-threaded workers count the words of
+//! each input, timed from the start of the first program to the exit of the last. For comparison,
+//! two threads count the same bytes with one hash table each.
 
 use std::{
     collections::HashMap,
@@ -28,6 +28,7 @@ use rustc_hash::FxBuildHasher;
 const LARGE_BYTES: usize = 198_000_000;
 const SMALL_BYTES: usize = 5_000_000;
 const WORKERS: usize = 2;
+/// How many times each configuration is measured.
 const ROUNDS: usize = 5;
 /// The interval at which the workers' memory is sampled.
 const LOOK_INTERVAL: Duration = Duration::from_millis(10);
@@ -40,8 +41,8 @@ struct Setup<'a> {
     work: &'a [&'static str],
 }
 
-/// The measurements of one round.
-struct Seen {
+/// One measurement of a job and of the baseline loop on the same input.
+struct Measurement {
     seconds: f64,
     tight: f64,
     memory: f64,
@@ -68,12 +69,12 @@ fn main() -> Result<()> {
         },
         Setup { name: "eight files of 5 MB together", files: &small, job: &[], work: &[] },
     ];
-    let mut seen: Vec<Vec<Seen>> = setups.iter().map(|_| Vec::new()).collect();
+    let mut seen: Vec<Vec<Measurement>> = setups.iter().map(|_| Vec::new()).collect();
     for _ in 0..ROUNDS {
         for (setup, seen) in setups.iter().zip(&mut seen) {
-            let (tight, words) = tight(setup.files)?;
+            let (tight, words) = time_baseline(setup.files)?;
             let (seconds, memory) = job(setup, folder.path(), words)?;
-            seen.push(Seen { seconds, tight, memory });
+            seen.push(Measurement { seconds, tight, memory });
         }
     }
     println!(
@@ -86,12 +87,13 @@ fn main() -> Result<()> {
     Ok(())
 }
 
-fn show(setup: &Setup<'_>, seen: &[Seen]) -> Result<()> {
+/// Prints one row of the result table, with the medians of the measurements of `setup`.
+fn show(setup: &Setup<'_>, seen: &[Measurement]) -> Result<()> {
     let mut bytes = 0;
     for file in setup.files {
         bytes += fs::metadata(file)?.len();
     }
-    let of = |what: fn(&Seen) -> f64| median(seen.iter().map(what).collect());
+    let of = |what: fn(&Measurement) -> f64| median(seen.iter().map(what).collect());
     let seconds = of(|seen| seen.seconds);
     println!(
         "{:40} {seconds:9.3} {:9.1} {:9.3} {:9.2} {:10.0}",
@@ -134,7 +136,7 @@ fn write_files(
 
 /// Counts words with two threads, each of which has half of every file and its own table, and
 /// merges the tables. Returns the seconds taken and the number of words.
-fn tight(files: &[PathBuf]) -> Result<(f64, u64)> {
+fn time_baseline(files: &[PathBuf]) -> Result<(f64, u64)> {
     let start = Instant::now();
     let counts = thread::scope(|scope| {
         let threads = [0, 1].map(|half| scope.spawn(move || count(files, half)));
@@ -150,6 +152,7 @@ fn tight(files: &[PathBuf]) -> Result<(f64, u64)> {
 
 type Counts = HashMap<Box<[u8]>, u64, FxBuildHasher>;
 
+/// Counts the words in the first half (`half` is 0) or the second half of every file.
 fn count(files: &[PathBuf], half: usize) -> Result<Counts> {
     let mut counts = Counts::default();
     for file in files {
@@ -165,7 +168,8 @@ fn count(files: &[PathBuf], half: usize) -> Result<Counts> {
     Ok(counts)
 }
 
-/// Splits at the first space after the middle.
+/// Reads the first half (`half` is 0) or the second half of `file`. The halves meet at the first
+/// whitespace at or after the middle.
 fn read_half(file: &Path, half: usize) -> Result<Vec<u8>> {
     let file = fs::File::open(file)?;
     let size = file.metadata()?.len();
@@ -209,9 +213,9 @@ fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
         let memory = scope.spawn(|| {
             let mut memory = 0.0_f64;
             while !over.load(Ordering::Relaxed) {
-                // The kernel records the peak, so sampling is enough. That record is gone after the
-                // process exits.
-                memory = ids.iter().filter_map(|id| high_water(*id)).fold(memory, f64::max);
+                // The kernel records each process's peak memory, so occasional samples are enough.
+                // The samples are needed because that record is gone after the process exits.
+                memory = ids.iter().filter_map(|id| peak_memory_mb(*id)).fold(memory, f64::max);
                 thread::sleep(LOOK_INTERVAL);
             }
             memory
@@ -219,17 +223,25 @@ fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
         let ended: Result<Vec<_>, _> = programs.iter_mut().map(Child::wait).collect();
         let seconds = begin.elapsed().as_secs_f64();
         over.store(true, Ordering::Relaxed);
-        (ended.map(|_| seconds), memory.join().expect("looking does not panic"))
+        (
+            ended.map(|_| seconds),
+            memory.join().expect("the thread that samples memory does not panic"),
+        )
     });
     let counted = counted(folder)?;
-    // Both counts split the words at file boundaries in the same way.
+    // The job and the baseline loop treat file boundaries in the same way, so their totals must be
+    // equal.
     ensure!(counted == words, "{counted} words counted, {words} expected");
     Ok((seconds?, memory))
 }
 
+/// Starts one of the MapReduce programs in `folder`, and discards its output.
 fn start(folder: &Path, program: &str, options: &[&str], files: &[PathBuf]) -> Result<Child> {
     let own = env::current_exe()?;
-    let programs = own.ancestors().nth(2).context("examples are in a folder of their own")?;
+    let programs = own
+        .ancestors()
+        .nth(2)
+        .context("cannot find the build directory that contains this example")?;
     let mut command = Command::new(programs.join(program));
     command
         .args(options)
@@ -240,12 +252,13 @@ fn start(folder: &Path, program: &str, options: &[&str], files: &[PathBuf]) -> R
     command.spawn().with_context(|| format!("{program} cannot be started; is it built?"))
 }
 
-fn high_water(pid: u32) -> Option<f64> {
+fn peak_memory_mb(pid: u32) -> Option<f64> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;
     line.trim().strip_suffix(" kB")?.parse::<f64>().ok().map(|kilobytes| kilobytes / 1024.0)
 }
 
+/// Returns the sum of all word counts in the job's output files.
 fn counted(folder: &Path) -> Result<u64> {
     let mut total = 0;
     for reduce in 0..10 {

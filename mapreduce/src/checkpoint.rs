@@ -14,16 +14,17 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Input, Task, files::Pending, workplace::Workplace};
 
-/// The first item in every checkpoint. A new format needs a new string that differs in more than
-/// one bit.
+/// The string that starts every checkpoint and identifies its format. A new format needs a string
+/// that differs in more than one bit, so that a flipped bit cannot turn one into the other.
 const MAGIC: &str = "6.824 MapReduce checkpoint 4";
-/// Marks the same format as written by a release whose jobs had no directory of their own.
+/// Takes the place of `MAGIC` in checkpoints of an earlier release. They have the same format, but
+/// their jobs have no private directory.
 const MAGIC_WITHOUT_FOLDER: &str = "6.824 MapReduce checkpoint 2";
 
 /// The tags of a checkpoint's parts, in order. They must never change.
 const TAGS: [Tag; 3] =
     [Tag::new("alloc::string::String"), Tag::new("u64"), Tag::new("bytes::bytes::Bytes")];
-/// The tag of the last part's contents, which must never change either.
+/// The tag of the encoded [`Saved`] value in the checkpoint's last part. It must never change.
 const SAVED: Tag = Tag::new("mapreduce::checkpoint::Saved");
 
 /// Identifies a job. Every field affects what the tasks do.
@@ -93,6 +94,7 @@ impl Checkpoint {
     }
 }
 
+/// Encodes the contents of a checkpoint file: `MAGIC`, a checksum, and `saved`.
 fn bytes_of(saved: &Saved) -> Result<Vec<u8>> {
     let (body, mut out) = (SAVED.encode(saved)?, Vec::new());
     let [magic, sum, content] = TAGS;
@@ -109,6 +111,7 @@ fn checksum(body: &[u8]) -> u64 {
     hasher.finish()
 }
 
+/// Decodes a checkpoint file. Returns `None` if it is damaged or has an unknown format.
 fn parse(bytes: &[u8]) -> Option<Saved> {
     let mut decoder = labgob::Decoder::new(bytes);
     let magic: String = decoder.get_tagged(TAGS[0]).ok()?;
@@ -120,17 +123,25 @@ fn parse(bytes: &[u8]) -> Option<Saved> {
     Some(Saved { has_folder: magic == MAGIC, ..saved })
 }
 
+/// Describes how the checkpoint's plan differs from this job's plan, or returns `None` if they are
+/// equal.
 fn difference(saved: &Plan, ours: &Plan) -> Option<String> {
     let names =
         |plan: &Plan| plan.inputs.iter().map(|input| input.file.clone()).collect::<Vec<_>>();
     if names(saved) != names(ours) {
-        return Some(format!("its {} input file(s) are others", saved.inputs.len()));
+        return Some(format!("its {} input file(s) differ from this job's", saved.inputs.len()));
     }
     if let Some((input, _)) = saved.inputs.iter().zip(&ours.inputs).find(|(a, b)| a != b) {
-        return Some(format!("{} has been changed since", crate::input::shown(&input.file)));
+        return Some(format!(
+            "{} has been changed since the checkpoint was written",
+            crate::input::shown(&input.file)
+        ));
     }
     if saved.reduces != ours.reduces {
-        return Some(format!("it has {} reducers, and this one {}", saved.reduces, ours.reduces));
+        return Some(format!(
+            "it has {} reducers, but this job has {}",
+            saved.reduces, ours.reduces
+        ));
     }
     (saved != ours).then(|| "--split-bytes was different".into())
 }
@@ -139,6 +150,7 @@ fn difference(saved: &Plan, ours: &Plan) -> Option<String> {
 mod tests {
     use super::*;
 
+    /// Returns an example of a saved job.
     fn saved() -> Saved {
         let input = Input { file: "a.txt".into(), bytes: 7, changed: 1 };
         let plan = Plan { inputs: vec![input], reduces: 3, split_bytes: None };
@@ -167,8 +179,8 @@ mod tests {
             change(&mut plan);
             checkpoint.load(&plan).unwrap_err().to_string()
         };
-        assert!(error(|plan| plan.reduces = 4).contains("it has 3 reducers, and this one 4"));
-        assert!(error(|plan| plan.inputs[0].file = "b".into()).contains("are others"));
+        assert!(error(|plan| plan.reduces = 4).contains("it has 3 reducers, but this job has 4"));
+        assert!(error(|plan| plan.inputs[0].file = "b".into()).contains("differ from this job's"));
         assert!(error(|plan| plan.inputs[0].changed = 2).contains("a.txt has been changed"));
         assert!(error(|plan| plan.split_bytes = Some(1)).contains("--split-bytes"));
         checkpoint.remove().unwrap();

@@ -95,7 +95,8 @@ impl Collector {
     }
 }
 
-/// Adds a group for a new key. This is the only time that the key is copied into the group.
+/// Adds an empty group with a copy of `key`, and returns the table entry that refers to it. A key
+/// is copied into `groups` only this once.
 #[cold]
 fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Entry {
     let group = u32::try_from(groups.len()).expect("a map task has less than 4 billion keys");
@@ -113,7 +114,7 @@ fn long_entry<'p>(
     if !long.contains_key(key) {
         long.insert(key.into(), new_group(groups, key));
     }
-    long.get_mut(key).expect("it is there")
+    long.get_mut(key).expect("the key is in the table")
 }
 
 /// Up to 15 bytes and their count, packed into two integers. Two packed values are equal if and

@@ -85,7 +85,7 @@ pub fn seconds(text: &str) -> Result<Duration, String> {
     if (0.0..CENTURY).contains(&seconds) {
         Ok(Duration::from_secs_f64(seconds))
     } else {
-        Err("not a reasonable number of seconds".into())
+        Err("the number of seconds must be between 0 and about a century".into())
     }
 }
 

@@ -1,7 +1,8 @@
 //! Reads the input of a map task, a file or a piece of one, and converts it to UTF-8.
 //!
 //! A byte order mark determines the file's encoding and is not part of the text. Without one, the
-//! encoding is UTF-8. Invalid bytes are left unchanged, separate words, and are reported.
+//! encoding is UTF-8. Invalid bytes are left unchanged and act as word separators, and the user
+//! gets a note about them.
 
 use std::{
     fs::File,
@@ -32,8 +33,9 @@ pub(crate) struct Contents {
     pub(crate) note: Option<String>,
 }
 
-/// Reads `split` from the file at the local path `path`. Both ends of a range advance to the next
-/// border, so that the pieces cover the file exactly and no word or line is cut.
+/// Reads `split` from the file at the local path `path`. Both ends of its byte range are moved
+/// forward to the next place where the application allows a cut, so that the pieces cover the file
+/// exactly and no word or line is cut.
 pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<Contents> {
     let name = shown(&split.file);
     let cannot = || format!("cannot read {name}");
@@ -50,7 +52,7 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
     let invalid = error.map(|NotText { line, why }| {
-        format!("{}: {why}; until then such bytes count as spaces", at(line))
+        format!("{}: {why}; until you do, invalid bytes count as spaces", at(line))
     });
     let split_mark = || {
         let (line, mark) = app.splits_words().then(|| first_mark_after_letter(&text))??;
@@ -77,7 +79,8 @@ fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
     let blocks = text.as_bytes().chunks(BLOCK).enumerate().filter(|(_, block)| !block.is_ascii());
     let (offset, mark) = blocks
         .flat_map(|(number, block)| (number * BLOCK..).zip(block))
-        // In UTF-8, every character from the first mark (U+0300) on starts with such a byte.
+        // Combining marks begin at U+0300. In UTF-8, every character from there on starts with a
+        // byte of at least 0xCC.
         .filter(|(_, byte)| **byte >= 0xCC)
         .filter_map(|(offset, _)| Some((offset, text[offset..].chars().next()?)))
         .find(|(offset, character)| {
@@ -86,6 +89,7 @@ fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
     Some((text[..offset].matches('\n').count() + 1, mark))
 }
 
+/// Converts `bytes` to UTF-8. Also returns a description of the first invalid bytes, if any.
 fn decoded(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
     let decoded = plain_text::decode_part(encoding, &bytes);
     let unit = match encoding {
@@ -135,7 +139,8 @@ impl Text {
         Ok(contents)
     }
 
-    /// Returns the first position at or after `from` that directly follows a border.
+    /// Returns the first position at or after `from` at which the file may be cut, that is,
+    /// directly after a border character such as a space or a line break.
     fn next_border(&mut self, from: u64) -> Result<u64> {
         let unit_bytes = if self.encoding == Encoding::Utf8 { 1 } else { 2 };
         let from = from.next_multiple_of(unit_bytes);
@@ -161,6 +166,7 @@ impl Text {
         }
     }
 
+    /// Returns whether the application allows a cut after this code unit.
     fn is_border(&self, unit: &[u8]) -> bool {
         let byte = match (self.encoding, unit) {
             (Encoding::Utf8, [byte])
@@ -199,7 +205,7 @@ mod tests {
 
     const TEXT: &str = "zwei Wörter\r\nund 日本 🦀\n\n";
 
-    fn ways_to_save(text: &str) -> [Vec<u8>; 4] {
+    fn in_all_encodings(text: &str) -> [Vec<u8>; 4] {
         let marked = format!("\u{FEFF}{text}");
         let little_endian = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         let big_endian = marked.encode_utf16().flat_map(u16::to_be_bytes).collect();
@@ -221,7 +227,7 @@ mod tests {
         fn pieces_add_up_to_the_whole_file(text in "[ab\\n é日🦀Ċ]{0,60}", way in 0_usize..4, step in 1_u64..140, lines: bool) {
             let border = if lines { Border::Line } else { Border::Space };
             let mut together = Vec::new();
-            for piece in read_all(&ways_to_save(&text)[way], Some(step), border) {
+            for piece in read_all(&in_all_encodings(&text)[way], Some(step), border) {
                 prop_assert_eq!(piece.note, None, "a character was cut");
                 together.extend(piece.text);
                 let ends_well = together.last().is_none_or(|last| if lines { *last == b'\n' } else { last.is_ascii_whitespace() });
@@ -236,7 +242,7 @@ mod tests {
     #[test]
     fn long_words_stay_whole() {
         let text = format!("{} {}\n", "a".repeat(9000), "b".repeat(5000));
-        for bytes in ways_to_save(&text) {
+        for bytes in in_all_encodings(&text) {
             let pieces = read_all(&bytes, Some(1000), Border::Space);
             let sizes: Vec<usize> =
                 pieces.iter().map(|piece| piece.text.len()).filter(|size| *size > 0).collect();
@@ -257,7 +263,7 @@ mod tests {
 
     #[test]
     fn whole_files_are_read_as_they_are_saved() {
-        for bytes in ways_to_save(TEXT) {
+        for bytes in in_all_encodings(TEXT) {
             let [contents] = read_all(&bytes, None, Border::Whole).try_into().ok().unwrap();
             assert_eq!((str::from_utf8(&contents.text), contents.note), (Ok(TEXT), None));
         }
@@ -284,7 +290,7 @@ mod tests {
         let (_, note) = read_one(b"a b c d e caf\xe9", Some(7));
         assert!(
             note.contains("input: byte 0xE9"),
-            "the line is not known in a later piece: {note}"
+            "only a note on a file's first piece may have a line number: {note}"
         );
         let packed = b"\x1f\x8b\x08\0\xff";
         let (text, note) = read_one(packed, None);
@@ -292,7 +298,7 @@ mod tests {
             text == packed && note.ends_with("input is compressed; unpack it first, with gunzip"),
             "{note}"
         );
-        let [_, _, mut half, _] = ways_to_save("ab");
+        let [_, _, mut half, _] = in_all_encodings("ab");
         half.extend([0x00, 0xD8, b'c', 0, b'd']);
         let (text, note) = read_one(&half, None);
         assert_eq!(str::from_utf8(&text), Ok("ab\u{FFFD}c"));

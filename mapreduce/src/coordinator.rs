@@ -31,8 +31,8 @@ use crate::{
 #[cfg(test)]
 mod tests;
 
-/// How long the coordinator waits, after the job has ended, for workers that have not been told
-/// yet.
+/// How long the coordinator waits, after the job has ended, for workers that have not learned of
+/// the end yet.
 const GRACE_MAX: Duration = Duration::from_secs(1);
 /// The longest time that a worker's request for a task goes unanswered.
 const WAIT_MAX: Duration = Duration::from_secs(5);
@@ -60,8 +60,8 @@ pub struct Options {
     pub workers: usize,
 }
 
-/// Runs the job. Returns when it is done and all workers have been told, or have had a second to
-/// find out.
+/// Runs the job. Returns when the job is done and all workers have learned that, or have had a
+/// second to learn it.
 ///
 /// # Errors
 /// Fails if the job cannot start, or if a worker reports that a task cannot be done. No results are
@@ -121,7 +121,7 @@ struct Service {
     place: Workplace,
     start: Instant,
     state: Mutex<State>,
-    /// Signals every change that a task may be waiting for.
+    /// Notifies the async tasks that wait for a change of `state`.
     changes: watch::Sender<u64>,
     journal: Journal,
 }
@@ -180,6 +180,7 @@ impl Service {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Wakes the async tasks that wait for a change of the state.
     fn changed(&self) {
         self.changes.send_modify(|count| *count = count.wrapping_add(1));
     }
@@ -314,8 +315,8 @@ impl Service {
     /// Returns the next order for `worker`: a task that the [`Scheduler`] assigns, or the order to
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
     /// the next deadline. After `WAIT_MAX` it tells the worker to wait, and the worker asks again.
-    /// Others must be notified of the change (`Service::changed`). The scheduler's time is the time
-    /// elapsed since `start`.
+    /// After assigning a task, it must notify everything that waits for a change
+    /// (`Service::changed`). The scheduler's time is the time elapsed since `start`.
     async fn order(&self, worker: WorkerId) -> Order {
         let latest = Instant::now() + WAIT_MAX;
         loop {
@@ -384,6 +385,7 @@ struct Handler {
 }
 
 impl Handler {
+    /// Records an event of this worker in the journal.
     fn note(&self, event: Event) {
         self.service.journal.note(Some(self.process.number()), event);
     }

@@ -4,9 +4,11 @@ use std::num::NonZeroUsize;
 
 use nix::sys::resource::{Resource, getrlimit};
 
-/// Reserved for the standard streams, the runtime, and inherited descriptors.
+/// The number of file descriptors reserved for the standard streams, the runtime, and inherited
+/// descriptors.
 const RESERVED: usize = 16;
-/// Reserved for each task: its connection, its output file, and files that the application opens.
+/// The number of file descriptors reserved for each task: its connection, its output file, and
+/// files that the application opens.
 const RESERVED_PER_TASK: usize = 6;
 /// A merge reads at least two files.
 const READ_MIN: usize = 2;
@@ -39,6 +41,7 @@ fn limit() -> usize {
     usize::try_from(soft).unwrap_or(usize::MAX)
 }
 
+/// Divides `limit` file descriptors among at most `wanted` parallel tasks.
 fn shares(limit: usize, wanted: NonZeroUsize) -> Budget {
     let free = limit.saturating_sub(RESERVED);
     let most =
@@ -69,7 +72,7 @@ mod tests {
         assert_eq!(shares(0, two), Budget { tasks: NonZeroUsize::MIN, read_max: READ_MIN });
         assert!(
             connections_max() + RESERVED <= limit().max(RESERVED + 1),
-            "a coordinator keeps some for itself"
+            "a coordinator must reserve some file descriptors for its own files"
         );
     }
 }

@@ -67,6 +67,7 @@ fn hung_up() -> io::Error {
     io::Error::new(ErrorKind::UnexpectedEof, "the other side hung up without a greeting")
 }
 
+/// Reads and checks the peer's greeting, and returns the peer's process ID.
 async fn listen(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     let mut heard = [0; GREETING.len()];
     let mut count = 0;
@@ -91,22 +92,27 @@ async fn listen(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     Ok(ProcessId(u64::from_le_bytes(id)))
 }
 
+/// Returns the error message for a peer that has sent no greeting in time.
 fn silence() -> String {
     let seconds = SILENCE_MAX.as_secs();
     format!(
-        "nobody has greeted within {seconds} s: another program listens there, or the coordinator stands still"
+        "nobody has greeted within {seconds} s: another program is listening at that address, or \
+         the coordinator hangs"
     )
 }
 
+/// Returns the error message for a peer that has sent something other than a greeting.
 fn other_program(received: &[u8]) -> String {
     format!("another program listens there: it says \"{}\"", received.escape_ascii())
 }
 
+/// Returns the error message for a peer that uses another version of the protocol.
 fn other_version(received: &[u8]) -> String {
     let number = |greeting: &[u8]| greeting[NAME_BYTES..].trim_ascii().escape_ascii().to_string();
     let (theirs, ours) = (number(received), number(GREETING));
     format!(
-        "it speaks version {theirs} of the protocol, and this program version {ours}: build both from the same sources"
+        "it speaks version {theirs} of the protocol, but this program speaks version {ours}: \
+         build both programs from the same sources"
     )
 }
 
@@ -117,9 +123,9 @@ mod tests {
     /// Programs with different protocol versions do not misunderstand each other. The test sends
     /// the previous version's greeting.
     #[tokio::test]
-    async fn another_version_is_named() {
+    async fn the_error_shows_the_peers_protocol_version() {
         let (ours, mut theirs) = tokio::io::duplex(100);
-        theirs.write_all(b"6.824 MapReduce talk 02\n12345678").await.expect("room");
+        theirs.write_all(b"6.824 MapReduce talk 02\n12345678").await.expect("the write succeeds");
         let error =
             exchange(&mut (Box::new(ours) as Box<dyn Wire>)).await.expect_err("another version");
         assert!(error.to_string().starts_with("it speaks version 02 "), "{error}");

@@ -96,7 +96,8 @@ impl Input {
     /// Checks that other processes can read the same contents under this name.
     ///
     /// # Errors
-    /// If the name depends on the process, or the contents are generated on each read.
+    /// Fails if the name refers to a different file in each process, or if the contents are
+    /// generated on each read.
     pub(crate) fn check_shareable(&self) -> Result<()> {
         let name = shown(&self.file);
         if depends_on_process(&self.file) {
@@ -124,8 +125,8 @@ impl Input {
         let largest = split_bytes.map_or(self.bytes, |step| self.bytes.min(step.get()));
         ensure!(
             largest <= TASK_BYTES_MAX,
-            "{} has {} MB, and a map task can take {} MB; cut it with --split-bytes={PIECE_BYTES}, if the application may be given \
-             pieces of a file",
+            "{} has {} MB, but a map task can take {} MB at most; cut the file with \
+             --split-bytes={PIECE_BYTES}, if the application can work on pieces of a file",
             shown(&self.file),
             self.bytes / 1_000_000,
             TASK_BYTES_MAX / 1_000_000
@@ -150,8 +151,8 @@ impl Input {
     }
 }
 
-/// Returns whether `path` leads through a directory that each process has for itself, as
-/// `/dev/stdin` does. The path must exist, so that its links do not form a cycle.
+/// Returns whether `path` leads through a directory whose contents differ for each process, as
+/// `/dev/stdin` does. The path must exist, which guarantees that its links do not form a cycle.
 fn depends_on_process(path: &Path) -> bool {
     const PER_PROCESS: [&str; 3] = ["/dev/fd", "/proc/self", "/proc/thread-self"];
     let is_per_process =
@@ -167,8 +168,8 @@ fn depends_on_process(path: &Path) -> bool {
     is_per_process(path) || path.ancestors().any(|link| link_depends(link) == Some(true))
 }
 
-/// Suggests `--split-bytes` if it would help substantially, that is, if one input is large and a
-/// few tasks of its size would cover all the input.
+/// Returns a note that suggests `--split-bytes` if the option would help substantially, that is, if
+/// the largest input is large and makes up more than a twelfth of all the input.
 pub(crate) fn advice(inputs: &[Input]) -> Option<String> {
     let total: u64 = inputs.iter().map(|input| input.bytes).sum();
     let largest = inputs.iter().max_by_key(|input| input.bytes)?;
@@ -178,8 +179,8 @@ pub(crate) fn advice(inputs: &[Input]) -> Option<String> {
     let pieces = largest.bytes.div_ceil(PIECE_BYTES).next_multiple_of(EVEN);
     let (name, megabytes) = (shown(&largest.file), largest.bytes / 1_000_000);
     Some(format!(
-        "{name} ({megabytes} MB) is one map task, so a single thread works on it; --split-bytes={} would make it {pieces}, if the \
-         application may be given pieces of a file",
+        "{name} ({megabytes} MB) is one map task, so a single thread works on it; --split-bytes={} would make it {pieces} \
+         map tasks, if the application can work on pieces of a file",
         largest.bytes.div_ceil(pieces)
     ))
 }
@@ -243,7 +244,7 @@ mod tests {
         let text = advice(&inputs).unwrap();
         assert!(
             text.starts_with("f (198 MB)")
-                && text.contains("--split-bytes=8250001 would make it 24,"),
+                && text.contains("--split-bytes=8250001 would make it 24 map tasks,"),
             "{text}"
         );
         assert_eq!(inputs[1].splits(NonZeroU64::new(8_250_001)).len(), 24);

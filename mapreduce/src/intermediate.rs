@@ -125,7 +125,7 @@ pub(crate) struct Reader {
     file: BufReader<File>,
     frame: Vec<u8>,
     block: Block,
-    /// The index of the next record's lengths in `block.lengths`.
+    /// The position in `block.lengths` of the next record's key length and value length.
     next: usize,
     /// Where the current record's key and value begin, and where the value ends.
     start: usize,
@@ -179,7 +179,11 @@ impl Reader {
         let whole = self.end <= text.len()
             && text.is_char_boundary(self.middle)
             && text.is_char_boundary(self.end);
-        ensure!(whole, "{} is damaged: lengths do not fit the text", self.path.display());
+        ensure!(
+            whole,
+            "{} is damaged: the lengths of a block's records do not match its text",
+            self.path.display()
+        );
         self.next += 2;
         self.left -= 1;
         Ok(true)

@@ -30,6 +30,7 @@ pub(crate) struct Job {
 }
 
 impl Job {
+    /// Checks the inputs, divides them into map tasks, and loads the checkpoint if there is one.
     pub(crate) fn plan(options: &Options) -> Result<Self> {
         let inputs =
             options.files.iter().map(|file| Input::look(file)).collect::<Result<Vec<_>>>()?;
@@ -134,8 +135,9 @@ impl Job {
         Ok(())
     }
 
+    /// Returns the number of map tasks.
     pub(crate) fn maps(&self) -> u32 {
-        u32::try_from(self.splits.len()).expect("checked when it was planned")
+        u32::try_from(self.splits.len()).expect("`Job::plan` has checked the number of map tasks")
     }
 
     /// Returns the total size of the input files in bytes.
@@ -148,10 +150,13 @@ impl Job {
         done.iter().filter_map(|task| self.split(*task)).map(|(_, bytes)| bytes).sum()
     }
 
+    /// Returns the input of a map task and its size in bytes, or `None` if `task` is not one of
+    /// this job's map tasks.
     fn split(&self, task: Task) -> Option<&(Split, u64)> {
         if let Task::Map(map) = task { self.splits.get(map as usize) } else { None }
     }
 
+    /// Returns the message that tells a worker to run `task`.
     pub(crate) fn order(&self, task: Task) -> TaskOrder {
         let (job, split) = (self.number, self.split(task).map(|(split, _)| split.clone()));
         TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
@@ -185,7 +190,8 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
 /// here in the meantime, files with the expected names belong to that job.
 fn can_resume(saved: &Saved) -> bool {
     let reduced = saved.done.iter().filter(|task| matches!(task, Task::Reduce(_))).count();
-    // A finished job may have nothing left to clean up but its checkpoint.
+    // A finished job can be resumed without its directory, because only the removal of its
+    // checkpoint may remain to be done.
     !saved.has_folder
         || reduced == saved.plan.reduces as usize
         || Workplace::of(Path::new(""), saved.job).exists()
@@ -213,6 +219,7 @@ mod tests {
 
     const ALL: [Task; 4] = [Task::Map(0), Task::Map(1), Task::Reduce(0), Task::Reduce(1)];
 
+    /// Returns the tasks that still count as done after the files in `lost` have disappeared.
     fn without(lost: &[&str]) -> Vec<Task> {
         let place = Workplace::of(Path::new(""), 1);
         still_done(&ALL, 2, &place, |path| !lost.iter().any(|lost| path.ends_with(lost)))
@@ -228,13 +235,16 @@ mod tests {
         };
         assert!(
             !can_resume(&saved(&ALL[..3], true)),
-            "another job may have been at work meanwhile"
+            "an unfinished job whose directory is gone must not be resumed"
         );
         assert!(
             can_resume(&saved(&ALL, true)),
-            "it was done, and its folder is the first that goes"
+            "a finished job must be resumable, because cleanup removes its directory first"
         );
-        assert!(can_resume(&saved(&ALL[..3], false)), "an earlier release made no folder");
+        assert!(
+            can_resume(&saved(&ALL[..3], false)),
+            "a job of an earlier release must be resumable without a directory"
+        );
     }
 
     #[test]
@@ -242,7 +252,7 @@ mod tests {
         assert_eq!(without(&[]), ALL);
         assert_eq!(without(&["mr-out-1"]), [Task::Map(0), Task::Map(1), Task::Reduce(0)]);
         assert_eq!(without(&["mr-out-1", "mr-0-0"]), [Task::Map(1), Task::Reduce(0)]);
-        // Cleanup had already started.
+        // The job was done, and its cleanup had already removed some intermediate files.
         assert_eq!(without(&["mr-0-0", "mr-0-1", "mr-1-0"]), ALL);
     }
 }

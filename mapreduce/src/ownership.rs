@@ -24,7 +24,8 @@ pub(crate) fn publish(pending: Pending) -> Result<()> {
     pending.publish()
 }
 
-/// Prepares to rename `file` to `target`.
+/// Prepares to rename `file` to `target`: marks `file` as written by a job, and moves a user's file
+/// at `target` out of the way.
 pub(crate) fn claim(file: &Path, target: &Path) -> Result<()> {
     mark(file, target);
     set_aside(target)
@@ -51,17 +52,20 @@ pub(crate) fn is_of_a_job(path: &Path) -> bool {
     // number. Its creation time is later, however.
     let is_copy = found.created().is_ok_and(|born| millis(born) > millis(time));
     let has_mark = |place: &str| marked(path, &found, time, place) == time;
-    // The marks of earlier releases omit the inode numbers. Such a file is assumed to have been
-    // moved if its inode changed long after its contents.
+    // The checksum that earlier releases stored in the modification time omits the inode numbers. A
+    // file with such a checksum is assumed to have been moved if its inode changed long after its
+    // contents.
     let is_older = || has_mark("") && found.ctime() <= found.mtime() + 1;
     found.is_file() && !is_copy && (has_mark(&place(path, &found)) || is_older())
 }
 
+/// Returns the inode numbers of the file and of its directory, as text for the checksum.
 fn place(path: &Path, found: &Metadata) -> String {
     let folder = parent_of(path).metadata().map_or(0, |folder| folder.ino());
     format!(" {} {folder}", found.ino())
 }
 
+/// Returns `time` with its digits below a millisecond replaced by the file's checksum.
 fn marked(path: &Path, found: &Metadata, time: SystemTime, place: &str) -> SystemTime {
     const NANOS: u32 = 1_000_000;
     let (name, bytes, millis) =
@@ -74,7 +78,8 @@ fn millis(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64
 }
 
-/// Renames a file and prints a note, unless a job wrote the file.
+/// Renames a user's file at `path` to an unused name that starts with `old-`, and prints a note.
+/// Does nothing if the file does not exist or a job wrote it.
 fn set_aside(path: &Path) -> Result<()> {
     if is_of_a_job(path) || fs::symlink_metadata(path).is_err() {
         return Ok(());
@@ -89,11 +94,12 @@ fn set_aside(path: &Path) -> Result<()> {
     let free = names
         .into_iter()
         .find(|other| fs::symlink_metadata(other).is_err())
-        .expect("there are enough");
+        .expect("one of the numbered names is unused");
     fs::rename(path, &free).with_context(|| format!("cannot rename {}", path.display()))?;
     let (path, free) = (path.display(), free.display());
     eprintln!(
-        "note: {path} was renamed to {free}, because this job needs its name and no job wrote it here"
+        "note: {path} was renamed to {free}, because this job needs that name and the file is \
+         not the unchanged output of an earlier job in this directory"
     );
     Ok(())
 }
@@ -101,9 +107,9 @@ fn set_aside(path: &Path) -> Result<()> {
 /// The kinds of file name that a job uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Name {
-    /// `mr-out-7`
+    /// An output file, such as `mr-out-7`.
     Result,
-    /// `mr-3-7`
+    /// An intermediate file, such as `mr-3-7`.
     Intermediate,
 }
 
@@ -141,8 +147,9 @@ pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
         let from_next: PathBuf = Path::new("..").join(file).components().collect();
         ensure!(
             is_safe,
-            "the input {} is a file of an earlier job, and the new job would replace it; \
-             run `mkdir next; cd next` first, and give the input as {}",
+            "the input {} is a file of an earlier job, and the new job would overwrite or remove \
+             it. Start the new job in another directory: run `mkdir next; cd next` first, and then \
+             pass {} as the input path",
             shown(file),
             shown(&from_next)
         );
@@ -236,12 +243,15 @@ mod tests {
         assert!(!is_of_a_job(&place.path("mr-out-2")), "renamed");
         let result = place.publish("mr-out-1");
         fs::write(&result, "a note").unwrap();
-        assert!(!is_of_a_job(&result), "written to");
+        assert!(!is_of_a_job(&result), "a modified file must count as the user's");
         let result = place.publish("mr-out-3");
         let time = result.metadata().unwrap().modified().unwrap();
         fs::write(&result, "more").unwrap();
         File::options().write(true).open(&result).unwrap().set_modified(time).unwrap();
-        assert!(!is_of_a_job(&result), "written to, and dated back");
+        assert!(
+            !is_of_a_job(&result),
+            "a modified file must count as the user's even with its old timestamp"
+        );
         fs::remove_file(result).unwrap();
         fs::write(place.path("old-mr-out-1"), "older").unwrap();
         // The user's file is renamed rather than overwritten.
@@ -258,7 +268,10 @@ mod tests {
         let place = Folders::new();
         let copied = place.elsewhere("mr-out-0");
         copy(&place.publish("mr-out-0"), &copied);
-        assert!(!is_of_a_job(&copied), "copied with its time");
+        assert!(
+            !is_of_a_job(&copied),
+            "a copy must count as the user's even with the same timestamp"
+        );
         fs::remove_file(&copied).unwrap();
         fs::hard_link(place.path("mr-out-0"), &copied).unwrap();
         assert!(!is_of_a_job(&copied), "linked");

@@ -117,14 +117,14 @@ impl Progress {
                 let speed_text =
                     if index == 0 && done < all { now.speed_text() } else { String::new() };
                 bars[index].set_message(format!(
-                    "{running} running{speed_text}, {again} given out again, {}",
+                    "{running} running{speed_text}, {again} reassigned, {}",
                     now.workers_text()
                 ));
             } else if done == all && self.over == index {
                 self.over += 1;
                 let input = if index == 0 { now.mapped() } else { String::new() };
                 eprintln!(
-                    "{phase}: {all} tasks done{input}, {again} given out again so far, {}",
+                    "{phase}: {all} tasks done{input}, {again} reassigned so far, {}",
                     now.workers_text()
                 );
             }
@@ -143,8 +143,8 @@ mod tests {
     #[test]
     fn speed_excludes_the_work_of_earlier_coordinators() {
         let mut now = Snapshot { input: 198_000_000, seconds: 0.5, ..Snapshot::default() };
-        assert_eq!(now.speed_text(), "", "nothing is done");
-        // An earlier coordinator has done 40 MB.
+        assert_eq!(now.speed_text(), "", "the speed is unknown before a map task is done");
+        // An earlier coordinator has mapped 40 MB of the 140 MB.
         (now.mapped, now.mapped_now) = (140_000_000, 100_000_000);
         assert_eq!(now.speed_text(), ", 200 MB/s, 58.0 MB left (0.3 s)");
         assert_eq!(megabytes(520_000.0), "0.52");

@@ -9,6 +9,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 pub(crate) struct Interruption(Vec<Signal>);
 
 impl Interruption {
+    /// Installs handlers for SIGTERM and SIGINT, and for SIGHUP unless it is ignored.
     pub(crate) fn expected() -> Self {
         let mut kinds = vec![SignalKind::terminate(), SignalKind::interrupt()];
         if !hang_up_is_ignored() {
@@ -27,13 +28,15 @@ impl Interruption {
     }
 }
 
-/// Returns whether SIGHUP is ignored, as it is under `nohup`. A handler would undo that.
+/// Returns whether SIGHUP is ignored, as it is under `nohup`. In that case no handler must be
+/// installed, because the signal would then no longer be ignored.
 fn hang_up_is_ignored() -> bool {
     let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
     match status.lines().find_map(|line| line.strip_prefix("SigIgn:")) {
         // The lowest bit of this hexadecimal mask is signal 1.
         Some(signals) => signals.trim_end().ends_with(['1', '3', '5', '7', '9', 'b', 'd', 'f']),
-        // Without `/proc`, ask a child: it inherits ignored signals, and survives only those.
+        // Without `/proc`, start a child that sends itself SIGHUP. The child inherits the ignored
+        // signals, so it survives only if SIGHUP is ignored.
         None => {
             let mut child = Command::new("/bin/sh");
             child

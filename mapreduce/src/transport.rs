@@ -92,8 +92,8 @@ pub(crate) const REQUEST: Tag =
     Tag::new("tarpc::ClientMessage<mapreduce::rpc::CoordinatorRequest>");
 pub(crate) const REPLY: Tag = Tag::new("tarpc::Response<mapreduce::rpc::CoordinatorResponse>");
 
-/// A limit that no real message reaches. It is needed because memory is reserved according to the
-/// length that a message announces.
+/// The maximum size of a message, far above that of any real message. A limit is needed because
+/// memory is reserved according to the length that a message announces.
 const MESSAGE_BYTES_MAX: usize = 8 << 20;
 
 /// Frames the messages on `wire`, using these tags for incoming and outgoing messages.
@@ -274,7 +274,11 @@ mod tests {
         let listener = bind_over(&path, &place).unwrap();
         assert!(UnixStream::connect(&path).await.is_ok());
         let made = listener.local_addr().unwrap();
-        assert_ne!(made.as_pathname(), Some(&*path), "the old one was removed first");
+        assert_ne!(
+            made.as_pathname(),
+            Some(&*path),
+            "the new socket was bound in place instead of being renamed over the old socket"
+        );
     }
 
     #[tokio::test]

@@ -46,8 +46,8 @@ pub struct Options {
     pub retry: Duration,
     /// Whether to merge values of a key before they are written, if the application allows it.
     pub combine: bool,
-    /// For tests: the worker kills itself just before it renames the file with this number, counted
-    /// from 1.
+    /// For tests: if this is `Some(n)`, the worker kills itself just before the n-th time that it
+    /// renames a finished file, counted from 1.
     pub die_before_rename: Option<u32>,
 }
 
@@ -60,7 +60,7 @@ pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
 }
 
 /// Works like [`run`], but only for a job whose application has this name, including its argument.
-/// The first named worker of a job chooses the application.
+/// The first worker that joins a job through this function determines the job's application.
 ///
 /// # Errors
 /// Fails like [`run`], and also if the job runs another application. The job then continues without
@@ -77,7 +77,8 @@ async fn run_as(
     let Budget { tasks, read_max } = descriptors::budget(options.threads);
     if tasks < options.threads {
         eprintln!(
-            "{tasks} task(s) at a time instead of {}: the limit on open files (ulimit -n) is too low",
+            "running {tasks} task(s) at a time instead of {}, because the limit on open files \
+             (ulimit -n) is too low",
             options.threads
         );
     }
@@ -140,8 +141,9 @@ impl Worker {
         Ok(())
     }
 
-    /// Connects to the coordinator. Returns `None` if this loop or another one has reached a
-    /// coordinator before and its job has ended.
+    /// Connects to the coordinator. Returns `None` if the job has ended: either another of the
+    /// worker's task loops has learned that, or this loop was connected before (`known`) and the
+    /// coordinator's socket is gone.
     async fn find_coordinator(&self, known: bool) -> Result<Option<CoordinatorClient>> {
         let address = &self.options.coordinator;
         let deadline = Instant::now() + self.options.retry;
@@ -248,8 +250,9 @@ impl Worker {
         let place = folders.map(|folder| Workplace::of(folder, job)).find(Workplace::exists);
         let missed_twice = place.is_none() && self.missed.swap(job, Ordering::Relaxed) == job;
         ensure!(!missed_twice, "this job runs in another directory: start the worker there");
-        // A worker with another application leaves, so that its task goes to another worker. An I/O
-        // error recurs in the task, and is reported from there.
+        // A worker that runs a different application than the job exits, so that its task goes to
+        // another worker. An I/O error in this check is ignored, because the task repeats the check
+        // and reports the error.
         if let Some(Ok(Some(mismatch))) =
             place.as_ref().map(|place| self.runner.application_mismatch(place))
         {
@@ -275,6 +278,7 @@ fn client_of(wire: Box<dyn Wire>) -> CoordinatorClient {
     client
 }
 
+/// Returns an RPC context whose deadline is `CALL_TIME_MAX` from now.
 fn long_deadline() -> context::Context {
     let mut context = context::current();
     context.deadline = std::time::Instant::now() + CALL_TIME_MAX;

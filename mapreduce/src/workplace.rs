@@ -24,6 +24,7 @@ use crate::{
 
 /// The start of the directory's name, which is followed by the job's ID.
 const PREFIX: &str = "mr-job-";
+/// The number of hexadecimal digits of the job's ID in the directory's name.
 const NUMBER_DIGITS: usize = 16;
 /// A file in the directory that the job keeps locked while it runs.
 const LOCK: &str = "lock";
@@ -48,7 +49,7 @@ pub(crate) struct Workplace {
 }
 
 impl Workplace {
-    /// Returns the workplace of `job` in `folder`.
+    /// Returns the paths of the files of `job`, whose coordinator runs in `folder`.
     pub(crate) fn of(folder: &Path, job: u64) -> Self {
         let own = folder.join(folder_name(job));
         let apart = own.join(INTERMEDIATE);
@@ -112,7 +113,7 @@ pub(crate) struct RecordedInputs(HashMap<PathBuf, Input>);
 /// The checks that a worker performs.
 #[allow(
     dead_code,
-    reason = "the `src` of an earlier handout is built with this file, and has no checks"
+    reason = "this file is also built with the `src` of earlier handouts, which never calls these"
 )]
 impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
@@ -174,8 +175,8 @@ pub(crate) fn lock_directory() -> Result<File> {
     }
 }
 
-/// The workplace of a running job. Dropping it removes the directory and its contents, unless
-/// `stays` is set.
+/// The locked private directory of a running job. Dropping this value removes the directory and its
+/// contents, unless `stays` is set.
 pub(crate) struct Held {
     pub(crate) place: Workplace,
     _lock: File,
@@ -184,8 +185,8 @@ pub(crate) struct Held {
 }
 
 impl Held {
-    /// Creates the workplace of `job` in the working directory, or takes over the one that a killed
-    /// coordinator of this job left.
+    /// Creates the private directory of `job` in the working directory, or takes over the directory
+    /// that a killed coordinator of this job left.
     ///
     /// # Errors
     /// Fails if the working directory is not writable.
@@ -230,7 +231,7 @@ fn hold(own: &Path) -> std::io::Result<File> {
     }
 }
 
-/// Removes the workplaces of killed jobs, except `ours`.
+/// Removes the private directories that killed jobs have left, except that of `ours`.
 pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
     for entry in fs::read_dir(".")? {
         let entry = entry?;
@@ -254,7 +255,7 @@ fn remove_if_dead(own: &Path) -> std::io::Result<()> {
         return Ok(());
     };
     let mut received = String::new();
-    // Accept a prefix, because the job may have died while writing the text.
+    // Accept any prefix of `PURPOSE`, because the job may have died while writing the lock file.
     let is_ours = std::io::Read::read_to_string(&mut lock, &mut received).is_ok()
         && PURPOSE.starts_with(&received);
     if is_ours && lock.try_lock().is_ok() { remove(own) } else { Ok(()) }
@@ -296,8 +297,8 @@ mod tests {
         {
             let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
-            fs::write(own.join(LOCK), received).expect("room");
-            remove_if_dead(&own).expect("it can be looked at");
+            fs::write(own.join(LOCK), received).expect("the write succeeds");
+            remove_if_dead(&own).expect("the directory can be inspected");
             assert_eq!(!own.exists(), is_removed, "{received:?}");
         }
     }
@@ -309,12 +310,12 @@ mod tests {
         let folder = tempfile::tempdir().expect("a folder");
         let own = folder.path().join(folder_name(1));
         drop(hold(&own).expect("a new folder"));
-        let lock = hold(&own).expect("a dead one's");
-        remove_if_dead(&own).expect("it can be looked at");
-        assert!(own.join(LOCK).exists(), "another job has removed it");
+        let lock = hold(&own).expect("a dead job's directory can be locked again");
+        remove_if_dead(&own).expect("the directory can be inspected");
+        assert!(own.join(LOCK).exists(), "the directory of a running job was removed");
         drop(lock);
-        remove_if_dead(&own).expect("it can be removed");
-        assert!(!own.exists(), "its job is dead");
+        remove_if_dead(&own).expect("the directory can be removed");
+        assert!(!own.exists(), "the directory of a dead job must be removed");
     }
 
     /// A process that dies while writing leaves nothing next to the user's files. The test uses a

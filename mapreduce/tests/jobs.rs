@@ -21,27 +21,27 @@ use tempfile::TempDir;
 
 /// A directory with two inputs. Jobs run in the current directory, which all tests in this program
 /// share, so only one test can use it at a time.
-struct Place {
+struct JobDirectory {
     folder: TempDir,
     _alone: MutexGuard<'static, ()>,
 }
 
-impl Place {
+impl JobDirectory {
     fn new() -> Self {
         static ALONE: Mutex<()> = Mutex::new(());
         let alone = ALONE.lock().unwrap_or_else(PoisonError::into_inner);
         let folder = tempfile::tempdir().expect("a folder");
-        env::set_current_dir(folder.path()).expect("it is there");
-        fs::write("a", "one two two").expect("room");
-        fs::write("b", "two three").expect("room");
-        Place { folder, _alone: alone }
+        env::set_current_dir(folder.path()).expect("the path exists");
+        fs::write("a", "one two two").expect("the write succeeds");
+        fs::write("b", "two three").expect("the write succeeds");
+        JobDirectory { folder, _alone: alone }
     }
 
     /// Returns the names of all files except the inputs.
     fn names(&self) -> Vec<String> {
-        let entries = fs::read_dir(self.folder.path()).expect("it is there");
+        let entries = fs::read_dir(self.folder.path()).expect("the path exists");
         let names = entries
-            .map(|entry| entry.expect("it is there").file_name().into_string().expect("text"));
+            .map(|entry| entry.expect("the path exists").file_name().into_string().expect("text"));
         let mut names: Vec<String> = names.filter(|name| name != "a" && name != "b").collect();
         names.sort_unstable();
         names
@@ -81,7 +81,7 @@ fn run_with(
             biased;
             ended = &mut job => return ended,
             worked = worker::run(app, work) => match worked {
-                // No other worker will connect.
+                // The only worker has given up, so the job would never end.
                 Err(error) if error.to_string().starts_with("no coordinator") => return Err(error),
                 _ => {}
             }
@@ -97,7 +97,9 @@ fn run(options: coordinator::Options) -> Result<Summary> {
 /// Returns an application that deletes the second input while it reads the first.
 fn losing_b() -> Box<dyn Application> {
     Box::new(Functions {
-        map: |_: &str, _: &[u8], _: &mut Emit<'_>| fs::rename("b", "lost").expect("it is there"),
+        map: |_: &str, _: &[u8], _: &mut Emit<'_>| {
+            fs::rename("b", "lost").expect("the path exists");
+        },
         reduce: |_: &str, _: &Values| String::new(),
     })
 }
@@ -107,15 +109,19 @@ fn losing_b() -> Box<dyn Application> {
 /// remaining tasks.
 #[test]
 fn a_restarted_coordinator_keeps_finished_tasks() {
-    let place = Place::new();
+    let place = JobDirectory::new();
     let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
     let error = run_with(job(), losing_b(), 1).expect_err("an input has gone");
     assert!(format!("{error:#}").contains("cannot read b"), "{error:#}");
-    fs::rename("lost", "b").expect("it is there");
+    fs::rename("lost", "b").expect("the path exists");
     let nowhere = Address::Unix("no/such/folder".into());
-    run(coordinator::Options { listen: nowhere, ..job() }).expect_err("it cannot listen there");
-    let summary = run(job()).expect("all is there");
-    assert_eq!(summary.counts.attempts, 2, "a map task and the reduce task were left");
+    run(coordinator::Options { listen: nowhere, ..job() })
+        .expect_err("the socket's directory does not exist");
+    let summary = run(job()).expect("all inputs exist again");
+    assert_eq!(
+        summary.counts.attempts, 2,
+        "only one map task and the reduce task should have remained"
+    );
     assert_eq!(place.names(), ["mr-out-0"]);
 }
 
@@ -123,48 +129,49 @@ fn a_restarted_coordinator_keeps_finished_tasks() {
 /// first. The test restores such a result next to a checkpoint with no finished task.
 #[test]
 fn a_restarted_coordinator_removes_old_results() {
-    let place = Place::new();
-    run(options(2)).expect("a job");
-    fs::create_dir("apart").expect("room");
-    fs::rename("mr-out-1", "apart/mr-out-1").expect("it is there");
+    let place = JobDirectory::new();
+    run(options(2)).expect("the job succeeds");
+    fs::create_dir("apart").expect("the write succeeds");
+    fs::rename("mr-out-1", "apart/mr-out-1").expect("the path exists");
     let pieces = NonZeroU64::new(100);
     let job = || coordinator::Options {
         checkpoint: Some("save".into()),
         split_bytes: pieces,
         ..options(1)
     };
-    run_with(job(), apps::application("indexer").expect("one"), 1)
-        .expect_err("it must see whole files");
-    fs::rename("apart/mr-out-1", "mr-out-1").expect("it is there");
-    fs::remove_dir("apart").expect("it is empty");
-    run(job()).expect("a job");
+    run_with(job(), apps::application("indexer").expect("the application exists"), 1)
+        .expect_err("the indexer requires whole files");
+    fs::rename("apart/mr-out-1", "mr-out-1").expect("the path exists");
+    fs::remove_dir("apart").expect("the directory is empty");
+    run(job()).expect("the job succeeds");
     assert_eq!(place.names(), ["mr-out-0"]);
 }
 
 /// With `--keep`, only the last job's intermediate files remain, and their size is reported.
 #[test]
 fn kept_files_belong_to_the_last_job() {
-    let place = Place::new();
-    let keep =
-        |reduces| run(coordinator::Options { keep: true, ..options(reduces) }).expect("a job");
+    let place = JobDirectory::new();
+    let keep = |reduces| {
+        run(coordinator::Options { keep: true, ..options(reduces) }).expect("the job succeeds")
+    };
     keep(3);
     let summary = keep(1);
     assert_eq!(place.names(), ["mr-0-0", "mr-1-0", "mr-out-0"]);
-    let bytes = |name| fs::metadata(name).expect("it is there").len();
+    let bytes = |name| fs::metadata(name).expect("the path exists").len();
     assert_eq!(summary.intermediate_bytes, bytes("mr-0-0") + bytes("mr-1-0"));
 }
 
 /// Kept intermediate files never overwrite a user's file of the same name.
 #[test]
 fn kept_files_overwrite_no_user_files() {
-    let place = Place::new();
+    let place = JobDirectory::new();
     for name in ["mr-0-1", "mr-1-0", "mr-2-0"] {
-        fs::write(name, "mine").expect("room");
+        fs::write(name, "mine").expect("the write succeeds");
     }
-    run(coordinator::Options { keep: true, ..options(1) }).expect("a job");
+    run(coordinator::Options { keep: true, ..options(1) }).expect("the job succeeds");
     assert_eq!(place.names(), ["mr-0-0", "mr-0-1", "mr-1-0", "mr-2-0", "mr-out-0", "old-mr-1-0"]);
     for name in ["mr-0-1", "mr-2-0", "old-mr-1-0"] {
-        assert_eq!(fs::read(name).expect("it is there"), b"mine", "{name}");
+        assert_eq!(fs::read(name).expect("the path exists"), b"mine", "{name}");
     }
 }
 
@@ -173,51 +180,58 @@ fn kept_files_overwrite_no_user_files() {
 /// first release's checkpoint has another format number.
 #[test]
 fn only_the_jobs_own_files_are_taken_over() {
-    let place = Place::new();
+    let place = JobDirectory::new();
     let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
     for (number, folder) in [("2", ""), ("4", ""), ("4", "intermediate")] {
         run_with(job(), losing_b(), 1).expect_err("an input has gone");
-        fs::rename("lost", "b").expect("it is there");
-        let saved = fs::read("save").expect("it is there");
+        fs::rename("lost", "b").expect("the path exists");
+        let saved = fs::read("save").expect("the path exists");
         let (ours, theirs) = (b"checkpoint 4", format!("checkpoint {number}"));
-        let at = saved.windows(ours.len()).position(|words| words == ours).expect("its first word");
+        let at = saved
+            .windows(ours.len())
+            .position(|words| words == ours)
+            .expect("the checkpoint starts with its format string");
         fs::write("save", [&saved[..at], theirs.as_bytes(), &saved[at + ours.len()..]].concat())
-            .expect("room");
+            .expect("the write succeeds");
         let own = place
             .names()
             .into_iter()
             .find(|name| name.starts_with("mr-job-"))
-            .expect("it is to go on");
+            .expect("the unfinished job's directory is kept");
         let apart = Path::new(&own).join("intermediate");
         if folder.is_empty() {
             fs::rename(apart.join("mr-0-0"), "mr-0-0").expect("the first map task is done");
-            fs::remove_dir(apart).expect("there was only that");
+            fs::remove_dir(apart).expect("the directory contained only that file");
         }
         let theirs = if folder.is_empty() { "mr-2-0" } else { "mr-0-0" };
-        fs::write(theirs, "mine").expect("room");
-        assert_eq!(run(job()).expect("all is there").counts.attempts, 2, "{number} {folder}");
+        fs::write(theirs, "mine").expect("the write succeeds");
+        assert_eq!(
+            run(job()).expect("all inputs exist again").counts.attempts,
+            2,
+            "{number} {folder}"
+        );
         assert_eq!(place.names(), [theirs, "mr-out-0"]);
-        fs::remove_file(theirs).expect("it is there");
+        fs::remove_file(theirs).expect("the path exists");
     }
 }
 
 /// A job fails if a result cannot be renamed, here because its temporary file has been deleted.
 #[test]
 fn a_lost_result_fails_the_job() {
-    let place = Place::new();
+    let place = JobDirectory::new();
     let cleaning = Functions {
         map: |_: &str, _: &[u8], emit: &mut Emit<'_>| emit("a", ""),
         reduce: |_: &str, _: &Values| {
             let folders = fs::read_dir(".")
-                .expect("it is there")
-                .map(|entry| entry.expect("it is there").path());
+                .expect("the path exists")
+                .map(|entry| entry.expect("the path exists").path());
             let job = folders
                 .filter(|path| path.is_dir())
-                .flat_map(|path| fs::read_dir(path).expect("the job's"));
+                .flat_map(|path| fs::read_dir(path).expect("the job's directory can be listed"));
             let written = job
-                .map(|entry| entry.expect("it is there").path())
+                .map(|entry| entry.expect("the path exists").path())
                 .filter(|path| path.is_file() && !path.ends_with("lock"));
-            written.for_each(|path| fs::remove_file(path).expect("it is there"));
+            written.for_each(|path| fs::remove_file(path).expect("the path exists"));
             String::new()
         },
     };
@@ -231,23 +245,23 @@ fn a_lost_result_fails_the_job() {
 /// stays silent, while another asks for work.
 #[test]
 fn a_silent_worker_gets_the_configured_timeout() {
-    let _place = Place::new();
+    let _place = JobDirectory::new();
     let mut coordinator = Command::new(env!("CARGO_BIN_EXE_mrcoordinator"))
         .args(["--timeout=0.05", "--listen=tcp://127.0.0.1:0", "a"])
         .stderr(Stdio::piped())
         .spawn()
         .expect("a program");
-    let mut received = BufReader::new(coordinator.stderr.take().expect("it is piped"));
+    let mut received = BufReader::new(coordinator.stderr.take().expect("standard error is piped"));
     let mut line = String::new();
-    received.read_line(&mut line).expect("it says where it listens");
+    received.read_line(&mut line).expect("the coordinator prints its address");
     let address = line.trim().trim_start_matches("listening on ").parse().expect("an address");
     let orders = command::runtime().expect("a runtime").block_on(async {
         let (first, second) = (worker::client(&address).await?, worker::client(&address).await?);
         let now = tarpc::context::current;
         std::io::Result::Ok([first.ask(now()).await, second.ask(now()).await])
     });
-    coordinator.kill().expect("the test owns it");
-    coordinator.wait().expect("the test owns it");
+    coordinator.kill().expect("the coordinator is a child of this test");
+    coordinator.wait().expect("the coordinator is a child of this test");
     assert!(matches!(orders, Ok([Ok(Order::Run(_)), Ok(Order::Run(_))])), "{orders:?}");
 }
 
@@ -255,13 +269,14 @@ fn a_silent_worker_gets_the_configured_timeout() {
 /// uses a hundred of each with a limit of 64.
 #[test]
 fn a_worker_keeps_to_its_share_of_open_files() {
-    let _place = Place::new();
-    fs::write("a", "word ".repeat(100)).expect("room");
-    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).expect("there is one");
+    let _place = JobDirectory::new();
+    fs::write("a", "word ".repeat(100)).expect("the write succeeds");
+    let (soft, hard) =
+        getrlimit(Resource::RLIMIT_NOFILE).expect("the limit on open files can be read");
     let job = coordinator::Options { split_bytes: NonZeroU64::new(5), ..options(1) };
-    setrlimit(Resource::RLIMIT_NOFILE, 64, hard).expect("less is always allowed");
-    let ended = run_with(job, apps::application("wc").expect("one"), 100);
-    setrlimit(Resource::RLIMIT_NOFILE, soft, hard).expect("it was so before");
-    ended.expect("there is room");
+    setrlimit(Resource::RLIMIT_NOFILE, 64, hard).expect("lowering the limit is always allowed");
+    let ended = run_with(job, apps::application("wc").expect("the application exists"), 100);
+    setrlimit(Resource::RLIMIT_NOFILE, soft, hard).expect("the original limit can be restored");
+    ended.expect("the job stays within the limit on open files");
     assert_eq!(fs::read_to_string("mr-out-0").expect("a result"), "three 1\ntwo 1\nword 100\n");
 }

@@ -1,5 +1,6 @@
-//! A job of the real programs either gives the result of `mrsequential` or fails with the cause,
-//! even if one worker sees different files or runs a different application.
+//! Checks that a job run by the real programs either gives the same result as `mrsequential` or
+//! fails and reports the cause, even if one worker sees different files or runs a different
+//! application.
 
 use std::{
     fs::{self, File},
@@ -155,7 +156,8 @@ fn a_file_without_fixed_contents_is_refused() {
 
 #[test]
 fn an_input_that_changes_fails_the_job() {
-    // The second text has the size of the original.
+    // The second text has the same size as the original contents of `b`, so only the modification
+    // time reveals that change.
     for text in ["fig date\n", "nut\n"] {
         let directory = Directory::new();
         let file = File::options().write(true).open(directory.path("b")).unwrap();

@@ -89,6 +89,7 @@ async fn start_group() -> (Raft, mpsc::UnboundedReceiver<()>) {
     (raft, applied)
 }
 
+/// Benchmarks commits with different numbers of commands in flight.
 fn commands_in_flight(c: &mut Criterion) {
     let mut bench = c.benchmark_group("commit/in flight");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
@@ -100,19 +101,21 @@ fn commands_in_flight(c: &mut Criterion) {
     }
 }
 
+/// Benchmarks commits with a short log and with a long log.
 fn log_length(c: &mut Criterion) {
     let mut bench = c.benchmark_group("commit/entries in the log");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for entries in [1_000, 100_000] {
         bench.bench_function(BenchmarkId::from_parameter(entries), |b| {
-            b.iter_custom(|count| fresh_rounds(entries, count));
+            b.iter_custom(|count| time_commits_at_log_length(entries, count));
         });
     }
 }
 
-/// Measures at most a thousand commits per group, each starting with `entries` entries, so that the
-/// benchmark itself barely lengthens the log.
-fn fresh_rounds(entries: u64, count: u64) -> Duration {
+/// Returns the time taken by `count` commits on a log of about `entries` entries. A new group of
+/// servers is started after every thousand commits, so that the benchmark itself barely lengthens
+/// the log.
+fn time_commits_at_log_length(entries: u64, count: u64) -> Duration {
     let mut total = Duration::ZERO;
     let mut left = count;
     while left > 0 {

@@ -20,7 +20,7 @@ fn server(net: &Network, me: usize) -> (Raft, ApplyReceiver) {
     (raft, applied)
 }
 
-/// Waits until one of the servers leads, and gives it the command.
+/// Waits until one of the servers is the leader, and submits the command to it.
 async fn submit(rafts: &[Raft], command: &'static str) {
     let elections = rafts.iter().map(|raft| {
         Box::pin(async move {

@@ -71,7 +71,8 @@ impl Backend for InMemory {
     }
 }
 
-/// Returns the backend for `persister`, and the core as that backend needs it.
+/// Returns the backend that suits `persister`, together with `core`. If the storage is on a disk,
+/// the core is first told that its saves complete later.
 #[cfg(feature = "server")]
 pub(crate) fn choose(
     core: Core,
@@ -88,7 +89,8 @@ pub(crate) fn choose(
     }
 }
 
-/// Returns the backend for `persister`, and the core as that backend needs it.
+/// Returns the in-memory backend, which is the only one in this build, together with the unchanged
+/// `core`.
 #[cfg(not(feature = "server"))]
 pub(crate) fn choose(
     core: Core,

@@ -103,8 +103,9 @@ impl Log {
 
     // lab: 2B
     /// Returns the greatest index, up to `index`, whose term is at most `term` (end of §5.3). Terms
-    /// never decrease, so a log that has `term` at `index` cannot match this log between the result
-    /// and `index`. The result may lie inside the snapshot, where the terms are no longer known.
+    /// never decrease, so another log that has `term` at `index` cannot match this log at any index
+    /// after the result, up to `index`. The result may lie inside the snapshot, where the terms are
+    /// no longer known.
     pub fn last_index_of_term_at_most(&self, index: Index, term: Term) -> Index {
         if index < self.last_included_index {
             return index;
@@ -150,6 +151,8 @@ impl Log {
         self.last_included_term = term;
     }
 
+    /// Converts a log index to a position in `entries`. Returns `None` for an index that the
+    /// snapshot covers.
     fn position(&self, index: Index) -> Option<usize> {
         index.checked_sub(self.last_included_index + 1).map(|p| p as usize)
     }

@@ -256,8 +256,8 @@ impl Core {
         }
     }
 
-    /// Returns the leader's own `match_index`. That is its last index in the labs, and its last
-    /// durable index with a disk.
+    /// Returns the leader's own `match_index`. That is the last index of its log in the labs, and
+    /// the last durable index on a server with a disk.
     pub(crate) fn last_durable_index(&self) -> Index {
         match self.durable {
             None => self.log.last_index(),

@@ -38,6 +38,7 @@ pub(crate) use trace;
 /// Formats the last few log entries as `index:term`. This runs hundreds of thousands of times in a
 /// test, so it avoids `write!`, which takes three times as long.
 pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
+    /// The maximum number of entries shown.
     const COUNT: Index = 6;
     let first = (log.last_included_index() + 1).max((log.last_index() + 1).saturating_sub(COUNT));
     std::fmt::from_fn(move |f| {
@@ -91,6 +92,7 @@ impl Events {
     }
 }
 
+/// Records a change of the server's term or role in the trace.
 fn report_role(core: &Core, before: Events) {
     match core.role {
         Role::Follower if core.current_term > before.term => {
@@ -115,6 +117,7 @@ fn report_role(core: &Core, before: Events) {
     }
 }
 
+/// Records in the trace which entries the log has gained, if any.
 fn report_log(core: &Core, before: Events, persist: Option<&Persist>) {
     let last_log_index = core.log.last_index();
     let from = match persist {

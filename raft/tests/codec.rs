@@ -22,14 +22,14 @@ fn entry(term: u64, command: &'static [u8]) -> Entry {
 
 #[track_caller]
 fn assert_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
-    let bytes = labgob::encode(value).expect("it can be encoded");
+    let bytes = labgob::encode(value).expect("the value can be encoded");
     assert_eq!(labgob::decode::<T>(&bytes).as_ref(), Ok(value));
     assert!(labgob::check_round_trip(value));
 }
 
 #[track_caller]
 fn assert_encoding<T: Serialize>(value: &T, expected: &[u8]) {
-    let bytes = labgob::encode(value).expect("it can be encoded");
+    let bytes = labgob::encode(value).expect("the value can be encoded");
     assert_eq!(&bytes[TAG_BYTES..], expected);
 }
 
@@ -43,7 +43,7 @@ fn persisted_types_keep_their_encoding() {
 }
 
 #[test]
-fn every_request_and_reply_survives() {
+fn every_request_and_reply_survives_a_round_trip() {
     assert_round_trip(&RequestVoteArgs {
         term: u64::MAX,
         candidate_id: 4,
@@ -75,7 +75,7 @@ fn every_request_and_reply_survives() {
 #[test]
 fn types_are_not_confused() {
     let vote = labgob::encode(&RequestVoteReply { term: 1, vote_granted: true })
-        .expect("it can be encoded");
+        .expect("the value can be encoded");
     assert!(labgob::decode::<InstallSnapshotReply>(&vote).is_err());
     let error =
         labgob::decode::<Head>(&vote).expect_err("a vote must not decode as a Head").to_string();

@@ -20,6 +20,8 @@ impl Model {
         self.all.len() as Index
     }
 
+    /// Returns the term at `index`, or `None` if the index is before the snapshot's last entry or
+    /// after the end of the log.
     fn known_term(&self, index: Index) -> Option<Term> {
         match index {
             _ if index < self.dropped as Index => None,
@@ -32,6 +34,7 @@ impl Model {
         if index <= self.dropped as Index { None } else { self.all.get(index as usize - 1) }
     }
 
+    /// Asserts that `log` has the same entries and terms as this model.
     fn agrees_with(&self, log: &Log) {
         assert_eq!(log.last_included_index(), self.dropped as Index);
         assert_eq!(Some(log.last_included_term()), self.known_term(self.dropped as Index));
@@ -76,6 +79,7 @@ fn for_random_logs(check: impl Fn(&mut SmallRng, Model, Log)) {
     }
 }
 
+/// Returns a log whose entries have these terms.
 fn of_terms(terms: &[Term]) -> Log {
     let entry = |&term| Entry { term, command: Bytes::new() };
     Log::restore(0, 0, terms.iter().map(entry).collect())
@@ -136,7 +140,7 @@ fn a_slice_leaves_nothing_out() {
                     slice.iter().chain([next]).map(|entry| entry.command.len() + 1).sum::<usize>();
                 assert!(
                     with_next > bytes_max,
-                    "the next entry fits in: {with_next} of {bytes_max} bytes"
+                    "the slice omits an entry that would fit: {with_next} of {bytes_max} bytes"
                 );
             }
             assert_eq!(log.slice(from, usize::MAX, usize::MAX).last(), model.all.last());
@@ -156,7 +160,8 @@ fn a_slice_from_within_the_snapshot_is_empty() {
 
 // --- The last index of a term (end of §5.3) ---
 
-/// Covers an index within a term, between terms, before the first entry and after the last.
+/// Checks `last_index_of_term_at_most` on fixed examples: within a term, between terms, before the
+/// first entry and after the last.
 #[test]
 fn the_last_index_of_a_term_by_hand() {
     let log = of_terms(&[2, 2, 2, 5, 5, 7]);
@@ -179,8 +184,9 @@ fn the_last_index_of_a_term_by_hand() {
     }
 }
 
-/// Compares with a linear search that moves back while the term is known and too high. The result
-/// can be just before the snapshot's last entry. An even lower index is returned unchanged.
+/// Compares `last_index_of_term_at_most` with a linear search that moves back while the term is
+/// known and too high. That search can stop just before the snapshot's last entry. An index that is
+/// even lower to begin with is returned unchanged.
 #[test]
 fn the_last_index_of_a_term_by_brute_force() {
     for_random_logs(|_, model, log| {

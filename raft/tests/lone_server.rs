@@ -27,9 +27,10 @@ fn a_lone_server_leads_and_commits() {
         let server = Raft::make(vec![end], 0, persister, sender);
         let mut state = server.watch_state();
         let leads = timeout(TIMEOUT, state.wait_for(|(_, is_leader)| *is_leader)).await;
-        leads.expect("it is elected").expect("it runs");
+        leads.expect("the server is elected").expect("the server is running");
         assert_eq!(server.start("a").0, 1);
-        let applied = timeout(TIMEOUT, receiver.recv()).await.expect("it commits");
+        let applied =
+            timeout(TIMEOUT, receiver.recv()).await.expect("the server commits the command");
         assert_eq!(applied, Some(ApplyMsg::Command { index: 1, command: "a".into() }));
         server.snapshot(1, "a");
         server.kill();

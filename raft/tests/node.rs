@@ -32,7 +32,7 @@ async fn leader(persister: &Persister) -> (Raft, ApplyReceiver) {
     let (raft, applied) = server(&Network::new(1, Latency::None), 1, persister);
     let mut state = raft.watch_state();
     let leads = timeout(TIMEOUT, state.wait_for(|(_, is_leader)| *is_leader)).await;
-    leads.expect("it is elected").expect("it runs");
+    leads.expect("the server is elected").expect("the server is running");
     (raft, applied)
 }
 
@@ -45,17 +45,22 @@ async fn a_killed_leader_is_no_longer_the_leader() {
     raft.kill();
     assert_eq!(*state.borrow(), (term, false));
     assert_eq!(raft.start("late"), (0, term, false));
-    assert_eq!(timeout(TIMEOUT, applied.recv()).await, Ok(None), "the command is applied in time");
+    assert_eq!(
+        timeout(TIMEOUT, applied.recv()).await,
+        Ok(None),
+        "the apply channel must close without delivering the command"
+    );
     sleep(TIMEOUT).await;
     assert_eq!(
         Handle::current().metrics().num_alive_tasks(),
         0,
-        "one of its tasks is still running"
+        "a task of the killed server is still running"
     );
 }
 
-/// A rejected command uses up no index. If the service reports its size, a command is accepted even
-/// in a full store, because it may free space.
+/// A command that exceeds the storage limit is rejected and uses up no index. If the service
+/// reports how many bytes it stores, a command is accepted even when the storage is full, because
+/// the command may free space.
 #[cfg(feature = "server")]
 #[tokio::test(start_paused = true)]
 async fn a_leader_rejects_a_command_that_does_not_fit() {
@@ -87,7 +92,8 @@ async fn a_full_store_accepts_a_new_leaders_first_entry() {
     raft.kill();
 }
 
-/// In a new process the save count is 0, but the server must still restore its saved state.
+/// A new process has a persister that has counted no saves yet, but the server must still restore
+/// the state that an earlier process saved.
 #[tokio::test(start_paused = true)]
 async fn a_server_restores_state_saved_by_another_process() {
     let persister = Persister::new();
@@ -101,7 +107,7 @@ async fn a_server_restores_state_saved_by_another_process() {
         let found = Persister::holding(head.clone(), first, records, persister.read_snapshot());
         assert_eq!(found.saves(), 0);
         let (again, _applied) = server(&Network::new(1, Latency::None), 1, &found);
-        let status = again.status().expect("it is not busy");
+        let status = again.status().expect("the server's lock is free");
         assert_eq!((status.term, status.voted_for), (raft.get_state().0, Some(0)));
         assert_eq!(status.last_index, last_index);
         again.kill();
@@ -124,7 +130,8 @@ async fn a_server_refuses_partly_undecodable_state() {
     }
 }
 
-/// Commits more than one batch at once. No later event would trigger the delivery of the rest.
+/// Commits more entries at once than fit in one batch on the apply channel. All of them must be
+/// applied, although no later event prompts the server to deliver the remaining batches.
 #[tokio::test(start_paused = true)]
 async fn commands_that_are_committed_together_are_all_applied() {
     const COUNT: u64 = 5000;
@@ -139,8 +146,8 @@ async fn commands_that_are_committed_together_are_all_applied() {
     raft.kill();
 }
 
-/// At the moment of the save, no sending task may exist yet, and watchers must still see the old
-/// term.
+/// A candidate saves its new term before anything else. At the moment of the save, no task for
+/// sending a vote request may exist yet, and `watch_state` must still show the old term.
 #[tokio::test(start_paused = true)]
 async fn nothing_is_sent_before_it_is_saved() {
     let (persister, seen) = (Persister::new(), Arc::new(Mutex::new(Vec::new())));
@@ -151,8 +158,8 @@ async fn nothing_is_sent_before_it_is_saved() {
     persister.watch(move |_| see.lock().expect("no panic").push((*watching.borrow(), tasks())));
     timeout(TIMEOUT, state.wait_for(|(term, _)| *term == 1))
         .await
-        .expect("it is a candidate")
-        .expect("it runs");
+        .expect("the server becomes a candidate")
+        .expect("the server is running");
     assert_eq!(*seen.lock().expect("no panic"), [((0, false), before)]);
     assert!(tasks() > before, "the test needs the server to request votes");
     raft.kill();
@@ -180,7 +187,7 @@ async fn status_does_not_wait_for_a_busy_server() {
 async fn a_lost_request_for_a_vote_is_repeated() {
     let net = Network::new(1, Latency::None);
     let (raft, _applied) = server(&net, 2, &Persister::new());
-    raft.watch_state().wait_for(|(term, _)| *term == 1).await.expect("it runs");
+    raft.watch_state().wait_for(|(term, _)| *term == 1).await.expect("the server is running");
     // A call to an unreachable server fails within 100 ms.
     sleep(Duration::from_millis(350)).await;
     assert_eq!(raft.get_state().0, 1, "the next election has started too early");

@@ -59,7 +59,7 @@ struct Arguments {
 }
 
 const LIMITS: &str = "Limits:
-  4000 MB          of input in a map task: a file, or a piece of --split-bytes
+  4000 MB          of input in a map task: a file, or a piece that --split-bytes cuts from it
   1000000          map tasks times reduce tasks
 Input is read as UTF-8, unless a byte order mark indicates UTF-16.
 ";

@@ -16,7 +16,7 @@ use crate::{
 fn service() -> (Arc<Service>, TempDir) {
     let folder = tempfile::tempdir().expect("a folder");
     let input = folder.path().join("input");
-    std::fs::write(&input, "a b").expect("room");
+    std::fs::write(&input, "a b").expect("the write succeeds");
     let options = Options {
         files: vec![input],
         reduces: NonZeroU32::MIN,
@@ -30,8 +30,8 @@ fn service() -> (Arc<Service>, TempDir) {
     };
     let job = Job::plan(&options).expect("a file to read");
     let place = Workplace::of(folder.path(), job.number);
-    job.save(Vec::new, &place).expect("room");
-    let journal = Journal::open(Some(&folder.path().join("journal"))).expect("room");
+    job.save(Vec::new, &place).expect("the write succeeds");
+    let journal = Journal::open(Some(&folder.path().join("journal"))).expect("the write succeeds");
     (Arc::new(Service::new(job, Vec::new(), place, options.settings, journal)), folder)
 }
 
@@ -43,7 +43,7 @@ fn report(service: &Service, task: Task, result: Result<u64, &str>) -> End {
 }
 
 const MAP: Task = Task::Map(0);
-const FULL: Result<u64, &str> = Err("the disk is full");
+const DISK_FULL: Result<u64, &str> = Err("the disk is full");
 
 /// Connects a worker, runs `say`, and disconnects. Returns after the service has noticed the
 /// disconnection.
@@ -52,7 +52,7 @@ async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)
     service.state().connections += 1;
     let worker = async {
         let mut wire: Box<dyn Wire> = Box::new(theirs);
-        greeting::exchange(&mut wire).await.expect("it is greeted");
+        greeting::exchange(&mut wire).await.expect("the coordinator sends its greeting");
         let NewClient { client, dispatch } =
             CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
         drop(tokio::spawn(dispatch));
@@ -66,7 +66,11 @@ async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)
 async fn a_late_failure_of_a_finished_task_is_ignored() {
     let (service, _folder) = service();
     assert_eq!(report(&service, MAP, Ok(3)), End::Running);
-    assert_eq!(report(&service, MAP, FULL), End::Running, "another one has done it");
+    assert_eq!(
+        report(&service, MAP, DISK_FULL),
+        End::Running,
+        "another worker has completed the task"
+    );
 }
 
 /// Work done for a coordinator that was killed does not count towards this job.
@@ -100,7 +104,10 @@ async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
     let (service, _folder) = service();
     assert!(matches!(service.order(1).await, Order::Run(_)));
     tokio::time::advance(Duration::from_secs(8)).await;
-    assert!(matches!(service.order(2).await, Order::Run(_)), "it has to wait");
+    assert!(
+        matches!(service.order(2).await, Order::Run(_)),
+        "the waiting worker must get the task"
+    );
     assert_eq!(service.start.elapsed(), Settings::default().timeout);
 }
 
@@ -110,7 +117,10 @@ async fn a_waiting_worker_gets_a_task_as_soon_as_it_times_out() {
 async fn a_disconnected_worker_loses_its_task() {
     let (service, folder) = service();
     let take = async |worker: &CoordinatorClient| {
-        let order = worker.ask(tarpc::context::current()).await.expect("it is answered");
+        let order = worker
+            .ask(tarpc::context::current())
+            .await
+            .expect("the coordinator answers the request");
         let Order::Run(TaskOrder { job, task, .. }) = order else { panic!("{order:?}") };
         (job, task)
     };
@@ -121,7 +131,7 @@ async fn a_disconnected_worker_loses_its_task() {
             worker
                 .report(tarpc::context::current(), Report { job, task, result })
                 .await
-                .expect("it is heard");
+                .expect("the coordinator receives the report");
         }
     })
     .await;
@@ -148,7 +158,7 @@ async fn a_disconnected_worker_loses_its_task() {
 #[tokio::test]
 async fn a_failed_job_reports_its_first_failure() {
     let (service, _folder) = service();
-    report(&service, MAP, FULL);
+    report(&service, MAP, DISK_FULL);
     let end = report(&service, MAP, Err("the job has gone"));
     assert_eq!(end, End::Failed("the disk is full".into()));
     let order = service.order(1).await;
@@ -166,13 +176,13 @@ async fn the_coordinator_waits_until_the_last_worker_has_left() {
     let know = async |expected| {
         tokio::time::timeout(GRACE_MAX, service.until_all_workers_left(expected)).await.is_ok()
     };
-    assert!(!know(1).await, "it has not come");
+    assert!(!know(1).await, "the expected worker has not connected yet");
     let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
     let (noticed, ()) = tokio::join!(know(1), visit(&service, short));
-    assert!(noticed, "nobody hears that it has left");
-    visit(&service, async |_| assert!(!know(1).await, "it is still there")).await;
-    assert!(know(1).await, "it has left");
-    assert!(!know(2).await, "another one has not come");
+    assert!(noticed, "the coordinator must notice that the worker has left");
+    visit(&service, async |_| assert!(!know(1).await, "the worker is still connected")).await;
+    assert!(know(1).await, "the only expected worker has left");
+    assert!(!know(2).await, "the second expected worker has not connected yet");
 }
 
 /// A restarted coordinator does not have to repeat finished tasks. The test completes a task of
@@ -184,8 +194,8 @@ async fn finished_tasks_are_checkpointed() {
     for done in 0..=tasks.len() {
         let saved = Checkpoint::new(folder.path().join("save"))
             .load(&service.job.plan)
-            .expect("it is whole");
-        assert_eq!(saved.expect("it is there").done, tasks[..done]);
+            .expect("the checkpoint is valid");
+        assert_eq!(saved.expect("the checkpoint exists").done, tasks[..done]);
         if let Some(task) = tasks.get(done) {
             report(&service, *task, Ok(1));
         }
@@ -198,21 +208,25 @@ async fn finished_tasks_are_checkpointed() {
 async fn connections_beyond_the_limit_wait() {
     let (service, folder) = service();
     let address = Address::Unix(folder.path().join("socket"));
-    std::fs::create_dir(service.place.own()).expect("a folder of the job's own");
-    let listener = Listener::bind(&address, &service.place).await.expect("a free name");
+    std::fs::create_dir(service.place.own()).expect("the job's directory can be created");
+    let listener =
+        Listener::bind(&address, &service.place).await.expect("the socket's path is unused");
     let accepting = service.clone();
     let accepting = tokio::spawn(async move { accepting.accept_workers(&listener, 1).await });
-    let first = connect(&address).await.expect("there is room");
-    let Address::Unix(path) = &address else { unreachable!("it was made here") };
-    let mut second = tokio::net::UnixStream::connect(path).await.expect("it may knock");
+    let first = connect(&address).await.expect("the first connection is within the limit");
+    let Address::Unix(path) = &address else { unreachable!("the address is a Unix socket") };
+    let mut second =
+        tokio::net::UnixStream::connect(path).await.expect("the socket queues the connection");
     // Give the accept loop many chances to admit the second worker.
     for _ in 0..1000 {
         tokio::task::yield_now().await;
     }
-    assert_eq!(service.state().connections, 1, "the first one is still there");
+    assert_eq!(service.state().connections, 1, "only the first worker may be admitted");
     drop(first);
     let greeted = tokio::time::timeout(GRACE_MAX, second.read_u8()).await;
-    greeted.expect("it is let in when the first one leaves").expect("it is greeted");
+    greeted
+        .expect("the second worker is admitted when the first leaves")
+        .expect("the coordinator sends its greeting");
     accepting.abort();
 }
 
@@ -222,8 +236,8 @@ async fn connections_beyond_the_limit_wait() {
 async fn a_failed_checkpoint_ends_the_job() {
     let (service, folder) = service();
     let save = folder.path().join("save");
-    std::fs::remove_file(&save).expect("it is there");
-    std::fs::create_dir(&save).expect("room");
+    std::fs::remove_file(&save).expect("the checkpoint exists");
+    std::fs::create_dir(&save).expect("the write succeeds");
     let end = report(&service, MAP, Ok(1));
     assert!(matches!(&end, End::Failed(why) if why.ends_with("save is a directory")), "{end:?}");
 }

@@ -16,6 +16,7 @@ pub const BOOKS: [(&str, usize); 8] = [
     ("pg-tom_sawyer.txt", 412_665),
 ];
 
+/// The number of words from which the books are generated.
 const VOCABULARY: usize = 20_000;
 const LINE_CHARS: usize = 70;
 const SYLLABLES: [&str; 20] = [

@@ -89,11 +89,12 @@ mod tests {
     fn a_restarted_coordinator_appends() {
         let file = tempfile::NamedTempFile::new().expect("a file");
         for worker in [1, 2] {
-            let journal = Journal::open(Some(file.path())).expect("it can be written");
+            let journal = Journal::open(Some(file.path())).expect("the journal can be written");
             journal.note(Some(worker), Event::Left);
         }
-        let mut end = OpenOptions::new().append(true).open(file.path()).expect("it is there");
-        end.write_all(b"{\"at\":1").expect("room");
+        let mut end =
+            OpenOptions::new().append(true).open(file.path()).expect("the journal exists");
+        end.write_all(b"{\"at\":1").expect("the write succeeds");
         let workers: Vec<_> = read(file.path()).into_iter().map(|entry| entry.worker).collect();
         assert_eq!(workers, [Some(1), Some(2)]);
     }

@@ -7,12 +7,13 @@ use std::sync::LazyLock;
 const BLOCK: usize = u64::BITS as usize;
 /// The number of bytes that are tested together as one integer.
 const LANE: usize = size_of::<u64>();
-/// The highest bit of each byte in a lane.
+/// A mask with the highest bit of each of the eight bytes set.
 const HIGHS: u64 = repeated(0x80);
-/// Multiplying by this constant gathers the highest bits of a lane's eight bytes in the highest
-/// byte.
+/// Multiplying a `u64` by this constant gathers the highest bits of its eight bytes in the highest
+/// byte of the product.
 const GATHER: u64 = 0x0002_0408_1020_4081;
 
+/// Returns a `u64` in which all eight bytes equal `byte`.
 const fn repeated(byte: u8) -> u64 {
     u64::from_ne_bytes([byte; LANE])
 }
@@ -28,12 +29,12 @@ pub(crate) struct Category(Vec<(char, char)>);
 
 impl Category {
     pub(crate) fn new(name: &str) -> Self {
-        let parsed =
-            regex_syntax::parse(&format!(r"\p{{{name}}}")).expect("a class that Unicode has");
+        let parsed = regex_syntax::parse(&format!(r"\p{{{name}}}"))
+            .expect("the name is that of a Unicode category");
         let regex_syntax::hir::HirKind::Class(regex_syntax::hir::Class::Unicode(class)) =
             parsed.kind()
         else {
-            unreachable!("a class is parsed to a class");
+            unreachable!("a Unicode category always parses to a character class");
         };
         Self(class.ranges().iter().map(|range| (range.start(), range.end())).collect())
     }
@@ -136,7 +137,7 @@ mod tests {
 
     #[test]
     fn letters_are_category_l_and_nothing_wider() {
-        // A letter-like number and a mark that `char::is_alphabetic` takes for letters.
+        // A letter-like number and a combining mark, both of which `char::is_alphabetic` accepts.
         assert!('Ⅷ'.is_alphabetic() && '\u{345}'.is_alphabetic());
         assert_eq!(words("aⅧb\u{345}c".as_bytes()), ["a", "b", "c"]);
         assert_eq!(words("ǅʰªא".as_bytes()), ["ǅʰªא"]);

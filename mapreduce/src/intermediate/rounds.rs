@@ -8,8 +8,8 @@ use tempfile::{NamedTempFile, TempPath};
 use super::{Header, Output, Reader, merge};
 use crate::{Values, workplace::Workplace};
 
-/// A sorted file that is waiting to be merged. If an earlier round of merging created the file,
-/// dropping this value removes it.
+/// A sorted file that is waiting to be merged. If the file is the temporary result of an earlier
+/// merge, dropping this value removes it.
 pub(crate) struct Source {
     path: PathBuf,
     header: Header,
@@ -25,8 +25,9 @@ impl Source {
 }
 
 // lab: 1, helper
-/// Works like [`merge`], but reads at most `open_max` files at a time and writes one more. If there
-/// are more files, it works in rounds, each of which merges several sorted files into one.
+/// Works like [`merge`], but reads at most `open_max` files at a time, and has at most one more
+/// open for writing. If there are more files, it works in rounds, each of which merges several
+/// sorted files into one.
 pub(crate) fn merge_in_rounds(
     mut sources: VecDeque<Source>,
     open_max: usize,
@@ -40,8 +41,8 @@ pub(crate) fn merge_in_rounds(
 }
 
 // lab: 1, helper
-/// Runs one round. It merges no more files than necessary and takes the oldest first, so that no
-/// record is copied much more often than another.
+/// Replaces several of the `sources` with one merged file. It merges no more files than necessary
+/// and takes the oldest first, so that no record is copied much more often than another.
 fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace) -> Result<()> {
     let count = open_max.min(sources.len() - open_max + 1);
     let batch = sources.drain(..count).collect();
@@ -93,7 +94,7 @@ mod tests {
             merge_some(&mut sources, 3, &place).unwrap();
             assert!(
                 sources.iter().map(|source| source._temporary.is_some()).is_sorted(),
-                "merged ones are in front"
+                "a merged file is queued before an original file"
             );
         }
         let mut found = 0;

@@ -23,6 +23,7 @@ fn merged(files: &[&tempfile::NamedTempFile]) -> Result<Vec<(String, Vec<String>
     Ok(all)
 }
 
+/// Builds one expected element of the result of `merged`: a key and its values.
 fn row(key: &str, values: &[&str]) -> (String, Vec<String>) {
     (key.to_owned(), values.iter().copied().map(str::to_owned).collect())
 }
@@ -58,6 +59,7 @@ fn a_key_may_have_many_long_values_and_files_may_be_empty() {
     assert_eq!(merged(&[&empty, &large, &empty]).unwrap(), [row("a", &["1"]), row("k", &values)]);
 }
 
+/// Records whose key and value are both empty are written and read back like any others.
 #[test]
 fn records_without_text_are_records() {
     assert_eq!(merged(&[&file(&[("", &["", ""])])]).unwrap(), [row("", &["", ""])]);
@@ -77,12 +79,12 @@ fn foreign_and_damaged_files_are_refused() {
     let other = Header { job: 8, ..HEADER };
     assert!(
         Reader::open(good.path(), other).is_err(),
-        "a file of another job is taken for this one's"
+        "a file of another job was accepted as this job's file"
     );
     let bytes = std::fs::read(good.path()).unwrap();
     for length in 0..bytes.len() {
         let cut = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(cut.path(), &bytes[..length]).unwrap();
-        assert!(merged(&[&cut]).is_err(), "nobody notices that only {length} bytes are left");
+        assert!(merged(&[&cut]).is_err(), "a file truncated to {length} bytes was accepted");
     }
 }

@@ -27,7 +27,10 @@ fn reduces_wait_for_all_maps() {
     assert!(job.report(Map(0), seconds(1)));
     assert_eq!((job.map_progress(), job.reduce_progress()), ((1, 1), (0, 0)), "done and running");
     assert_eq!(job.assign(1, seconds(1)), Wait);
-    assert!(!job.report(Reduce(0), seconds(1)), "nobody can have done it yet");
+    assert!(
+        !job.report(Reduce(0), seconds(1)),
+        "a reduce report must not count while a map task remains"
+    );
     assert!(job.report(Map(1), seconds(2)));
     assert_eq!(job.assign(1, seconds(2)), Run(Reduce(0)));
     assert_eq!(job.assign(2, seconds(2)), Wait);
@@ -51,9 +54,13 @@ fn a_late_report_counts_once() {
     let mut job = scheduler(1, 1);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     job.expire(seconds(10));
-    assert!(job.report(Map(0), seconds(11)), "given up, but done all the same");
+    assert!(job.report(Map(0), seconds(11)), "a report must count even after the timeout");
     assert!(!job.report(Map(0), seconds(12)));
-    assert_eq!(job.assign(2, seconds(12)), Run(Reduce(0)), "not the map task again");
+    assert_eq!(
+        job.assign(2, seconds(12)),
+        Run(Reduce(0)),
+        "the finished map task must not be assigned again"
+    );
     assert!(!job.report(Map(7), seconds(12)), "there is no such task");
 }
 
@@ -67,7 +74,7 @@ fn a_task_finished_late_is_not_reassigned() {
     assert_eq!(
         job.assign(1, seconds(11)),
         Wait,
-        "only the other map task is left, and somebody has it"
+        "the only unfinished map task is already assigned to worker 2"
     );
 }
 
@@ -92,15 +99,31 @@ fn a_straggler_gets_one_backup() {
         assert_eq!(job.assign(worker, seconds(0)), Run(Map(worker as u32)));
     }
     assert!(job.report(Map(0), seconds(4)));
-    assert_eq!(job.assign(0, seconds(60)), Wait, "not before half of the tasks are done");
+    assert_eq!(
+        job.assign(0, seconds(60)),
+        Wait,
+        "no backup may start before half of the tasks are done"
+    );
     assert!(job.report(Map(1), seconds(60)));
     assert!(job.report(Map(2), seconds(60)));
     assert_eq!(job.next_deadline(seconds(60)), Some(seconds(120)));
-    assert_eq!(job.assign(3, seconds(200)), Wait, "not to the straggler itself");
-    assert_eq!(job.assign(0, seconds(119)), Wait, "not before twice the usual time");
+    assert_eq!(
+        job.assign(3, seconds(200)),
+        Wait,
+        "the slow worker must not get a backup of its own task"
+    );
+    assert_eq!(
+        job.assign(0, seconds(119)),
+        Wait,
+        "no backup may start before twice the median duration"
+    );
     assert_eq!(job.assign(0, seconds(120)), Run(Map(3)));
-    assert_eq!(job.assign(1, seconds(300)), Wait, "not a third one");
-    assert_eq!(job.next_deadline(seconds(300)), Some(seconds(1000)), "nothing happens before");
+    assert_eq!(job.assign(1, seconds(300)), Wait, "a task must not get a second backup");
+    assert_eq!(
+        job.next_deadline(seconds(300)),
+        Some(seconds(1000)),
+        "the next deadline must be the task's timeout"
+    );
     assert_eq!(job.counts(), Counts { attempts: 5, redispatched: 0, backups: 1 });
     assert!(job.report(Map(3), seconds(301)));
     assert!(!job.report(Map(3), seconds(302)));
@@ -206,11 +229,11 @@ impl Model {
     fn ask(&mut self, worker: WorkerId) {
         match self.job.assign(worker, self.now) {
             Run(task) => {
-                assert!(!self.done.contains(&task), "{task:?} is done");
+                assert!(!self.done.contains(&task), "{task:?} was assigned although it is done");
                 let maps_done = self.done.iter().filter(|task| matches!(task, Map(_))).count();
                 assert!(
                     matches!(task, Map(_)) || maps_done == self.maps as usize,
-                    "{task:?} is early"
+                    "{task:?} was assigned before all map tasks were done"
                 );
                 let fresh = |(_, other, since): &&(_, Task, Duration)| {
                     *other == task && self.now - *since < seconds(10)
@@ -218,14 +241,14 @@ impl Model {
                 assert_eq!(
                     self.running.iter().find(fresh),
                     None,
-                    "given out twice within ten seconds"
+                    "a task was assigned twice within ten seconds"
                 );
                 self.running.push((worker, task, self.now));
             }
             Done => assert!(self.job.is_done()),
             Wait => assert!(
                 self.job.next_deadline(self.now).is_some_and(|at| at > self.now),
-                "waiting for nothing"
+                "the worker was told to wait although no deadline is pending"
             ),
         }
     }

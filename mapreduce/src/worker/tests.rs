@@ -18,22 +18,22 @@ const JOB: u64 = 7;
 
 /// A request from the worker.
 #[derive(Debug)]
-enum Said {
+enum WorkerRequest {
     Ask,
     Report(Report),
 }
 
 /// A mock coordinator that always gives the same order, and never answers a report.
 #[derive(Clone)]
-struct Played {
+struct MockCoordinator {
     order: Order,
     silence: Duration,
-    heard: UnboundedSender<Said>,
+    heard: UnboundedSender<WorkerRequest>,
 }
 
-impl Coordinator for Played {
+impl Coordinator for MockCoordinator {
     async fn ask(self, _: context::Context) -> Order {
-        self.heard.send(Said::Ask).expect("somebody listens");
+        self.heard.send(WorkerRequest::Ask).expect("the test still receives the requests");
         if !self.silence.is_zero() {
             tokio::time::sleep(self.silence).await;
         }
@@ -41,26 +41,29 @@ impl Coordinator for Played {
     }
 
     async fn report(self, _: context::Context, report: Report) {
-        self.heard.send(Said::Report(report)).expect("somebody listens");
+        self.heard
+            .send(WorkerRequest::Report(report))
+            .expect("the test still receives the requests");
         std::future::pending::<()>().await;
     }
 }
 
 /// A job directory with a socket on which mock coordinators listen.
-struct Scene {
+struct Fixture {
     folder: TempDir,
     socket: UnixListener,
     /// The delay before each answer.
     silence: Duration,
 }
 
-impl Scene {
-    fn new() -> Scene {
+impl Fixture {
+    fn new() -> Fixture {
         let folder = tempfile::tempdir().expect("a folder");
-        fs::create_dir(Workplace::of(folder.path(), JOB).own()).expect("a folder of the job's own");
+        fs::create_dir(Workplace::of(folder.path(), JOB).own())
+            .expect("the job's directory can be created");
         fs::write(folder.path().join("input"), "a b").expect("an input");
         let socket = UnixListener::bind(folder.path().join("socket")).expect("a socket");
-        Scene { folder, socket, silence: Duration::ZERO }
+        Fixture { folder, socket, silence: Duration::ZERO }
     }
 
     /// Starts a worker that waits for coordinators and uses `map` as its map function.
@@ -68,26 +71,26 @@ impl Scene {
         tokio::spawn(run(app(map), options(&self.folder, Duration::from_secs(60))))
     }
 
-    /// Runs the next mock coordinator until it has received `words` requests or the worker
+    /// Runs the next mock coordinator until it has received `count` requests or the worker
     /// disconnects.
-    async fn hear(&self, order: Order, words: usize) -> Vec<Said> {
+    async fn hear(&self, order: Order, count: usize) -> Vec<WorkerRequest> {
         let (heard, mut all) = unbounded_channel();
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
-        greeting::exchange(&mut wire).await.expect("it greets");
-        let played = Played { order, silence: self.silence, heard };
+        greeting::exchange(&mut wire).await.expect("the worker sends its greeting");
+        let mock = MockCoordinator { order, silence: self.silence, heard };
         let requests =
-            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(played.serve());
+            BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(mock.serve());
         let mut received = Vec::new();
         tokio::select! {
             () = requests.for_each_concurrent(None, |request| request) => {}
             () = async {
-                while received.len() < words {
+                while received.len() < count {
                     received.extend(all.recv().await);
                 }
             } => {}
         }
         // The worker may have disconnected before its last requests were collected.
-        while received.len() < words
+        while received.len() < count
             && let Ok(last) = all.try_recv()
         {
             received.push(last);
@@ -126,7 +129,7 @@ async fn a_missing_coordinator_is_an_error() {
     let folder = tempfile::tempdir().expect("a folder");
     let error = run(app(|| ()), options(&folder, Duration::ZERO))
         .await
-        .expect_err("nobody is there")
+        .expect_err("no coordinator is running")
         .to_string();
     assert!(error.starts_with("no coordinator at "), "{error}");
 }
@@ -135,15 +138,21 @@ async fn a_missing_coordinator_is_an_error() {
 /// it answers the report.
 #[tokio::test]
 async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
-    let scene = Scene::new();
-    let worker = scene.start(|| ());
-    let first = scene.hear(map_task(), 2).await;
+    let fixture = Fixture::new();
+    let worker = fixture.start(|| ());
+    let first = fixture.hear(map_task(), 2).await;
     assert!(
-        matches!(&first[..], [Said::Ask, Said::Report(Report { result: Ok(_), .. })]),
+        matches!(
+            &first[..],
+            [WorkerRequest::Ask, WorkerRequest::Report(Report { result: Ok(_), .. })]
+        ),
         "{first:?}"
     );
-    let next = scene.hear(map_task(), 1).await;
-    assert!(matches!(&next[..], [Said::Report(Report { task: Task::Map(0), .. })]), "{next:?}");
+    let next = fixture.hear(map_task(), 1).await;
+    assert!(
+        matches!(&next[..], [WorkerRequest::Report(Report { task: Task::Map(0), .. })]),
+        "{next:?}"
+    );
     worker.abort();
 }
 
@@ -151,11 +160,12 @@ async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
 /// worker is running one of its tasks.
 #[tokio::test]
 async fn no_report_is_sent_for_a_finished_job() {
-    let scene = Scene::new();
-    let own = Workplace::of(scene.folder.path(), JOB).own().to_owned();
-    let worker = scene.start(move || fs::remove_dir_all(&own).expect("it is there"));
-    let received = scene.hear(map_task(), 2).await;
-    assert!(matches!(received[..], [Said::Ask, Said::Ask]), "{received:?}");
+    let fixture = Fixture::new();
+    let own = Workplace::of(fixture.folder.path(), JOB).own().to_owned();
+    let worker =
+        fixture.start(move || fs::remove_dir_all(&own).expect("the job's directory exists"));
+    let received = fixture.hear(map_task(), 2).await;
+    assert!(matches!(received[..], [WorkerRequest::Ask, WorkerRequest::Ask]), "{received:?}");
     worker.abort();
 }
 
@@ -163,26 +173,33 @@ async fn no_report_is_sent_for_a_finished_job() {
 /// application panics without printing to the terminal.
 #[tokio::test]
 async fn a_panic_is_reported() {
-    let scene = Scene::new();
-    let worker = scene.start(|| panic::resume_unwind(Box::new("out of luck")));
-    let received = scene.hear(map_task(), 2).await;
-    let [Said::Ask, Said::Report(Report { result: Err(reason), .. })] = &received[..] else {
+    let fixture = Fixture::new();
+    let worker = fixture.start(|| panic::resume_unwind(Box::new("out of luck")));
+    let received = fixture.hear(map_task(), 2).await;
+    let [WorkerRequest::Ask, WorkerRequest::Report(Report { result: Err(reason), .. })] =
+        &received[..]
+    else {
         panic!("{received:?}")
     };
     assert!(reason.ends_with("the application panicked: out of luck"), "{reason}");
     worker.abort();
 }
 
-/// A worker that cannot find its job's files says so, but only the second time, because the job may
-/// have just ended. In this test, the job has no directory.
+/// A worker that cannot find its job's files fails with an error, but only at the second task,
+/// because at the first the job may have just ended. In this test, the job has no directory.
 #[tokio::test]
-async fn a_worker_in_another_directory_says_so_the_second_time() {
-    let scene = Scene::new();
-    fs::remove_dir(Workplace::of(scene.folder.path(), JOB).own()).expect("it is empty");
-    let worker = scene.start(|| ());
-    let received = scene.hear(map_task(), 3).await;
-    assert!(matches!(received[..], [Said::Ask, Said::Ask]), "{received:?}");
-    let error = worker.await.expect("no panic").expect_err("it has no files").to_string();
+async fn a_worker_in_another_directory_fails_at_its_second_task() {
+    let fixture = Fixture::new();
+    fs::remove_dir(Workplace::of(fixture.folder.path(), JOB).own())
+        .expect("the job's directory is empty");
+    let worker = fixture.start(|| ());
+    let received = fixture.hear(map_task(), 3).await;
+    assert!(matches!(received[..], [WorkerRequest::Ask, WorkerRequest::Ask]), "{received:?}");
+    let error = worker
+        .await
+        .expect("no panic")
+        .expect_err("the worker cannot find the job's files")
+        .to_string();
     assert!(error.contains("runs in another directory"), "{error}");
 }
 
@@ -190,22 +207,23 @@ async fn a_worker_in_another_directory_says_so_the_second_time() {
 /// test, the worker has two threads, and the coordinator exits without answering the second.
 #[tokio::test]
 async fn a_worker_exits_when_one_thread_learns_that_the_job_is_over() {
-    let scene = Scene::new();
+    let fixture = Fixture::new();
     let two = NonZeroUsize::MIN.saturating_add(1);
-    let options = Options { threads: two, ..options(&scene.folder, Duration::ZERO) };
+    let options = Options { threads: two, ..options(&fixture.folder, Duration::ZERO) };
     let worker = tokio::spawn(run(app(|| ()), options));
-    scene.hear(Order::Exit { failure: None }, usize::MAX).await;
-    drop(scene.socket);
+    fixture.hear(Order::Exit { failure: None }, usize::MAX).await;
+    drop(fixture.socket);
     worker.await.expect("no panic").expect("the job is over");
 }
 
 /// A worker waits for a stalled coordinator as long as the connection is open. In this test, the
-/// coordinator answers after a minute, with a message that the worker could not invent.
+/// coordinator answers after a minute, with a distinctive failure message, which proves that the
+/// worker has received the answer.
 #[tokio::test(start_paused = true)]
 async fn late_answers_are_waited_for() {
-    let scene = Scene { silence: Duration::from_secs(60), ..Scene::new() };
-    let worker = tokio::spawn(run(app(|| ()), options(&scene.folder, Duration::ZERO)));
-    scene.hear(Order::Exit { failure: Some("no room".into()) }, usize::MAX).await;
-    let error = worker.await.expect("no panic").expect_err("the answer").to_string();
+    let fixture = Fixture { silence: Duration::from_secs(60), ..Fixture::new() };
+    let worker = tokio::spawn(run(app(|| ()), options(&fixture.folder, Duration::ZERO)));
+    fixture.hear(Order::Exit { failure: Some("no room".into()) }, usize::MAX).await;
+    let error = worker.await.expect("no panic").expect_err("the job has failed").to_string();
     assert_eq!(error, "the job has failed: no room");
 }

@@ -5,6 +5,8 @@ mod lengths;
 use anyhow::Result;
 use mapreduce::{Application, Emit, Values, apps::Make, for_each_word};
 
+/// Returns `app` and ignores the argument. It replaces the private `apps::plain`, which the
+/// README's table row calls.
 fn plain(_argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
     Ok(Box::new(app))
 }
@@ -19,13 +21,13 @@ const TABLE: &[(&str, &str, Make)] = &[
 fn the_readmes_application_compiles_and_counts() {
     let readme = include_str!("../../README.md");
     let row = include_str!("main.rs").lines().find(|line| line.contains("\"lengths\""));
-    for code in [include_str!("lengths.rs"), row.expect("it is above")] {
+    for code in [include_str!("lengths.rs"), row.expect("this file contains the table row")] {
         assert!(
             readme.contains(&format!("```rust\n{}\n```", code.trim_end())),
             "not in the README:\n{code}"
         );
     }
-    let app = TABLE[0].2(None).expect("it takes no argument");
+    let app = TABLE[0].2(None).expect("the application takes no argument");
     let mut lengths = Vec::new();
     app.map("", b"to be or not", &mut |key, _| lengths.push(key.to_owned()));
     assert_eq!(

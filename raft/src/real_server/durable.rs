@@ -86,9 +86,9 @@ impl Backend for Durable {
 pub(super) struct InFlight {
     /// The last index of the newest snapshot that was passed to the disk.
     newest_snapshot: AtomicU64,
-    /// For each peer, 0 if no large request to it is in flight. Otherwise 1 plus the sequence
-    /// number of the core's latest large request to that peer. The reply to the request in flight
-    /// is passed to the core under that number.
+    /// One element per peer. It is 0 if no large request to that peer is in flight. Otherwise it is
+    /// 1 plus the sequence number of the core's latest large request to that peer. The reply to the
+    /// request in flight is passed to the core under that sequence number.
     large: Vec<AtomicU64>,
 }
 
@@ -135,8 +135,8 @@ impl Shared {
                 Request::AppendEntries(args) => args.term,
                 Request::InstallSnapshot(args) => args.term,
             };
-            // Avoid a busy loop: a candidate retries at once, and a server of another group answers
-            // without delay.
+            // Sleep before reporting the failure, to avoid a busy loop: a candidate retries at
+            // once, and a server of another group answers without delay.
             tokio::time::sleep(crate::timing::HEARTBEAT_INTERVAL).await;
             return self.handle_reply(|core, _| core.no_answer(to, seq, term));
         }
@@ -212,8 +212,9 @@ impl Shared {
         is_ready
     }
 
-    /// Marks the large request to a peer as finished. Returns the sequence number of the core's
-    /// latest repetition of it, which is the request whose reply the core expects.
+    /// Marks the large request to a peer as finished. The core may have repeated the request in the
+    /// meantime, so this returns the sequence number of the latest repetition, for which the core
+    /// expects a reply.
     fn end_large(&self, to: ServerId) -> u64 {
         self.real_server().in_flight.large[to].swap(0, Ordering::AcqRel) - 1
     }
@@ -255,7 +256,7 @@ mod tests {
         let count = net.total_count();
         assert!(!shared.begin_large(1, 6, 1).await, "another large request is in flight");
         assert_eq!(net.total_count(), count + 1, "the follower still gets a heartbeat");
-        assert_eq!(shared.end_large(1), 6, "the reply answers the latest repetition");
+        assert_eq!(shared.end_large(1), 6, "the reply must count for the latest repeated request");
         net.enable("0 to 1", false);
         assert!(!shared.begin_large(1, 7, 1).await, "the peer is unreachable");
         net.enable("0 to 1", true);

@@ -45,8 +45,8 @@ impl LargeRequest {
         }
     }
 
-    /// Identifies the request by whether it is an entry, by the leader's term, and by its last
-    /// index.
+    /// Returns a key that identifies the request: whether it carries an entry rather than a
+    /// snapshot, the leader's term, and the last log index that it covers.
     fn id(&self) -> (bool, Term, Index) {
         match self {
             LargeRequest::Entry(args) => (true, args.term, args.prev_log_index + 1),
@@ -106,8 +106,8 @@ pub(super) enum PieceReply {
 #[derive(Debug)]
 pub(super) struct Pieces {
     ends: Vec<PieceServiceClient<labrpc::ClientEnd<PieceServiceRequest, PieceServiceResponse>>>,
-    /// Stays locked until the request has been answered, so that a duplicate waits for the same
-    /// save.
+    /// The request that is being received. It stays locked until the request has been answered, so
+    /// that a duplicate waits for the same save.
     incoming: Mutex<PartialRequest>,
 }
 
@@ -317,9 +317,9 @@ mod tests {
         assert_eq!(payload(incoming.take(entry(2, 11, 0, "x", true))), Some("x".into()));
     }
 
-    /// The follower has an entry at the same index, first from an older term and then an
-    /// uncommitted one that the snapshot covers. Neither may cause an incomplete request to be
-    /// handled.
+    /// The follower already has an entry at the request's index. In the first case that entry is
+    /// from an older term, and in the second it is uncommitted and covered by the incoming
+    /// snapshot. In both cases the follower must wait for the request's last piece.
     #[tokio::test(start_paused = true)]
     async fn a_request_is_not_handled_before_its_last_piece() {
         let net = Network::new(1, Latency::None);

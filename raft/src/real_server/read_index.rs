@@ -26,6 +26,8 @@ use crate::{
 #[derive(Debug, Default)]
 pub(super) struct PendingReads(Mutex<Waiting>);
 
+/// The reply channels of the waiting reads, and whether a task is already sending heartbeats to
+/// confirm the leader.
 #[derive(Debug, Default)]
 struct Waiting {
     reads: Vec<oneshot::Sender<Option<Index>>>,
@@ -67,7 +69,8 @@ impl Shared {
             if reads.is_empty() {
                 return;
             }
-            // A server that cannot reach a majority for this long has probably been deposed.
+            // A leader that cannot reach a majority within an election timeout has probably been
+            // deposed.
             let index = tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm())
                 .await
                 .ok()

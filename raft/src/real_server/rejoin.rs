@@ -1,7 +1,7 @@
 //! How a real server rejoins its group when it starts. Its disk may have been replaced, restored or
-//! damaged, so it asks the other servers first. [`recovery`] has the rule and its proof, and this
-//! file adds the clock, the network and the disk. The labs' storage never loses data, so the labs
-//! skip this step.
+//! damaged, so it first asks the other servers for their state. [`recovery`] has the rule for
+//! rejoining and its proof, and this file adds the clock, the network and the disk. The labs'
+//! storage never loses data, so the labs skip this step.
 
 mod record;
 mod recovery;
@@ -40,16 +40,19 @@ use crate::{
 
 /// How often a server asks its peers for their state, until it may start elections.
 const ASK_INTERVAL: Duration = Duration::from_millis(100);
-/// How often a server that may start elections asks its peers, while its group has no ID yet.
+/// How often a server asks its peers for their state once it may start elections, as long as its
+/// group has no ID yet.
 const NO_GROUP_ID_INTERVAL: Duration = Duration::from_secs(1);
-/// How often a server asks its peers in normal operation, and records the length of its log.
+/// How often a server in normal operation asks its peers for their state, and records the length of
+/// its own log on disk.
 const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// A peer that has not answered within this time counts as silent.
 const ANSWER_MAX: Duration = Duration::from_secs(1);
-/// How long a request from a peer waits for this server to finish asking its peers, before the
-/// request is refused.
+/// How long a Raft request from a peer is delayed while this server is still collecting its peers'
+/// states. After this time, the request is refused.
 const REQUEST_WAIT_MAX: Duration = Duration::from_secs(1);
 
+/// The error that is logged when a majority of the group has lost data.
 const LOST: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
     this server will not vote. If you have no better copy of a directory, restart all servers of the \
     group with --accept-loss. They then continue from the most complete surviving log";
@@ -66,7 +69,8 @@ type RejoinClient = RejoinServiceClient<ClientEnd<RejoinServiceRequest, RejoinSe
 #[derive(Debug)]
 pub(super) struct Rejoining {
     peers: Vec<RejoinClient>,
-    /// Locked after the core, never before it.
+    /// The server's progress through the recovery rule. If both locks are needed, take this lock
+    /// after the core's lock, never before it.
     recovery: Mutex<Recovery>,
     /// Wakes `ask_forever` when a call has ended.
     answered: Notify,
@@ -75,8 +79,8 @@ pub(super) struct Rejoining {
 }
 
 impl Rejoining {
-    /// Creates the recovery state from the persister's note. Returns `None` if the storage never
-    /// loses data.
+    /// Creates the recovery state from the persister's note, a small file next to the log. Returns
+    /// `None` if the storage never loses data.
     pub(super) fn new(persister: &Persister, peers: &[RaftEnd], me: ServerId) -> Option<Rejoining> {
         if !persister.is_replaceable() {
             return None;
@@ -93,8 +97,8 @@ impl Rejoining {
         record.identity.servers = peers.len();
         if persister.may_have_forgotten() {
             record = record.recovering();
-            // Save the recovering state first. Writing any note erases the mark that shows that the
-            // log has lost its end.
+            // Save the recovering state before any other note. Writing a note overwrites the
+            // recorded length of the log, which is the evidence that the log was truncated.
             drop(persister.save_note(record.encode().into()));
         }
         if record.membership == Membership::Recovering {
@@ -149,7 +153,8 @@ impl Rejoining {
 }
 
 impl Shared {
-    /// Starts the task that asks the other servers, unless the storage never loses data.
+    /// Starts the task that asks the other servers for their state, unless the storage never loses
+    /// data.
     pub(super) fn rejoin(self: Arc<Self>) {
         if self.real_server().rejoining.is_some() {
             tokio::spawn(self.ask_forever());
@@ -179,11 +184,13 @@ impl Shared {
         rejoining.recovery().may_send_to(server)
     }
 
+    /// Applies the recovery rule and asks the peers for their state at intervals, until the server
+    /// is killed.
     async fn ask_forever(self: Arc<Self>) {
         let Some(rejoining) = &self.real_server().rejoining else { return };
         let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
-        // Run the first rounds of questions without a pause, so that a restart is as fast as
-        // possible.
+        // Ask the peers for their state without a pause in the first rounds, so that a restart is
+        // as fast as possible.
         let (mut asked_round, mut first_paused_round) = (0, 2);
         while !self.is_killed() {
             let has_saved = self.advance(rejoining).await;
@@ -220,13 +227,15 @@ impl Shared {
                 tokio::spawn(self.clone().ask(server));
             }
             if may_campaign && self.persister.saves() > recorded_saves {
-                // Every note records the length of the log, so a log that is cut later is noticed.
+                // The note file records the length of the log whenever it is written, so rewriting
+                // it lets the next start detect a log that was truncated in the meantime.
                 recorded_saves = self.persister.saves();
                 self.persister.save_note(record.encode().into()).await;
             }
         }
     }
 
+    /// Asks `server` for its state, and passes the answer or the failure to the recovery rule.
     async fn ask(self: Arc<Self>, server: ServerId) {
         let Some(rejoining) = &self.real_server().rejoining else { return };
         let (round, question) = {
@@ -285,11 +294,13 @@ impl Shared {
 
 /// Logs a change of the server's membership state.
 fn report_change(before: Membership, now: Membership) {
-    let next = "It votes again when all other servers have answered";
+    let next = "The server will not vote until all other servers have answered it";
     match (before, now) {
         _ if before == now => {}
         (Membership::Member, Membership::Recovering) => {
-            tracing::warn!("this data may be older than what this server had. {next}");
+            tracing::warn!(
+                "the data on disk may be older than what this server had before. {next}"
+            );
         }
         (_, Membership::Recovering) => tracing::warn!("this server has lost its data. {next}"),
         (Membership::Founder, Membership::Member) => {
@@ -303,9 +314,9 @@ fn report_change(before: Membership, now: Membership) {
 }
 
 impl Raft {
-    /// Checks that the directory of server `me` and its list of peers belong together. Call this
-    /// before [`Persister::open`], because it changes no file. Peers that do not answer within a
-    /// second are left out, so the running server checks again: see [`Raft::mismatch`].
+    /// Checks that the directory of server `me` and its list of peers belong together. This check
+    /// changes no file, so call it before [`Persister::open`]. Peers that do not answer within a
+    /// second are ignored, so the running server checks again: see [`Raft::mismatch`].
     ///
     /// # Errors
     /// If the directory or the peers belong to another group.
@@ -314,7 +325,7 @@ impl Raft {
         peers: &[End],
         me: ServerId,
     ) -> Result<(), Mismatch> {
-        // `Persister::open` reports a note that cannot be read.
+        // A note file that cannot be read is ignored here, because `Persister::open` reports it.
         let stored = Persister::note_in(directory).and_then(|note| Record::decode(&note).ok());
         stored.map_or(Ok(()), |record| record.check_size(peers.len()))?;
         let stored = stored.filter(|record| record.membership != Membership::Empty);

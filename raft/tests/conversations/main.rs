@@ -50,7 +50,7 @@ impl Group {
                 self.change(server(), |_| ());
             }
             ["is", "given", command] => self.change(server(), |core| {
-                core.start(command.to_owned().into()).expect("it leads");
+                core.start(command.to_owned().into()).expect("the server is the leader");
             }),
             ["is", "cut", "off"] => self.cut_off.push(server()),
             ["is", "back"] => self.cut_off.retain(|&cut_off| cut_off != server()),
@@ -92,7 +92,7 @@ impl Group {
                         core.append_entries_reply(to, sent, reply, now);
                     });
                 }
-                Request::InstallSnapshot(_) => panic!("nobody has a snapshot"),
+                Request::InstallSnapshot(_) => panic!("the scripts never take a snapshot"),
             }
         }
     }

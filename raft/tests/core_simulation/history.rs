@@ -9,13 +9,14 @@ use crate::server::{COMMAND_BYTES, Server};
 /// The leaders and commits so far, which no server may contradict.
 #[derive(Debug, Default)]
 pub(crate) struct History {
-    /// The leader of each term, and its incarnation.
+    /// The leader of each term, and how many times that server had started when it was elected.
     leaders: BTreeMap<Term, (ServerId, u32)>,
     /// Every committed entry from index 1 on, with the term in which it was committed.
     committed: Vec<(Entry, Term)>,
-    /// The concatenated commands of those entries.
+    /// The concatenated commands of all committed entries.
     commands: Vec<u8>,
-    /// Highest commit index of each server in its present incarnation.
+    /// For each server, how many times it has started, and its highest commit index since that
+    /// start.
     seen: Vec<(u32, Index)>,
     pub(crate) count: Count,
 }
@@ -79,7 +80,7 @@ impl History {
         let (seen_in, seen) = self.seen[me];
         assert!(
             seen_in != incarnation || status.commit_index >= seen,
-            "the commit index goes back"
+            "the commit index has decreased without a restart"
         );
         self.seen[me] = (incarnation, status.commit_index);
         let known = self.committed.len() as Index;
@@ -88,12 +89,14 @@ impl History {
             assert_eq!(
                 entry,
                 &self.committed[index as usize - 1].0,
-                "State Machine Safety at {index}"
+                "State Machine Safety is violated at index {index}"
             );
         }
         for index in known + 1..=status.commit_index {
-            let entry =
-                core.log().entry(index).expect("only what was committed can be in a snapshot");
+            let entry = core
+                .log()
+                .entry(index)
+                .expect("a newly committed entry cannot be in a snapshot yet");
             self.commands.extend_from_slice(&entry.command);
             self.committed.push((entry.clone(), status.term));
             self.count.commits += 1;
@@ -105,7 +108,7 @@ impl History {
     fn state_machine_safety(&self, state: &[u8]) {
         assert!(
             self.commands.starts_with(state),
-            "State Machine Safety: {} commands",
+            "State Machine Safety: the {} applied commands differ from the committed ones",
             state.len() / COMMAND_BYTES
         );
     }
@@ -135,7 +138,7 @@ fn log_matching(one: &Log, other: &Log) {
         assert_eq!(
             one.entry(index),
             other.entry(index),
-            "Log Matching at {index}, since they meet at {meeting}"
+            "Log Matching: the logs have the same term at {meeting}, but differ at {index}"
         );
     }
 }

@@ -31,9 +31,9 @@ fn simulate(servers: usize, faults: &Faults) -> Count {
 
 fn assert_enough_elections_commits_and_crashes(total: Count) {
     let Count { elections, commits, crashes, .. } = total;
-    assert!(elections > 3 * SEEDS.end as usize, "few leaders: {elections}");
-    assert!(commits > 20 * SEEDS.end as usize, "few commits: {commits}");
-    assert!(crashes > SEEDS.end as usize, "few crashes: {crashes}");
+    assert!(elections > 3 * SEEDS.end as usize, "too few elections: {elections}");
+    assert!(commits > 20 * SEEDS.end as usize, "too few commits: {commits}");
+    assert!(crashes > SEEDS.end as usize, "too few crashes: {crashes}");
 }
 
 fn assert_snapshots_were_installed(total: Count) {
@@ -79,7 +79,7 @@ fn without_faults_one_leader_stays() {
         assert_eq!(
             simulation.count().elections,
             elections,
-            "a leader that all can hear was deposed"
+            "a new leader was elected although there were no faults"
         );
         simulation.run_without_faults_until_all_agree();
     }

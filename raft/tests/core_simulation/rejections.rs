@@ -1,5 +1,6 @@
-//! The faster back-up (end of §5.3): a leader finds the place where a follower's log agrees with
-//! its own after at most one rejected AppendEntries per conflicting term, not per entry.
+//! Tests the optimisation at the end of §5.3: a leader finds the place where a follower's log
+//! agrees with its own after at most one rejected AppendEntries per conflicting term, not per
+//! entry.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -19,8 +20,8 @@ const LEADER: usize = 0;
 const FOLLOWER: usize = 1;
 const VOTER: usize = 2;
 
-/// Server `me` of three in `term`, with a log of these terms, of which the first `dropped` are in a
-/// snapshot.
+/// Returns server `me` of three, in `term`. `log` lists the terms of its entries, of which the
+/// first `dropped` are in a snapshot.
 fn server(me: usize, term: Term, log: &[Term], dropped: usize) -> Core {
     let last_included_term = if dropped == 0 { 0 } else { log[dropped - 1] };
     let head = Head {
@@ -81,7 +82,7 @@ fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
     assert_eq!(
         follower.log().last_index(),
         leader.log().last_index(),
-        "the follower has caught up"
+        "the follower must have caught up with the leader"
     );
     for index in
         follower.status().first_index.max(leader.status().first_index)..=leader.log().last_index()
@@ -143,9 +144,9 @@ fn alternating_terms() {
     assert_eq!(rejected, 20);
 }
 
-/// With random divergent logs, there is at most one rejection per conflicting term. The bound
-/// counts either the leader's terms that the follower lacks, or the follower's terms that must be
-/// deleted plus the leader's first, uninformed attempt.
+/// With random divergent logs, there is at most one rejection per conflicting term. The bound is
+/// the smaller of two numbers: the leader's terms that the follower lacks, and the follower's terms
+/// that must be deleted plus one for the leader's first attempt.
 #[test]
 fn at_most_one_rejection_per_conflicting_term() {
     let mut total = 0;
@@ -161,7 +162,7 @@ fn at_most_one_rejection_per_conflicting_term() {
         let rejected = rejections(&mut leader, &mut follower);
         assert!(
             rejected <= most,
-            "seed {seed}: {rejected} rejections, not {most}: {ours:?} against {theirs:?}"
+            "seed {seed}: {rejected} rejections, limit {most}: {ours:?} against {theirs:?}"
         );
         total += rejected;
     }

@@ -17,7 +17,8 @@ pub(crate) const COMMAND_BYTES: usize = 8;
 pub(crate) struct Server {
     /// The core, or `None` while the server is down.
     pub(crate) core: Option<Core>,
-    /// The number of times that the server has started. A reply to an earlier incarnation is lost.
+    /// The number of times that the server has started. A reply to a request that it sent before
+    /// its latest start is dropped.
     pub(crate) incarnation: u32,
     /// The concatenation of all applied commands.
     pub(crate) state: Vec<u8>,
@@ -85,14 +86,22 @@ impl Server {
         assert_eq!(
             (head.current_term, head.voted_for),
             (status.term, status.voted_for),
-            "not on disk"
+            "the disk differs from the core's state"
         );
-        assert_eq!(head.last_included_index, log.last_included_index(), "not on disk");
-        assert_eq!(head.last_included_term, log.last_included_term(), "not on disk");
+        assert_eq!(
+            head.last_included_index,
+            log.last_included_index(),
+            "the disk differs from the core's state"
+        );
+        assert_eq!(
+            head.last_included_term,
+            log.last_included_term(),
+            "the disk differs from the core's state"
+        );
         assert_eq!(
             head.last_included_index + self.disk.entries.len() as Index,
             log.last_index(),
-            "not on disk"
+            "the disk differs from the core's state"
         );
         for (index, entry) in (status.first_index..).zip(&self.disk.entries) {
             assert_eq!(log.entry(index), Some(entry), "entry {index} on disk");
@@ -113,12 +122,12 @@ impl Server {
                 ApplyMsg::Snapshot { index, snapshot, .. } => {
                     assert!(
                         index >= expected,
-                        "the service is set back from {expected} to {index}"
+                        "a snapshot up to {index} rolls back the service, which expects {expected}"
                     );
                     assert_eq!(
                         snapshot.len(),
                         index as usize * COMMAND_BYTES,
-                        "the snapshot of another index"
+                        "the snapshot's size does not match its index"
                     );
                     self.state = snapshot.to_vec();
                     was_reset = true;

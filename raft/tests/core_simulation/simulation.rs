@@ -22,15 +22,15 @@ use crate::{
 /// The faults of a simulation. Probabilities are per thousand.
 #[derive(Debug)]
 pub(crate) struct Faults {
-    /// A message is lost.
+    /// The probability that a message is lost.
     lost: u32,
-    /// A message arrives twice.
+    /// The probability that a message arrives twice.
     doubled: u32,
-    /// A message is late, by up to two seconds.
+    /// The probability that a message is late, by up to two seconds.
     late: u32,
-    /// A server crashes in the middle of an event.
+    /// The probability that a server crashes in the middle of an event.
     crash: u32,
-    /// A leader crashes soon after it has taken a command.
+    /// The probability that a leader crashes soon after it has accepted a command.
     usurped: u32,
     /// The mean time between crashes, restarts and changes to the partitions.
     change_interval: Duration,
@@ -138,7 +138,7 @@ impl Simulation {
         while self.now < end {
             self.next_event(faults);
             events_left -= 1;
-            assert!(events_left > 0, "the simulation is busy, but time stands still");
+            assert!(events_left > 0, "a million events ran, but simulated time hardly advanced");
         }
     }
 
@@ -154,7 +154,10 @@ impl Simulation {
         self.run(&Faults::NONE, Duration::from_secs(5));
         let committed_before = self.count().commits;
         self.run(&Faults::NONE, Duration::from_secs(1));
-        assert!(self.count().commits > committed_before, "nothing is committed any more");
+        assert!(
+            self.count().commits > committed_before,
+            "no new entry was committed after the faults had ended"
+        );
         self.events.retain(|_, event| !matches!(event, Event::Client));
         self.run(&Faults::NONE, Duration::from_secs(4));
         for (me, server) in self.servers.iter().enumerate() {
@@ -171,6 +174,7 @@ impl Simulation {
         self.event_count += 1;
     }
 
+    /// Returns true with a probability of `per_thousand` in 1000.
     fn happens(&mut self, per_thousand: u32) -> bool {
         self.rng.random_ratio(per_thousand, 1000)
     }
@@ -192,7 +196,8 @@ impl Simulation {
                 self.step(me, faults, Core::tick);
             }
             _ => {
-                let ((at, _), event) = self.events.pop_first().expect("something always happens");
+                let ((at, _), event) =
+                    self.events.pop_first().expect("the event queue is never empty");
                 self.now = at;
                 self.handle_event(event, faults);
             }
@@ -256,6 +261,8 @@ impl Simulation {
         self.servers[me].core.is_some().then_some(outcome)
     }
 
+    /// Saves the changes of server `me` and sends its messages. The server may crash before either
+    /// step.
     fn drain(&mut self, me: ServerId, faults: &Faults) {
         let crash = self.happens(faults.crash).then(|| {
             self.history.count.crashes += 1;
@@ -293,6 +300,7 @@ impl Simulation {
         }
     }
 
+    /// Delivers a request to its receiver.
     fn request(&mut self, from: ServerId, incarnation: u32, message: Message, faults: &Faults) {
         let me = message.to;
         if self.side[from] != self.side[me] {
@@ -309,6 +317,7 @@ impl Simulation {
         }
     }
 
+    /// Delivers a reply to the server that sent the request.
     fn reply(
         &mut self,
         me: ServerId,

@@ -24,7 +24,7 @@ fn conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
 /// §5.3, arguments: a request carries the leader's term and ID, the index and term before the new
 /// entries, the entries, and the leader's commit index.
 #[test]
-fn a_request_says_who_leads_and_where_the_entries_belong() {
+fn a_request_carries_the_leaders_id_and_the_position_of_its_entries() {
     let mut leader = established_leader(3, &[1, 2]);
     leader.start(command(3, 3));
     leader.start(command(4, 3));
@@ -84,7 +84,11 @@ fn step_2_a_log_that_differs_refuses() {
 fn step_2_a_heartbeat_can_be_refused() {
     let mut server = follower(5, &[1, 3]);
     assert!(!receive(&mut server, heartbeat(5, (2, 4), 2)).success);
-    assert_eq!(server.status().commit_index, 0, "entry 2 is not the leader's");
+    assert_eq!(
+        server.status().commit_index,
+        0,
+        "entry 2 differs from the leader's, so it must not be committed"
+    );
 }
 
 /// §7, step 2: the last entry in the snapshot still has a term to compare.
@@ -178,7 +182,7 @@ fn step_5_a_heartbeat_commits_only_up_to_prev_log_index() {
     assert_eq!(server.status().commit_index, 3);
 }
 
-// --- The faster back-up (end of §5.3) ---
+// --- Finding the last common entry faster (end of §5.3) ---
 
 /// End of §5.3: if the log is too short, the refusal reports where it ends.
 #[test]
@@ -186,7 +190,8 @@ fn a_refusal_reports_the_end_of_a_short_log() {
     assert_eq!(conflict(&mut follower(5, &[1, 3]), heartbeat(5, (7, 4), 0)), (2, 3));
 }
 
-/// End of §5.3: terms above the leader's cannot match, so a refusal skips them all.
+/// End of §5.3: the follower's entries with terms above `prev_log_term` cannot match, so its
+/// refusal skips them all.
 #[test]
 fn a_refusal_skips_terms_above_the_leaders() {
     let mut server = follower(7, &[1, 1, 4, 5, 5, 6]);
@@ -194,7 +199,8 @@ fn a_refusal_skips_terms_above_the_leaders() {
     assert_eq!(conflict(&mut server, heartbeat(7, (9, 4), 0)), (3, 4));
 }
 
-/// End of §5.3: a term below the leader's may match, so the refusal reports it.
+/// End of §5.3: an entry with a term below `prev_log_term` may match, so the refusal reports that
+/// entry.
 #[test]
 fn a_refusal_names_a_term_below_the_leaders() {
     assert_eq!(conflict(&mut follower(7, &[1, 2, 2]), heartbeat(7, (2, 6), 0)), (2, 2));
@@ -203,7 +209,7 @@ fn a_refusal_names_a_term_below_the_leaders() {
 /// End of §5.3, §5.4.3: every leader has all committed entries, so a refusal never points before
 /// them.
 #[test]
-fn a_refusal_stays_above_what_is_committed() {
+fn a_refusal_never_points_before_the_commit_index() {
     let mut server = with_all_committed(follower(4, &[1, 4]));
     receive(&mut server, append(4, (2, 4), &[4, 4], 2));
     assert_eq!(conflict(&mut server, heartbeat(7, (4, 6), 2)), (4, 4));

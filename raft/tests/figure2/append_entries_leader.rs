@@ -1,5 +1,5 @@
-//! *AppendEntries RPC*: what its replies mean to the leader, and the faster back-up at the end of
-//! §5.3.
+//! *AppendEntries RPC*: how the leader handles the replies, including the faster search for the
+//! last common entry at the end of §5.3.
 
 use bytes::Bytes;
 use raft::{
@@ -19,12 +19,13 @@ fn retries_after(leader: &mut Core, conflict: (Index, Term)) -> (Index, Term) {
     prev(&send_to(leader, 1, ELECTION_TIME))
 }
 
+/// Returns the `prev_log_index` and `prev_log_term` of an AppendEntries request.
 fn prev(message: &Message) -> (Index, Term) {
     let args = append_of(message);
     (args.prev_log_index, args.prev_log_term)
 }
 
-/// §5.3: after a refusal the leader backs up and retries at once.
+/// §5.3: after a refusal, the leader lowers `next_index` and retries at once.
 #[test]
 fn after_a_refusal_the_leader_goes_back_and_tries_again() {
     let mut leader = leader(6, &[1, 1, 4]);
@@ -40,7 +41,8 @@ fn a_follower_with_a_short_log_is_sent_the_missing_entries() {
     assert_eq!(retries_after(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
 }
 
-/// End of §5.3: the leader's terms above the follower's cannot match, so it skips them all.
+/// End of §5.3: the leader's entries with terms above the follower's conflicting term cannot match,
+/// so the leader skips them all.
 #[test]
 fn the_leader_skips_its_terms_above_the_followers() {
     assert_eq!(retries_after(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
@@ -94,7 +96,8 @@ fn a_late_refusal_does_not_disturb_the_next_attempt() {
     assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)), (3, 3));
 }
 
-/// §5.1: a success from an older term says nothing about the log in this term.
+/// §5.1: a successful reply to a request from an older term proves nothing about the follower's log
+/// in the current term.
 #[test]
 fn a_reply_to_an_older_term_is_ignored() {
     let mut server = established_leader(2, &[]);
@@ -148,7 +151,8 @@ fn an_unanswered_request_is_sent_again_with_the_next_heartbeat() {
     );
 }
 
-/// §5.3: only the outcome of the latest request allows the next one to be sent.
+/// §5.3: only the reply to the latest request, or its failure, lets the leader send the next
+/// request. The failure of an older request does not.
 #[test]
 fn the_loss_of_an_older_request_triggers_no_resend() {
     let mut leader = established_leader(2, &[]);

@@ -17,7 +17,7 @@ use raft::{
 pub(crate) const ME: ServerId = 0;
 /// The number of servers. A majority is three.
 pub(crate) const SERVERS: usize = 5;
-/// A time after every election timeout that started at time zero, and before any that starts now.
+/// A time at which every election timer started at time zero has expired.
 pub(crate) const ELECTION_TIME: Time = Duration::from_secs(1);
 /// A time after every election timeout that started at `ELECTION_TIME`.
 pub(crate) const LATER: Time = Duration::from_secs(2);
@@ -108,12 +108,13 @@ pub(crate) fn established_leader(term: Term, log: &[Term]) -> Core {
 
 // --- Requests from peers ---
 
-/// Candidate `from` asks for a vote; its log ends with `last` = (index, term).
+/// Returns a vote request from candidate `from`, whose log ends with `last` = (index, term).
 pub(crate) fn vote_request(from: ServerId, term: Term, last: (Index, Term)) -> RequestVoteArgs {
     RequestVoteArgs { term, candidate_id: from, last_log_index: last.0, last_log_term: last.1 }
 }
 
-/// Leader 1 of `term` sends entries of these terms to follow `prev` = (index, term).
+/// Returns a request from server 1, the leader of `term`, with entries of the given terms that
+/// follow the entry `prev` = (index, term).
 pub(crate) fn append(
     term: Term,
     prev: (Index, Term),
@@ -130,7 +131,8 @@ pub(crate) fn append(
     }
 }
 
-/// Leader 1 of `term` sends a heartbeat after `prev`.
+/// Returns a heartbeat from server 1, the leader of `term`, whose previous entry is `prev` =
+/// (index, term).
 pub(crate) fn heartbeat(
     term: Term,
     prev: (Index, Term),
@@ -139,7 +141,8 @@ pub(crate) fn heartbeat(
     append(term, prev, &[], leader_commit)
 }
 
-/// Leader 1 of `term` sends a snapshot up to `last` = (index, term).
+/// Returns a request from server 1, the leader of `term`, with a snapshot up to `last` = (index,
+/// term).
 pub(crate) fn install(term: Term, last: (Index, Term)) -> InstallSnapshotArgs {
     InstallSnapshotArgs {
         term,
@@ -232,7 +235,7 @@ pub(crate) fn applied(index: Index, term: Term) -> ApplyMsg {
 pub(crate) fn append_of(message: &Message) -> &AppendEntriesArgs {
     match &message.request {
         Request::AppendEntries(args) => args,
-        other => panic!("an AppendEntries is due, not {other:?}"),
+        other => panic!("expected an AppendEntries, but got {other:?}"),
     }
 }
 
@@ -240,7 +243,7 @@ pub(crate) fn append_of(message: &Message) -> &AppendEntriesArgs {
 pub(crate) fn install_of(message: &Message) -> &InstallSnapshotArgs {
     match &message.request {
         Request::InstallSnapshot(args) => args,
-        other => panic!("an InstallSnapshot is due, not {other:?}"),
+        other => panic!("expected an InstallSnapshot, but got {other:?}"),
     }
 }
 

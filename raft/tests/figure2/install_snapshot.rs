@@ -41,7 +41,8 @@ fn step_1_an_older_leader_is_refused() {
     assert_eq!((save(&mut server), apply(&mut server)), (None, vec![]));
 }
 
-/// Steps 2 to 4 assemble chunks. Here one request holds the whole snapshot, and one is enough.
+/// Steps 2 to 4 assemble a snapshot from chunks. This implementation sends the whole snapshot in
+/// one request, so a single request installs it.
 #[test]
 fn steps_2_to_4_one_request_is_enough() {
     let mut server = follower(5, &[]);
@@ -94,7 +95,7 @@ fn step_6_what_follows_the_snapshot_is_kept() {
     receive(&mut server, install(5, (2, 1)));
     assert_eq!((log(&server), server.status().first_index), (vec![2, 3], 3));
     assert_eq!(server.log().entry(4).unwrap().command, command(4, 3));
-    assert_eq!(save(&mut server).unwrap().from, 5, "the stored entries are the same as before");
+    assert_eq!(save(&mut server).unwrap().from, 5, "the kept entries must not be saved again");
 }
 
 /// Step 6: the entries after a matching snapshot are also kept if the server already had an older
@@ -187,7 +188,7 @@ fn the_log_is_dropped_up_to_the_snapshot() {
     server.snapshot(2, state_at(2));
     assert_eq!((log(&server), server.status().first_index), (vec![3], 3));
     assert_eq!((server.log().last_included_term(), server.status().commit_index), (2, 3));
-    assert_eq!(apply(&mut server), [], "the service knows its own snapshot");
+    assert_eq!(apply(&mut server), [], "the service must not be sent its own snapshot");
 }
 
 /// §7: the trimmed log is saved atomically with the snapshot.

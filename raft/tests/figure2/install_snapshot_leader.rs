@@ -26,7 +26,7 @@ fn a_follower_behind_the_log_is_sent_the_snapshot() {
         let (_, request) = leader_and_request(last);
         assert!(
             matches!(request.request, Request::InstallSnapshot(_)),
-            "to a follower that ends with {last:?}"
+            "expected a snapshot for a follower whose log ends with {last:?}"
         );
     }
 }

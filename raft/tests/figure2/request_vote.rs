@@ -14,7 +14,7 @@ fn votes(mut server: Core, term: u64, last: (u64, u64)) -> bool {
 /// §5.2, §5.4, arguments: a request carries the candidate's term and ID, and the index and term of
 /// its last log entry.
 #[test]
-fn a_request_says_who_asks_and_where_its_log_ends() {
+fn a_request_carries_the_candidates_id_and_last_entry() {
     let mut server = follower(4, &[1, 1, 3]);
     server.tick(ELECTION_TIME);
     for message in send(&mut server, ELECTION_TIME) {
@@ -109,7 +109,7 @@ fn step_2_an_equal_log_is_enough() {
     assert!(votes(follower(5, &[1, 3]), 5, (2, 3)));
 }
 
-/// §5.4.1, §7, step 2: the entries in a snapshot count.
+/// §5.4.1, §7, step 2: the entries in the voter's snapshot count when the logs are compared.
 #[test]
 fn step_2_a_snapshot_is_part_of_the_log() {
     let server = || follower_with_snapshot(5, (9, 3), &[]);

@@ -172,7 +172,8 @@ fn a_deposed_leader_stops_acting_as_leader() {
     assert_eq!(receivers(&send(&mut server, LATER)), [] as [ServerId; 0]);
 }
 
-/// §5.1: a refusal with a newer term makes the leader step down instead of backing up.
+/// §5.1: a refusal with a newer term makes the leader step down instead of retrying with earlier
+/// entries.
 #[test]
 fn a_deposed_leader_does_not_back_up() {
     let mut server = leader(5, &[1, 1]);

@@ -183,10 +183,14 @@ fn an_election_without_a_winner_is_followed_by_another() {
     assert_eq!((server.status().role, server.status().term), ("candidate", 6));
     assert_eq!(receivers(&send(&mut server, LATER)), [1, 2, 3, 4]);
     server.request_vote_reply(2, 6, vote(6), LATER);
-    assert_eq!(server.status().role, "candidate", "the vote of 1 was for term 5");
+    assert_eq!(
+        server.status().role,
+        "candidate",
+        "server 1's vote in term 5 must not count in term 6"
+    );
 }
 
-/// §5.1: a lost request is sent again as long as its reply matters.
+/// §5.1: a lost vote request is sent again while the candidate still needs that vote.
 #[test]
 fn a_lost_vote_request_is_sent_again() {
     let mut server = new_candidate();
@@ -195,8 +199,8 @@ fn a_lost_vote_request_is_sent_again() {
     assert_eq!(send_to(&mut server, 1, ELECTION_TIME).request, lost.request);
 }
 
-/// §5.1: a lost request is not sent again if that server's vote has already arrived, in a later
-/// term, or after the election.
+/// §5.1: a lost vote request is not sent again if that server's vote has already arrived, if the
+/// request is from an earlier term, or if the election is over.
 #[test]
 fn a_lost_vote_request_that_no_longer_matters_is_not_sent_again() {
     let mut server = new_candidate();

@@ -26,7 +26,7 @@ fn resets_timer(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
 
 /// §5.2: a follower answers candidates and leaders, and sends nothing of its own.
 #[test]
-fn a_follower_answers_and_does_not_ask() {
+fn a_follower_replies_but_sends_no_requests() {
     let mut server = follower(1, &[]);
     server.tick(BEFORE_TIMEOUT);
     assert!(server.append_entries(append(1, (0, 0), &[1], 1), BEFORE_TIMEOUT).success);
@@ -54,7 +54,7 @@ fn election_timeouts_are_random() {
     let server = |seed| Core::new(ME, SERVERS, Saved::default(), seed, ELECTION_TIME);
     let timeouts: BTreeSet<_> =
         (0..100).map(|seed| server(seed).next_deadline() - ELECTION_TIME).collect();
-    assert!(timeouts.len() > 90, "too many equal ones among {timeouts:?}");
+    assert!(timeouts.len() > 90, "too many equal election timeouts among {timeouts:?}");
     assert!(timeouts.iter().all(|timeout| ELECTION_TIMEOUT.contains(timeout)));
     let spread = *timeouts.last().unwrap() - *timeouts.first().unwrap();
     assert!(spread > (ELECTION_TIMEOUT.end - ELECTION_TIMEOUT.start) * 8 / 10, "{spread:?}");
@@ -70,7 +70,7 @@ fn each_reset_draws_a_new_timeout() {
             server.next_deadline()
         })
         .collect();
-    assert!(timeouts.len() > 90, "too many equal ones among {timeouts:?}");
+    assert!(timeouts.len() > 90, "too many equal election timeouts among {timeouts:?}");
 }
 
 /// §5.2: an AppendEntries from the current leader resets the election timer.

@@ -67,7 +67,7 @@ fn a_leader_stays_leader() {
 
 /// §5.2: a deposed leader has an election timeout again.
 #[test]
-fn a_deposed_leader_may_run_again() {
+fn a_deposed_leader_may_start_another_election() {
     let mut server = leader(5, &[2]);
     server.request_vote(vote_request(3, 6, (1, 1)), 10 * LATER);
     assert!(server.next_deadline() > 10 * LATER);

@@ -8,8 +8,8 @@ use raft::{
 
 use super::helpers::*;
 
-/// A leader in `term` with this log and one command of its own, which these followers (and no
-/// others) accept.
+/// Returns a leader of `term` that has appended one command to `log`. Only the given `followers`
+/// have accepted that command.
 fn accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
     let mut leader = established_leader(term, log);
     leader.start(command(log.len() as u64 + 1, term));
@@ -27,7 +27,7 @@ fn an_entry_on_a_majority_is_committed() {
     assert_eq!(accepted_by(5, &[], &[2, 4]).status().commit_index, 1);
 }
 
-/// §5.3: less than a majority is not enough.
+/// §5.3: an entry that only a minority holds is not committed.
 #[test]
 fn an_entry_on_a_minority_is_not_committed() {
     assert_eq!(accepted_by(5, &[], &[3]).status().commit_index, 0);
@@ -77,8 +77,8 @@ fn an_older_entry_is_not_committed_by_counting() {
     assert_eq!(leader.status().commit_index, 0);
 }
 
-/// §5.4.2: a leader with uncommitted older entries needs one entry of its own term. No other server
-/// does.
+/// §5.4.2: `needs_entry_of_own` is true only for a leader whose uncommitted entries are all from
+/// older terms.
 #[test]
 fn a_leader_needs_one_entry_of_its_own() {
     assert!(!follower(4, &[1, 2]).needs_entry_of_own());
@@ -144,8 +144,8 @@ fn new_entries_carry_the_commit_index() {
     assert_eq!(leader.next_deadline(), ELECTION_TIME + HEARTBEAT_INTERVAL);
 }
 
-/// §5.3, §7: a follower that has caught up by a snapshot counts for what the snapshot covers and no
-/// more.
+/// §5.3, §7: a follower that has installed a snapshot counts as a replica of the entries that the
+/// snapshot covers, but not of later entries.
 #[test]
 fn a_snapshot_does_not_commit_the_entries_after_it() {
     let mut leader = leader_with_snapshot(5, (2, 2), &[]);
@@ -185,9 +185,13 @@ fn a_leader_counts_itself_when_it_has_saved() {
     {
         accept(&mut leader, message, ELECTION_TIME);
     }
-    assert_eq!(leader.status().commit_index, 0, "two of five have it");
+    assert_eq!(leader.status().commit_index, 0, "only two of five servers have saved the entry");
     leader.saved(4, 1);
-    assert_eq!(leader.status().commit_index, 0, "that was another entry, of an older term");
+    assert_eq!(
+        leader.status().commit_index,
+        0,
+        "a save from an older term must not count for this entry"
+    );
     leader.saved(5, 1);
     assert_eq!(leader.status().commit_index, 1);
     leader.start(command(2, 5));

@@ -1,4 +1,4 @@
-//! *State*.
+//! Tests of the *State* box of Figure 2.
 
 use raft::{Time, ready::Head, state::Core, timing::PROBE_ENTRIES_MAX};
 
@@ -238,7 +238,11 @@ fn match_index_is_reset_after_an_election() {
     server.start(command(2, 4));
     let to_2 = send_to(&mut server, 2, LATER);
     accept(&mut server, &to_2, LATER);
-    assert_eq!(server.status().commit_index, 0, "server 1 has not said what it holds in term 4");
+    assert_eq!(
+        server.status().commit_index,
+        0,
+        "server 1's acknowledgement from term 2 must not count in term 4"
+    );
 }
 
 /// §5.3, `match_index[]`: it only grows, even if replies arrive out of order.
@@ -255,7 +259,7 @@ fn a_late_reply_does_not_undo_progress() {
     assert_eq!(append_of(&send_to(&mut leader, 1, LATER)).prev_log_index, 2);
     let third = send_to(&mut leader, 2, LATER + LATER);
     accept(&mut leader, &third, LATER);
-    assert_eq!(leader.status().commit_index, 2, "0, 1 and 2 hold entry 2");
+    assert_eq!(leader.status().commit_index, 2, "servers 0, 1 and 2 hold entry 2");
 }
 
 /// §5.3, `match_index[]`: it starts at 0 even if `next_index[]` is far ahead. Requests stay small

@@ -10,9 +10,9 @@ struct Grep {
 }
 
 pub(super) fn make(argument: Option<&str>) -> Result<Box<dyn Application>> {
-    let expression = argument.context("what shall be searched for? Say grep:EXPRESSION")?;
+    let expression = argument.context("grep needs a regular expression: use grep:EXPRESSION")?;
     let expression = Regex::new(expression)
-        .with_context(|| format!("`{expression}` is no regular expression"))?;
+        .with_context(|| format!("`{expression}` is not a valid regular expression"))?;
     Ok(Box::new(Grep { expression }))
 }
 

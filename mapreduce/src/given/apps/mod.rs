@@ -48,6 +48,7 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
 /// The minimum similarity at which a name is suggested as a correction.
 const LIKENESS_MIN: f64 = 0.5;
 
+/// Returns `app`, which takes no argument. Fails if an argument was given.
 fn plain(argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
     match argument {
         Some(argument) => bail!("this application takes no argument, but was given `{argument}`"),
@@ -68,6 +69,7 @@ pub fn application(name: &str) -> Result<Box<dyn Application>> {
     }
 }
 
+/// Returns the error message for an unknown application name, with the most similar known name.
 fn unknown(name: &str) -> String {
     let likeness = |known: &str| strsim::jaro_winkler(known, name);
     let names = APPLICATIONS.iter().map(|(known, ..)| *known);
@@ -97,7 +99,7 @@ mod tests {
 
     /// Returns the application's output for two small files.
     fn results(name: &str) -> Vec<String> {
-        let app = application(name).expect("it is known");
+        let app = application(name).expect("the application exists");
         let mut pairs: BTreeMap<String, Values> = BTreeMap::new();
         for (file, contents) in [("two.txt", "two words, two"), ("one", "words")] {
             app.map(file, contents.as_bytes(), &mut |key, value| {
@@ -117,6 +119,7 @@ mod tests {
         assert_eq!(results("nocrash"), ["a one two.txt", "b 3 7", "c 14 5", "d xyzzy xyzzy"]);
     }
 
+    /// Returns the error message with which the application `name` is rejected.
     fn error(name: &str) -> String {
         application(name).err().expect("refused").to_string()
     }
@@ -132,6 +135,6 @@ mod tests {
         assert!(!error("qqqq").contains("did you mean"));
         assert!(error("wc:x").contains("takes no argument"));
         assert!(error("grep").contains("grep:EXPRESSION"));
-        assert!(error("grep:(").contains("no regular expression"));
+        assert!(error("grep:(").contains("not a valid regular expression"));
     }
 }

@@ -39,9 +39,10 @@ mod tests {
     /// exited, and this process.
     #[test]
     fn exited_processes_are_not_counted() {
-        let mut ended =
-            std::process::Command::new("true").spawn().expect("a program that every system has");
-        ended.wait().expect("it ends");
+        let mut ended = std::process::Command::new("true")
+            .spawn()
+            .expect("every system has the program `true`");
+        ended.wait().expect("the child process exits");
         let found = [std::process::id().to_string(), ended.id().to_string(), "tmp".into()];
         assert_eq!(found.map(|pid| is_alive(&pid)), [true, false, false]);
     }

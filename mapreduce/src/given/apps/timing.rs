@@ -8,7 +8,8 @@ pub(super) struct MapTiming;
 
 impl Application for MapTiming {
     fn map(&self, _file: &str, _contents: &[u8], emit: &mut Emit<'_>) {
-        let now = SystemTime::now().duration_since(UNIX_EPOCH).expect("it is later than 1970");
+        let now =
+            SystemTime::now().duration_since(UNIX_EPOCH).expect("the system clock is after 1970");
         let pid = std::process::id();
         let running = running_now("map");
         emit(&format!("times-{pid}"), &format!("{:.1}", now.as_secs_f64()));

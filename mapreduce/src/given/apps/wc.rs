@@ -30,6 +30,7 @@ impl Application for WordCount {
     }
 }
 
+/// Parses a count, with a fast path for "1".
 fn number(count: &str) -> u64 {
     if count == "1" { 1 } else { count.parse().expect("counts are numbers") }
 }

@@ -29,6 +29,7 @@ const REPLY_DELAY: Duration = Duration::from_millis(20);
 struct Peer(Arc<AtomicU64>);
 
 impl Peer {
+    /// Returns the term for the peer's reply to a request of `term`, after `REPLY_DELAY`.
     async fn answer(&self, term: Term) -> Term {
         let term = term.max(self.0.load(Ordering::Acquire));
         sleep(REPLY_DELAY).await;
@@ -131,7 +132,7 @@ async fn a_leader_answers_with_its_commit_index() {
 }
 
 /// Starts a read in every millisecond. Reads that start after another leader's election must fail,
-/// even though confirmations from an earlier round are still in flight.
+/// even though confirmations for an earlier round of heartbeats are still in flight.
 #[tokio::test(start_paused = true)]
 async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
     const ELECTION_AT: u64 = 30;
@@ -145,8 +146,8 @@ async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
             })
         })
         .collect();
-    // This sleep ends after the readers' sleeps that are due at the same instant, so their round of
-    // heartbeats has begun by then.
+    // If a reader's sleep is due at the same instant, this sleep ends after it. That reader's
+    // heartbeats have therefore been sent before the other leader is elected.
     sleep(Duration::from_millis(ELECTION_AT)).await;
     fixture.elect_another_leader();
     for read in reads {
@@ -156,7 +157,7 @@ async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
             5..=ELECTION_AT => {}
             _ => assert_eq!(
                 index, None,
-                "asked at {at} ms, answered from a state of {ELECTION_AT} ms or before"
+                "the read at {at} ms succeeded after the new election at {ELECTION_AT} ms"
             ),
         }
     }
@@ -168,7 +169,7 @@ async fn a_cancelled_read_does_not_block_other_reads() {
     let fixture = Fixture::with_leader().await;
     tokio::time::timeout(REPLY_DELAY / 2, fixture.raft.read_index())
         .await
-        .expect_err("a round takes longer than the timeout");
+        .expect_err("confirming the leader takes longer than the timeout");
     let answer = tokio::time::timeout(ELECTION_TIMEOUT.end, fixture.raft.read_index()).await;
     assert_eq!(answer, Ok(Some(1)));
 }
@@ -192,7 +193,7 @@ async fn an_isolated_leader_refuses_reads() {
     fixture.elect_another_leader();
     let asked = tokio::time::Instant::now();
     assert_eq!(fixture.raft.read_index().await, None);
-    assert!(asked.elapsed() <= ELECTION_TIMEOUT.end, "it took {:?} to find out", asked.elapsed());
+    assert!(asked.elapsed() <= ELECTION_TIMEOUT.end, "the refusal took {:?}", asked.elapsed());
     assert!(
         fixture.raft.get_state().1,
         "the test needs a server that still believes it is the leader"
@@ -231,12 +232,20 @@ async fn a_new_leader_answers_after_its_first_commit() {
         .wait_for(|(_, is_leader)| !is_leader)
         .await
         .expect("the server is running");
-    assert_eq!(fixture.raft.read_index().await, None, "it is not the leader");
+    assert_eq!(fixture.raft.read_index().await, None, "the server is not the leader");
     fixture.wait_until_leader().await;
     assert_eq!(fixture.raft.status().expect("the server's lock is free").commit_index, 1);
-    assert_eq!(fixture.raft.read_index().await, None, "it has committed nothing in its term");
+    assert_eq!(
+        fixture.raft.read_index().await,
+        None,
+        "the leader has committed nothing in its term"
+    );
     assert_eq!(fixture.raft.start("x").0, 2);
-    assert_eq!(fixture.raft.read_index().await, None, "its first entry is not committed yet");
+    assert_eq!(
+        fixture.raft.read_index().await,
+        None,
+        "the leader's first entry is not committed yet"
+    );
     fixture.expect_applied(2).await;
     assert_eq!(fixture.raft.read_index().await, Some(2));
 }

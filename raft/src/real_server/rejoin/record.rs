@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 /// The tag of a stored [`Record`].
 const RECORD: Tag = Tag::new("raft::Record");
-/// The tag of the note in data format 2: a [`Membership`], and a number for each server.
+/// The tag of the note file in data format 2, which contains a [`Membership`] and a number for each
+/// server.
 const FORMAT_2_NOTE: Tag = Tag::new("raft::Memory");
 
 /// A random number that identifies a group. It is chosen when the group first forms.
@@ -40,7 +41,7 @@ impl Membership {
 /// addresses are not part of it, because a server may move to another machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Identity {
-    /// `None` until the server has learned the id.
+    /// The group's id, or `None` until the server has learned it.
     pub(super) group: Option<GroupId>,
     pub(super) servers: usize,
 }
@@ -118,8 +119,8 @@ impl Record {
     /// Decodes a note of the current data format or of format 2.
     pub(super) fn decode(note: &[u8]) -> Result<Record, DecodeError> {
         match FORMAT_2_NOTE.decode::<(Membership, Vec<u64>)>(note) {
-            // A founder in format 2 has no group id and has never taken part in Raft, so it counts
-            // as empty.
+            // In format 2, the founder of a new group has no group id and has never taken part in
+            // Raft, so it counts as empty.
             Ok((Membership::Founder, servers)) => Ok(Record::new(Membership::Empty, servers.len())),
             Ok((membership, servers)) => Ok(Record::new(membership, servers.len())),
             Err(_) => RECORD.decode(note),
@@ -150,8 +151,9 @@ impl Record {
         Record { membership: Membership::Recovering, identity }
     }
 
-    /// Whether the two servers cannot belong to the same group. A founder's group id is ignored,
-    /// because it can still change.
+    /// Returns true if the two records show that their servers belong to different groups. The
+    /// group id of a server that is still founding its group is ignored, because it can still
+    /// change.
     pub(super) fn conflicts_with(&self, other: &Record) -> bool {
         let final_id =
             |record: &Record| record.identity.group.filter(|_| record.membership.is_founded());

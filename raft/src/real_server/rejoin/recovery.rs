@@ -87,8 +87,9 @@ pub(super) struct Answer {
     pub(super) record: Record,
     pub(super) term: Term,
     pub(super) log_end: LogEnd,
-    /// If the answering server is the leader: the term and index of the entry at its `match_index`
-    /// for the asking server. Otherwise `None`.
+    /// If the answering server is the leader, this is the term and index of the last entry that it
+    /// knows the asking server to have stored (its `match_index` for that server). Otherwise
+    /// `None`.
     pub(super) acknowledged: Option<LogEnd>,
 }
 
@@ -112,18 +113,19 @@ pub(super) struct Recovery {
     me: ServerId,
     /// The record that is in effect.
     record: Record,
-    /// The next record, which takes effect once both it and the log are durable.
+    /// The next [`Record`] of this server's membership, which takes effect once both that record
+    /// and the log are durable.
     unsaved: Option<Record>,
     /// A random ID, used if this server has to choose the ID of its group.
     proposal: GroupId,
     accepts_loss: bool,
-    /// Whether the directory was empty when the server started. If so, it cannot be a restored copy
-    /// of a founder's directory.
+    /// Whether the directory was empty when the server started. If so, it cannot be an old copy
+    /// that was made while the group was being founded.
     started_empty: bool,
     /// What is known about each peer, indexed by server id. This server's own element is unused.
     peers: Vec<Peer>,
     round: u64,
-    /// The answers from the previous round of questions.
+    /// The peers' answers from the previous round, in which each peer was asked for its state once.
     previous: Option<Vec<Answer>>,
     floor: Option<LogEnd>,
     has_reached_floor: bool,
@@ -200,8 +202,8 @@ impl Recovery {
 
     // --- Questions and answers ---
 
-    /// Returns the number of the current round of questions. An answer counts for the round in
-    /// which it was requested.
+    /// Returns the number of the current round of asking all peers for their state. An answer
+    /// counts for the round in which it was requested.
     pub(super) fn round(&self) -> u64 {
         self.round
     }
@@ -209,8 +211,8 @@ impl Recovery {
     /// Returns the servers to ask, which are those that have not answered in the current round of
     /// questions.
     pub(super) fn unanswered(&self) -> Vec<ServerId> {
-        // While a peer is silent, a founder asks all peers again, because one may have become a
-        // member.
+        // While any peer does not answer, a server that is founding a new group asks all peers
+        // again, because one of them may have become a full member in the meantime.
         let asks_all = self.record.membership == Membership::Founder
             && self.others().any(|(_, peer)| peer.is_silent);
         self.others()
@@ -219,11 +221,13 @@ impl Recovery {
             .collect()
     }
 
+    /// Returns the request with which this server asks a peer for its state.
     pub(super) fn question(&self) -> Question {
         Question { server: self.me, record: self.record }
     }
 
-    /// Answers another server. The answer must not be sent before Raft's state is durable.
+    /// Returns this server's state as the answer to a peer's `question`. The answer must not be
+    /// sent before Raft's state is durable.
     pub(super) fn answer(&self, question: &Question, core: &mut Core) -> Answer {
         let mut acknowledged = None;
         if let Role::Leader(leader) = &mut core.role
@@ -325,7 +329,8 @@ impl Recovery {
         }
     }
 
-    /// The record to save once the log is durable, if it has changed.
+    /// Returns the changed membership record, which the caller must save once the log is durable.
+    /// Returns `None` if the record has not changed.
     pub(super) fn unsaved(&self) -> Option<Record> {
         self.unsaved
     }
@@ -349,6 +354,8 @@ impl Recovery {
         self.peers.len() / 2 + 1
     }
 
+    /// Returns whether every peer has answered in the current round. A full member needs answers
+    /// from only a majority, if the calls to all remaining peers have failed.
     fn is_round_complete(&self) -> bool {
         let missing: Vec<_> = self.others().filter(|(_, peer)| peer.answer.is_none()).collect();
         let may_skip_missing = self.record.membership == Membership::Member
@@ -413,8 +420,9 @@ impl Recovery {
         true
     }
 
-    /// Ends a round of questions in which no server has taken part in Raft yet. Makes this server a
-    /// founder if this was the second round, or if a majority is empty.
+    /// Ends a round of questions whose answers show that no server has taken part in Raft yet.
+    /// Makes this server a founder of a new group if this was the second such round, or if a
+    /// majority of the servers have empty directories.
     fn become_founder(&mut self) {
         let first_server = self.peers[0].answer;
         let answers = self.next_round();
@@ -424,7 +432,8 @@ impl Recovery {
             .count();
         let group = match first_server {
             Some(answer) => answer.record.identity.group,
-            // This is server 0. It may have chosen a group id before a crash or on an earlier disk.
+            // This server is server 0, which chooses the group id. It reuses an id that a peer has
+            // saved, because it may have chosen that id before a crash or on an earlier disk.
             None => answers
                 .iter()
                 .find_map(|answer| answer.record.saved_group())
@@ -470,8 +479,9 @@ impl Core {
         }
     }
 
-    /// Whether `answer` proves that this server has forgotten an entry. Only a leader of a later
-    /// term could have removed an entry that the server acknowledged to the answering leader.
+    /// Returns whether `answer` proves that this server has forgotten an entry that it acknowledged
+    /// to the answering leader. A missing entry is proof unless this server has seen a later term,
+    /// whose leader could have removed the entry.
     fn lacks_acknowledged_entry(&self, answer: &Answer) -> bool {
         answer.acknowledged.is_some_and(|(term, index)| {
             // The term is 0 if the entry is in the leader's snapshot.

@@ -1,8 +1,8 @@
 //! Seeded tests of the recovery rule, on servers without I/O. Messages are delayed, lost,
-//! duplicated and delivered to a later incarnation. Servers crash between any two saves, and the
-//! network splits. Disks are emptied, cut short, or replaced by a copy from any earlier instant,
-//! within the limits that the manual states. The properties of Figure 3 are checked after every
-//! event, and each run must end with a leader and with every server recovered.
+//! duplicated and delivered after their receiver has restarted. Servers crash between any two
+//! saves, and the network splits. Disks are emptied, cut short, or replaced by a copy from any
+//! earlier instant, within the limits that the manual states. The properties of Figure 3 are
+//! checked after every event, and each run must end with a leader and with every server recovered.
 
 mod directory;
 mod rule;

@@ -34,7 +34,8 @@ fn folder() -> TempDir {
     tempfile::tempdir().expect("a temporary directory")
 }
 
-/// Starts server 0 of `servers`. Its peers are unreachable, and its disk's gate is open.
+/// Starts server 0 of `servers`, whose peers are unreachable. Also returns the gate with which a
+/// test can block the disk's syncs. The gate is open at first.
 fn server(folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
     server_on(&Network::new(1, Latency::None), folder, servers)
 }
@@ -51,7 +52,8 @@ async fn poll_once<F: Future + Unpin>(answer: &mut F) -> Poll<F::Output> {
     poll_fn(|context| Poll::Ready(Pin::new(&mut *answer).poll(context))).await
 }
 
-/// Polls `answer` with the gate closed, and checks that it completes only after the gate opens.
+/// Checks that `answer` does not complete while `gate` blocks the disk's syncs. Then unblocks the
+/// disk, and returns the answer.
 async fn must_wait_for_the_disk<T>(gate: &Gate, answer: impl Future<Output = T>) -> T {
     let mut answer = std::pin::pin!(answer);
     gate.set_open(false);
@@ -176,7 +178,11 @@ async fn a_candidate_requests_votes_only_after_its_own_is_durable() {
         tokio::task::yield_now().await;
     }
     assert!(raft.get_state().0 > 0, "the server has not started an election");
-    assert_eq!(net.total_count(), 0, "it asks for votes before its own is on its disk");
+    assert_eq!(
+        net.total_count(),
+        0,
+        "the candidate requested votes before its own vote was durable"
+    );
     gate.set_open(true);
     while net.total_count() == 0 {
         tokio::time::sleep(Duration::from_millis(1)).await;
@@ -229,7 +235,7 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
     assert_eq!(
         raft.status().expect("the server's lock is free").commit_index,
         1,
-        "the second one is not on the disk"
+        "the second command must not be committed before it is on the disk"
     );
     gate.set_open(true);
     assert_eq!(
@@ -273,7 +279,7 @@ async fn an_older_snapshot_does_not_replace_the_newest() {
     assert_eq!(
         raft.status().expect("the server's lock is free").first_index,
         4,
-        "the snapshot up to entry 3 is gone"
+        "the log must start after the newer snapshot, which ends at entry 3"
     );
     raft.kill();
 }

@@ -128,6 +128,7 @@ async fn a_snapshot_is_sent_until_it_arrives() {
 struct SlowPeer(Arc<AtomicU32>);
 
 impl SlowPeer {
+    /// Counts a large request, and takes a minute to handle it.
     async fn work(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
         sleep(TIMEOUT).await;

@@ -66,7 +66,7 @@ async fn bad_arguments(sim: Sim) {
         ("mrworker", &["wordcount"], &["no application is called `wordcount`"]),
         ("mrworker", &["idnexer"], &["did you mean `indexer`?"]),
         ("mrworker", &["grep"], &["grep:EXPRESSION"]),
-        ("mrworker", &["grep:("], &["no regular expression"]),
+        ("mrworker", &["grep:("], &["not a valid regular expression"]),
         ("mrworker", &["--threads=0", "wc"], &["--threads"]),
         (
             "mrworker",
@@ -161,14 +161,14 @@ async fn bad_checkpoints(sim: Sim) {
     check_refused(
         &rig,
         again(&["--reducers=3"]),
-        &["another job", "it has 10 reducers, and this one 3"],
+        &["another job", "it has 10 reducers, but this job has 3"],
     )
     .await;
     check_refused(&rig, again(&["--split-bytes=1000"]), &["another job", "--split-bytes"]).await;
     check_refused(
         &rig,
         again(&[rig.files[0].as_str()]),
-        &["another job", "input file(s) are others"],
+        &["another job", "input file(s) differ from this job's"],
     )
     .await;
     for damaged in [&bytes[..bytes.len() - 1], b"", b"not a checkpoint"] {

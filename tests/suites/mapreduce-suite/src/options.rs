@@ -101,7 +101,7 @@ async fn summary(sim: Sim) {
 async fn large_file(sim: Sim) {
     let rig = Rig::new(&sim, "large file");
     let file = [rig.write_input("large", vec![b' '; 17_000_000])];
-    let advice = "note: ../large (17 MB) is one map task, so a single thread works on it; --split-bytes=1416667 would make it 12, if";
+    let advice = "note: ../large (17 MB) is one map task, so a single thread works on it; --split-bytes=1416667 would make it 12 map tasks, if";
     for (options, maps, notes) in
         [(&["--json"][..], 1, 1), (&["--json", "--split-bytes=1416667"], 12, 0)]
     {

@@ -16,7 +16,7 @@ fn open(directory: &Path) -> Result<Persister, crate::persister::OpenError> {
 #[tokio::test]
 async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
     let original = tempfile::tempdir().expect("a directory");
-    let persister = open(original.path()).expect("it is empty");
+    let persister = open(original.path()).expect("an empty directory opens");
     for index in 0..2 {
         let append = vec![Bytes::from("entry")];
         persister.save(Change { head: "head".into(), keep: 0..index, append, snapshot: None });
@@ -41,7 +41,7 @@ async fn a_log_that_is_cut_at_any_byte_after_a_clean_exit_is_noticed() {
             opened += 1;
         }
     }
-    assert!(opened > 100, "a cut after the head of the log is not a reason to refuse it");
+    assert!(opened > 100, "a log that is truncated after its header must still open");
 }
 
 #[test]

@@ -19,6 +19,7 @@ struct Server {
     recovery: Recovery,
 }
 
+/// Returns the answer of a full member that is not the leader.
 fn member(term: Term, log_end: LogEnd) -> Answer {
     Answer {
         record: Record::new(Membership::Member, 3).in_group(GROUP),
@@ -51,12 +52,15 @@ impl Server {
         }
     }
 
+    /// Returns a server that has received the same `answers` from its peers `rounds` times.
     fn after(membership: Membership, rounds: usize, answers: [Option<Answer>; 2]) -> Server {
         let mut server = Server::new(membership);
         (0..rounds).for_each(|_| server.round(answers));
         server
     }
 
+    /// Returns whether the server grants its vote to a candidate of `term` with this last log
+    /// entry.
     fn votes(&mut self, term: Term, (last_log_term, last_log_index): LogEnd) -> bool {
         let candidate = RequestVoteArgs { term, candidate_id: 2, last_log_index, last_log_term };
         self.recovery.may_vote_for(&candidate)
@@ -98,7 +102,7 @@ fn the_second_round_finds_a_commit_that_the_first_has_missed() {
 }
 
 #[test]
-fn only_an_ordinary_restart_goes_on_without_a_dead_peer() {
+fn only_a_server_with_intact_data_rejoins_while_a_peer_is_down() {
     let answers = [Some(member(5, (0, 0))), None];
     assert!(Server::after(Membership::Member, 2, answers).recovery.may_campaign());
     assert!(!Server::after(Membership::Recovering, 10, answers).recovery.follows());
@@ -106,7 +110,7 @@ fn only_an_ordinary_restart_goes_on_without_a_dead_peer() {
 }
 
 #[test]
-fn an_undeclared_copy_does_not_vote_against_a_reachable_peer_with_a_longer_log() {
+fn a_silently_restored_server_refuses_a_candidate_that_is_behind_a_peer() {
     let mut server =
         Server::after(Membership::Member, 2, [Some(member(5, (5, 25))), Some(member(5, (5, 5)))]);
     assert!(!server.recovery.may_campaign() && !server.votes(6, (5, 5)));
@@ -127,8 +131,8 @@ fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
     assert!(server.recovery.may_campaign());
 }
 
-/// The number of rounds of questions matters, because `TestCount2B` counts their RPCs when it runs
-/// with `DISK=1`.
+/// A new group forms after each server has asked its peers for their state twice. The number
+/// matters, because `TestCount2B` counts these RPCs when it runs with `DISK=1`.
 #[test]
 fn a_new_group_begins_after_two_rounds() {
     let answer = |membership| {
@@ -142,7 +146,7 @@ fn a_new_group_begins_after_two_rounds() {
 }
 
 #[test]
-fn no_server_votes_when_a_majority_has_forgotten() {
+fn no_server_votes_when_a_majority_has_lost_data() {
     let empty = Answer { record: Record::new(Membership::Empty, 3), ..member(0, (0, 0)) };
     let mut server =
         Server::after(Membership::Recovering, 10, [Some(empty), Some(member(5, (5, 8)))]);

@@ -26,7 +26,8 @@ use crate::{
 struct Machine {
     /// The state in memory, or `None` while the server is down.
     up: Option<(Core, Recovery)>,
-    /// The number of times that the server has started. A reply to an earlier incarnation is lost.
+    /// The number of times that the server has started. A reply to a request that it sent before
+    /// its latest start is dropped.
     incarnation: u32,
     disk: Saved,
     record: Record,
@@ -60,7 +61,8 @@ enum Event {
         to: ServerId,
         incarnation: u32,
         from: ServerId,
-        /// The round and the answer, or `None` if the call has failed.
+        /// The number of the round in which the peer was asked, and the peer's answer. `None` if
+        /// the call has failed.
         answer: Option<(u64, Answer)>,
     },
     /// A server asks its peers for their state.
@@ -157,15 +159,21 @@ impl<'a> Simulation<'a> {
         self.events.retain(|_, event| !matches!(event, Event::Client));
         self.run(Time::from_secs(10));
         for (me, machine) in self.machines.iter().enumerate() {
-            let (_, recovery) = machine.up.as_ref().expect("all are up");
-            assert!(recovery.may_campaign(), "server {me} never takes part again: {recovery:?}");
+            let (_, recovery) = machine.up.as_ref().expect("all servers are running");
+            assert!(
+                recovery.may_campaign(),
+                "server {me} has not rejoined its group: {recovery:?}"
+            );
         }
         let before = self.committed.len();
         self.submit();
         self.run(Time::from_secs(3));
-        assert!(self.committed.len() > before, "nothing is committed any more");
+        assert!(
+            self.committed.len() > before,
+            "no new entry was committed after the faults had ended"
+        );
         for (me, machine) in self.machines.iter().enumerate() {
-            let (core, _) = machine.up.as_ref().expect("all are up");
+            let (core, _) = machine.up.as_ref().expect("all servers are running");
             assert_eq!(
                 core.commit_index as usize,
                 self.committed.len(),
@@ -180,6 +188,8 @@ impl<'a> Simulation<'a> {
         self.event_count += 1;
     }
 
+    /// Decides at random whether a fault with this probability occurs. Always false after the
+    /// faults have ended, and while a silently restored server is catching up.
     fn happens(&mut self, per_thousand: u32) -> bool {
         !self.is_fault_free && self.restored.is_none() && self.rng.random_ratio(per_thousand, 1000)
     }
@@ -204,7 +214,8 @@ impl<'a> Simulation<'a> {
                 });
             }
             _ => {
-                let ((at, _), event) = self.events.pop_first().expect("something always happens");
+                let ((at, _), event) =
+                    self.events.pop_first().expect("the event queue is never empty");
                 self.now = at;
                 self.handle_event(event);
             }
@@ -249,7 +260,7 @@ impl<'a> Simulation<'a> {
         }
     }
 
-    /// Offers a command to every server that believes it leads.
+    /// Submits a command to every server that believes it is the leader.
     fn submit(&mut self) {
         for me in 0..self.machines.len() {
             let command = Bytes::copy_from_slice(&self.rng.random::<u64>().to_be_bytes());
@@ -302,6 +313,8 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Delivers a request to its receiver, unless a partition separates the two servers, and sends
+    /// the reply.
     fn request(&mut self, from: ServerId, incarnation: u32, message: Message) {
         let me = message.to;
         if self.side[from] != self.side[me] {
@@ -325,6 +338,7 @@ impl<'a> Simulation<'a> {
         }
     }
 
+    /// Delivers a reply to server `me`, unless `me` has restarted or is cut off from the sender.
     fn reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply) {
         let (from, seq) = (message.to, message.seq);
         if self.machines[me].incarnation != incarnation || self.side[from] != self.side[me] {

@@ -18,7 +18,8 @@ impl Simulation<'_> {
         self.schedule(Time::ZERO, Event::Ask { server: me, incarnation });
     }
 
-    /// Called between any two saves, where the server may crash and its disk may be copied.
+    /// Sometimes takes a backup of the server's disk, and sometimes crashes the server. Returns
+    /// true if it has crashed. This is called between any two saves.
     pub(super) fn crashes(&mut self, me: ServerId) -> bool {
         if self.happens(10) {
             let machine = &mut self.machines[me];
@@ -34,7 +35,8 @@ impl Simulation<'_> {
         crashes
     }
 
-    /// Injects one fault, or repairs some.
+    /// Makes one random change: crashes a server, damages or replaces its disk, restarts servers,
+    /// or partitions or heals the network.
     pub(super) fn change(&mut self) {
         let servers = self.machines.len();
         let me = self.rng.random_range(0..servers);
@@ -70,6 +72,7 @@ impl Simulation<'_> {
         }
     }
 
+    /// Replaces the server's disk with an empty one, unless a majority would then have lost data.
     fn empty(&mut self, me: ServerId) {
         if self.may_forget(me) {
             self.counts.emptied += 1;
@@ -81,8 +84,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Returns a copy of the server's disk from a random earlier instant, once the group has been
-    /// founded.
+    /// Returns a backup of the server's disk from a random earlier instant. Returns `None` if there
+    /// is no backup, if the group has not been founded yet, or if the backup has another group id.
     fn copy(&mut self, me: ServerId) -> Option<(Saved, Record)> {
         let copy = self.machines[me].copies.choose(&mut self.rng)?;
         self.group
@@ -90,6 +93,7 @@ impl Simulation<'_> {
             .then(|| copy.clone())
     }
 
+    /// Restores a backup of the server's disk, and tells the server that it may have lost data.
     fn restore(&mut self, me: ServerId) {
         if let Some((disk, record)) = self.copy(me).filter(|_| self.may_forget(me)) {
             self.counts.restored += 1;
@@ -97,7 +101,8 @@ impl Simulation<'_> {
         }
     }
 
-    /// Restores a copy without telling the server. No other fault happens until it has caught up.
+    /// Restores a backup of the server's disk without telling the server. No other fault happens
+    /// until that server has caught up.
     fn restore_undeclared(&mut self, me: ServerId) {
         let are_intact = self.others(me).all(|other| other.record.membership == Membership::Member);
         if let Some((disk, record)) = self.copy(me).filter(|_| are_intact && self.may_forget(me)) {
