@@ -23,7 +23,8 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
     let output = lab.run(&["test", "TestFixtureStorm", "--seed", "1"]);
     let printed = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{printed}");
-    let whose = "20000 requests within one millisecond, 90 % of them string of server 2";
+    let whose =
+        "20000 requests within one millisecond, 90 % of them `string` requests from server 2";
     contains(
         &printed,
         &[&format!("    a storm of messages: {whose}\n"), "kind: storm of messages"],
@@ -84,8 +85,8 @@ fn slow_code_is_not_reported_as_an_endless_loop() {
             // The exact count and time depend on the machine.
             "too slow: 1 s of CPU time for ",
             " operations, in 0.",
-            " s of its clock",
-            "    most often it was at tests/suites/ground-suite/src/sim/fixtures.rs:",
+            " s of virtual time",
+            "    the test's thread was most often at tests/suites/ground-suite/src/sim/fixtures.rs:",
             "kind: too slow",
         ],
     );

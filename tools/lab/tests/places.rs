@@ -50,7 +50,7 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
         &text,
         &[
             &format!("    the test's thread was at {place}"),
-            "    it sleeps in std::thread::sleep: ",
+            "    the thread sleeps in std::thread::sleep: ",
         ],
     );
     assert!(

@@ -174,7 +174,7 @@ fn the_report_leads_to_a_read_that_is_not_linearizable() {
         // The report gives the expected value, and the time of the wrong read instead of the end of
         // the test.
         cause: &[
-            "written last before that call: client 0, put('k', 'new'), answered at 0.",
+            "the last write before that call: client 0, put('k', 'new'), answered at 0.",
             ">>> fits into no order: client 1, get('k') -> 'old' (line ",
             "CLIENT client 1 is answered: get('k')",
         ],
@@ -201,8 +201,8 @@ fn the_report_leads_to_the_sender_of_a_message_storm() {
             "kind: storm of messages",
         ],
         cause: &[
-            "90 % of them string of server 2",
-            "the last of them was sent at tests/suites/ground-suite/src/sim/fixtures.rs:",
+            "90 % of them `string` requests from server 2",
+            "the last of these requests was sent at tests/suites/ground-suite/src/sim/fixtures.rs:",
         ],
     });
 }
@@ -213,7 +213,9 @@ fn the_report_leads_to_code_that_is_too_slow() {
         part: "sim",
         test: "TestFixtureWork",
         first: &["too slow: 4 s of CPU time for ", "kind: too slow"],
-        cause: &["most often it was at tests/suites/ground-suite/src/sim/fixtures.rs:"],
+        cause: &[
+            "the test's thread was most often at tests/suites/ground-suite/src/sim/fixtures.rs:",
+        ],
     });
 }
 

@@ -21,7 +21,8 @@ impl Caller {
         Caller { name, ..Caller::default() }
     }
 
-    /// Waits for the clerk's result of this operation. The result of a Put or an Append is empty.
+    /// Awaits the clerk's operation and returns its result, which is empty for a Put or an Append.
+    /// The call and the return are traced, and are added to the history if the client has a log.
     pub async fn call(
         &mut self,
         sim: &Sim,
@@ -43,7 +44,8 @@ impl Caller {
     }
 }
 
-/// Adds a long value to the trace in full, because call and return events keep only its end.
+/// Adds a long value to the trace in full, because call and return events keep only the last
+/// characters of a value.
 fn record_whole(sim: &Sim, key: &str, value: &str) {
     if value.len() >= trace::VALUE_CHARACTERS {
         sim.record_payload(Payload::Value { key }, value.as_bytes());

@@ -64,8 +64,9 @@ impl Log {
         self.write_down(client, call, Input { op, key, value }, output);
     }
 
-    /// Returns an empty log for another model, which shares this log's notes about the servers. Use
-    /// it for state machines that are not key/value maps.
+    /// Returns an empty log for another model. The new log shares this log's timestamps and its
+    /// annotations, such as crashes and partitions. Use it for state machines that are not
+    /// key/value maps.
     pub fn with_model<M: Model>(&self, model: M) -> Log<M> {
         let (moments, annotations) = (self.moments.clone(), self.annotations.clone());
         Log { model: Arc::new(model), moments, operations: Arc::default(), annotations }
@@ -105,8 +106,8 @@ impl<M: Model> Log<M> {
         self.annotations.lock().push(Annotation { at, until: None, text, kind });
     }
 
-    /// Ends the latest partition, because the network has healed or has been partitioned
-    /// differently.
+    /// Records that the latest partition ends now, because the network has healed or has been
+    /// partitioned differently.
     pub fn end_partition(&self) {
         let at = self.stamp();
         let is_open =
@@ -116,9 +117,9 @@ impl<M: Model> Log<M> {
         }
     }
 
-    /// Fails the run unless the history is linearizable. If the search exceeds its budget, an
-    /// official test passes, as it does in the course, and prints a note. A strict run fails with
-    /// an error of the framework instead.
+    /// Fails the run unless the history is linearizable. If the checker exceeds its budget, an
+    /// official test prints a note and passes, as it does in the course. A strict run (one in which
+    /// warnings are failures) fails instead, and the failure is attributed to the test framework.
     #[track_caller]
     pub fn must_be_linearizable(&self, sim: &Sim, title: &str) {
         self.must_be_linearizable_within(sim, title, &Budget::default());
@@ -129,7 +130,8 @@ impl<M: Model> Log<M> {
     pub fn must_be_linearizable_within(&self, sim: &Sim, title: &str, budget: &Budget) {
         let operations = self.operations.lock().clone();
         let report = {
-            // The search has its own budget. The run's budget is for the code under test.
+            // The checker has its own budget, so its CPU time is not charged to the code under
+            // test.
             let _own = sim.own_work();
             check(&*self.model, &operations, budget)
         };
@@ -186,7 +188,7 @@ impl<M: Model> Log<M> {
         let before = all.iter().filter(written).max_by_key(|one| one.ret).map(|one| {
             let (client, op) = (one.client, described(one));
             format!(
-                "\nwritten last before that call: client {client}, {op}, answered at {:.3} s",
+                "\nthe last write before that call: client {client}, {op}, answered at {:.3} s",
                 seconds(at(one.ret))
             )
         });
@@ -224,7 +226,8 @@ impl<M: Model> Log<M> {
     }
 }
 
-/// Shortens a long text to its end, because values that grow by appending differ at the end.
+/// Keeps only the last characters of a long text, because values that grow by appending differ at
+/// the end.
 fn shorten_to_end(text: &str) -> String {
     match text.chars().count().checked_sub(SHOWN_MAX) {
         Some(left_out @ 1..) => ["… ".to_owned(), text.chars().skip(left_out).collect()].concat(),
@@ -301,8 +304,8 @@ mod tests {
         );
     }
 
-    /// The page shows how long each partition lasted. The test uses two consecutive partitions and
-    /// a log with another model.
+    /// The history page shows how long each partition lasted. The test records two consecutive
+    /// partitions, and also checks that a log for another model shares the timestamp counter.
     #[tokio::test(start_paused = true)]
     async fn a_partition_is_recorded_with_its_start_and_end() {
         let log = Log::default();

@@ -3,8 +3,9 @@
 use simulator::Sim;
 use tokio::time::Instant;
 
-/// A clerk that contacts a server never completes this many calls in one instant, even if half of
-/// all network hops take no time.
+/// The number of calls within one instant at which a clerk fails the run. A clerk that contacts a
+/// server never completes this many calls in one instant, even if half of all network hops take no
+/// time.
 const CALLS_AT_ONCE_MAX: u32 = 10_000;
 
 /// Counts the calls that a clerk has completed at the current instant.

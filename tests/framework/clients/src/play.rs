@@ -1,4 +1,4 @@
-//! Client calls in `lab play`, which a schedule writes as, for example, `put x 1`.
+//! Client calls in `lab play`. In a schedule, such a call is written as `put x 1`, for example.
 
 use simulator::Lock;
 use std::sync::Arc;

@@ -14,10 +14,10 @@ use tokio::{
 const UNLOCKS_MAX: usize = 6;
 /// How many calls are timed to learn how long a call takes.
 const SAMPLES: usize = 4;
-/// An upper bound on how much the network delays of two agreements differ.
+/// An upper bound on how much the time to commit a command varies because of network delays.
 const JITTER: Duration = Duration::from_millis(15);
-/// Extra time for a preempted handler to reply. It is longer than a handler's pause between two
-/// polls, and shorter than a handler's usual timeout.
+/// Extra time for a preempted handler to reply. It is longer than the pause of a handler that polls
+/// for its result, but shorter than a handler's usual timeout.
 const GRACE: Duration = Duration::from_millis(250);
 
 /// A leader whose handlers can be preempted, in a group with a reliable network.
@@ -34,13 +34,14 @@ struct Plan {
     nth: usize,
     pause: Duration,
     began: oneshot::Sender<()>,
-    /// Receives whether the handler reached that unlock.
+    /// Reports whether the handler reached its `nth` unlock and was preempted.
     ended: oneshot::Sender<bool>,
 }
 
 impl PreemptedLeader {
-    /// Replaces the server `name` in the network. `services` holds all of the server's services.
-    /// `raft` is its Raft's RPC service, and `get_state` returns its Raft's state.
+    /// Replaces the server `name` in the network with a wrapper whose handlers can be preempted.
+    /// `services` holds all of the server's RPC services, `raft` is the RPC service of its Raft
+    /// instance, and `get_state` returns that instance's term and whether it is the leader.
     pub fn new(
         sim: &Sim,
         net: &Network,
@@ -84,8 +85,8 @@ impl PreemptedLeader {
         client
     }
 
-    /// Preempts the next handler after its `nth` unlock, and returns whether it reached that
-    /// unlock.
+    /// Preempts the next handler after its `nth` unlock of Raft's mutex. Returns `false` if the
+    /// handler finished before that unlock, or if it did not reply because leadership changed.
     async fn preempt(&self, what: &str, nth: usize, slowest: Duration) -> bool {
         let ((began, has_begun), (ended, has_ended)) = (oneshot::channel(), oneshot::channel());
         let (pause, before) = (slowest + JITTER, (self.get_state)());
@@ -107,11 +108,13 @@ impl PreemptedLeader {
         }
     }
 
+    /// Fails the run because a preempted handler did not reply. `times` holds the length of the
+    /// preemption, the time allowed for the reply, and the duration of the slowest normal call.
     fn fail(&self, what: &str, times: [Duration; 3]) -> ! {
         let [pause, limit, slowest] = times.map(|time| time.as_millis());
         self.sim.fail(format!(
             "the handler of a {what} on server {} missed its result: the command was applied before the handler began to wait for it\n\
-             its thread was preempted for {pause} ms after a call of Raft, and it has not answered after {limit} ms; other calls take {slowest} ms\n\
+             its thread was preempted for {pause} ms after a call into Raft, and it has not answered after {limit} ms; other calls take {slowest} ms\n\
              hold the service's lock from before Start() until the handler is in the table of waiters",
             self.name
         ))

@@ -6,7 +6,8 @@ use labrpc::Network;
 use protocol::Section;
 use simulator::Sim;
 
-/// The values of the counters at the start of a section.
+/// The time and the counters at the start of a test's section. The section's statistics are
+/// measured from these values.
 #[derive(Default)]
 pub struct Baseline {
     title: String,
@@ -43,7 +44,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_section_counts_from_its_start() {
+    async fn section_statistics_exclude_earlier_activity() {
         let sim = Sim::unwatched(1);
         let net = sim.network();
         let end = net.make_end("end");

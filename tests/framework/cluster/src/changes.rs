@@ -1,9 +1,10 @@
-//! Generates events for a solution that emits none, from the changes between two results of its
-//! `status()`.
+//! Generates trace events for a solution that emits none, by comparing successive results of the
+//! solution's `status()` method.
 
 use raft::Status;
 
-/// One event. It concerns the entries `from` to `index`, if any.
+/// A trace event that describes one change of a server's status. If the change concerns log
+/// entries, they are those from index `from` to `index`, inclusive.
 #[derive(Debug, PartialEq)]
 struct Change {
     topic: &'static str,
@@ -12,8 +13,8 @@ struct Change {
     index: Option<u64>,
 }
 
-/// Emits an event for each change in this server's status. `before` is `None` right after it
-/// starts.
+/// Emits a trace event for each difference between two statuses of a server. `before` is `None` if
+/// the server has just started.
 pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
     if before == Some(now) {
         return;
@@ -37,6 +38,7 @@ pub(crate) fn report_inferred(server: &str, (role, term): (&'static str, u64)) {
     tracing::trace!(target: "tests", topic, server, role, term, "{role}");
 }
 
+/// Lists the differences between a server's previous and current status.
 fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
     let was = |number: fn(&Status) -> u64| before.map_or(0, number);
     let plain = |topic, name| Change { topic, name, from: None, index: None };
@@ -83,7 +85,8 @@ mod tests {
         last_term: 1,
     };
 
-    /// `lab logs --topic` and `--index` find what a student's server did. The test changes each
+    /// Each change of a status gets the right topic and range of log indexes, so that
+    /// `lab logs --topic` and `--index` can find what a student's server did. The test changes each
     /// field of a status.
     #[test]
     fn each_change_has_its_topic_and_its_entries() {

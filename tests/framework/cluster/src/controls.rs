@@ -19,7 +19,8 @@ pub struct Controls {
     pub look: Box<dyn Fn() -> Option<Status> + Send + Sync>,
     /// Returns the server's term, and whether it believes that it is the leader.
     pub state: Box<dyn Fn() -> (Term, bool) + Send + Sync>,
-    /// Receives every change of that state, if the server reports its changes.
+    /// Receives every change of the server's term or leadership. `None` if the server does not
+    /// report such changes.
     pub changes: Option<watch::Receiver<(Term, bool)>>,
 }
 

@@ -9,7 +9,7 @@ use super::Cluster;
 /// In a fault-free run, a message takes one millisecond and its reply takes another.
 const ROUND_TRIP: Duration = Duration::from_millis(2);
 
-/// Restarts the server with this number from its storage, and connects it.
+/// A function that restarts the server with the given number from its storage, and connects it.
 pub(super) type Reviver = Arc<dyn Fn(usize) + Send + Sync>;
 
 impl<R: Clone + Send + 'static> Cluster<R> {
@@ -41,8 +41,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Allows a fault two milliseconds after a save, when the messages sent after the save have
-    /// reached the other servers, but no reply has come back.
+    /// Gives the schedule a chance to inject a fault into server `i` two milliseconds after a save.
+    /// By then the messages sent after the save have reached the other servers, but no reply has
+    /// come back.
     pub(super) fn fault_soon(&self, i: usize, moment: String) {
         let (group, incarnation) = (self.weak(), self.slots.lock().list[i].incarnation);
         tokio::spawn(async move {
@@ -55,8 +56,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         });
     }
 
-    /// Restarts or reconnects server `i` after this time, unless something else has been done to it
-    /// in the meantime.
+    /// Restarts or reconnects server `i` after `time`, unless it has been crashed, connected or
+    /// disconnected in the meantime. Does nothing if `time` is `None`.
     pub(super) fn recover_later(&self, i: usize, time: Option<Duration>) {
         let Some(time) = time else { return };
         let (group, changes) = (self.weak(), self.changes(i));
@@ -113,7 +114,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Resolves a schedule's subject, such as `0` or `0 to 2`.
+    /// Returns the server (`0`) or the link (`0 to 2`) that a line of a schedule refers to, or
+    /// `None` if it is not in this group.
     fn fault_target(&self, subject: &str) -> Option<FaultTarget> {
         let server = |name: &str| (0..self.len()).find(|&i| self.name(i) == name);
         match subject.split_once(" to ") {
@@ -142,7 +144,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 }
 
-/// The subject of a schedule's line.
+/// The server, or the link from one server to another, that a scheduled fault affects.
 #[derive(Clone, Copy)]
 enum FaultTarget {
     Server(usize),

@@ -39,7 +39,8 @@ pub use controls::Controls;
 /// The reason for skipping a test that needs to see the state of a server.
 pub const NEEDS_STATUS: &str = "this test needs the optional method Raft::status()";
 
-/// How many times a newly started server is asked for its status.
+/// The maximum number of times that a newly started server is asked for its status before it is
+/// assumed not to report one.
 const STATUS_ATTEMPTS: usize = 100;
 
 /// A group of servers numbered from 0. Clones refer to the same group.
@@ -57,6 +58,7 @@ pub struct Cluster<R> {
     payloads: Option<payloads::Payloads>,
 }
 
+/// The mutable state of a group, with one slot per server.
 struct Slots<R> {
     list: Vec<Slot<R>>,
     rng: SmallRng,
@@ -64,16 +66,17 @@ struct Slots<R> {
     reviver: Option<faults::Reviver>,
 }
 
+/// The state kept for one server of a group, including what survives the server's crashes.
 struct Slot<R> {
     living: Option<RunningServer<R>>,
     persister: Option<Persister>,
-    /// The names of the client ends to every server. The ends of earlier incarnations are
-    /// abandoned.
+    /// The names of this server's RPC endpoints (client ends), one to every server. The endpoints
+    /// from before its last restart are no longer used.
     ends: Vec<String>,
     connected: bool,
     /// How often the server has been connected or disconnected.
     changes: u64,
-    /// The number of the current incarnation.
+    /// The number of the server's current incarnation. It increases with every crash.
     incarnation: u64,
 }
 
@@ -81,24 +84,24 @@ struct Slot<R> {
 struct RunningServer<R> {
     replica: R,
     controls: Arc<Controls>,
-    /// Whether the server reports its status. This is determined at its start, when nothing can
-    /// block it yet.
+    /// Whether the server reports its status. This is determined when the server starts, because it
+    /// cannot be stuck yet at that point.
     has_status: bool,
 }
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// Creates a group with `servers` empty slots on a new network.
+    /// Creates a group of `servers` servers on a new network. None of them is started yet.
     pub fn new(sim: &Sim, servers: usize) -> Self {
         Self::on(sim, sim.network(), servers)
     }
 
-    /// Creates a group with `servers` empty slots on this network.
+    /// Creates a group of `servers` servers on this network. None of them is started yet.
     pub fn on(sim: &Sim, net: Network, servers: usize) -> Self {
         Self::named(sim, net, "", servers)
     }
 
-    /// Creates a group with `servers` empty slots on a network that it shares with other groups.
-    /// Each server's name is `prefix` followed by its number.
+    /// Creates a group of `servers` servers on a network that it shares with other groups. None of
+    /// them is started yet. Each server's name is `prefix` followed by its number.
     pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
         sim.have_disks(cfg!(feature = "disk"));
         let slot = |_| Slot {
@@ -121,7 +124,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         cluster
     }
 
-    /// Crashes all servers for good, and returns a new group with the same names and empty storage.
+    /// Crashes all servers permanently, and returns a new group with the same server names and
+    /// empty storage.
     #[must_use]
     pub fn replace(&self) -> Self {
         for i in 0..self.len() {
@@ -129,8 +133,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "removed");
         }
         let new = Self::named(&self.sim, self.net.clone(), &self.prefix, self.len());
-        // Continue with the old group's random generator. A new one would repeat the names of the
-        // old ends, which are still taken.
+        // Continue with the old group's random generator. A new generator would repeat the names of
+        // the old group's RPC endpoints, which still exist in the network.
         new.slots.lock().rng = self.slots.lock().rng.clone();
         new
     }
@@ -145,7 +149,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.slots.lock().list.len()
     }
 
-    /// Returns whether the group has no slots.
+    /// Returns whether the group has no servers at all, alive or down.
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -200,11 +204,11 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             slot.incarnation += 1;
             slot.living.take()
         };
-        // The checks ignore a crashed server. On threads it keeps running, so cut it off before
-        // reporting the crash.
+        // The checks ignore a crashed server, but on the multi-threaded runtime the server keeps
+        // running. So disconnect it before reporting the crash.
         self.cut_links(i);
         self.net.delete_server(self.name(i));
-        // The harness also crashes slots that have no server.
+        // The harness also calls this for servers that are already down, which is not a new crash.
         if living.is_some() {
             self.report_crash(i);
         }
@@ -213,6 +217,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         living
     }
 
+    /// Records the crash of server `i` in the trace, and reports it to the referee, which checks
+    /// the paper's rules.
     fn report_crash(&self, i: usize) {
         let on_disk = cfg!(feature = "disk").then_some(true);
         let on_threads = (self.sim.clock() == Clock::Real).then_some(true);
@@ -250,8 +256,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.slots.lock().list[i].persister.clone().expect("it was inserted above")
     }
 
-    /// Creates new, disabled ends from server `i` to every server, in server order. An old instance
-    /// keeps its old ends, which are never enabled again.
+    /// Creates new, disabled RPC endpoints from server `i` to every server, ordered by server
+    /// number. A crashed instance keeps its old endpoints, which are never enabled again.
     pub fn fresh_ends(&self, i: usize) -> Vec<End> {
         let mut slots = self.slots.lock();
         let count = slots.list.len();
@@ -314,12 +320,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Records that the service on server `i` starts from its own snapshot up to this entry.
+    /// Records that the service on server `i` starts from its own stored snapshot, which covers the
+    /// log up to `index`.
     pub fn restores(&self, i: usize, index: Index) {
         self.referee.restores(i, index);
     }
 
-    /// Records that server `i` has given its service a leader's snapshot up to this entry.
+    /// Records that Raft on server `i` has passed a leader's snapshot to its service. The snapshot
+    /// covers the log up to `index`.
     pub fn resets(&self, i: usize, index: Index) {
         if self.is_alive(i) {
             self.referee.resets(i, index);
@@ -412,7 +420,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                     }
                     None => {
                         format!(
-                            "server {}: busy, or it has panicked: its lock is held{net}",
+                            "server {}: state unknown because its lock is held: it is busy or has panicked{net}",
                             self.name(i)
                         )
                     }

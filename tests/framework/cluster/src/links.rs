@@ -1,4 +1,4 @@
-//! Manages connectivity: links between servers, partitions, and the clerks' ends.
+//! Manages connectivity: links between servers, partitions, and the clerks' RPC endpoints.
 
 use labrpc::End;
 use rand::{rngs::SmallRng, seq::SliceRandom};
@@ -28,6 +28,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
+    /// Marks server `i` as connected or disconnected and traces the change. Does not change any
+    /// link.
     pub(crate) fn set_connected(&self, i: usize, connected: bool) {
         let what = if connected { "connect" } else { "disconnect" };
         tracing::trace!(target: "tests", topic = "NET", server = self.name(i), "{what}");
@@ -35,14 +37,16 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         (slot.connected, slot.changes) = (connected, slot.changes + 1);
     }
 
-    /// Enables or disables the end from `i` to `j`, if server `i` has ever been started.
+    /// Enables or disables the RPC endpoint from server `i` to server `j`, if server `i` has ever
+    /// been started.
     pub fn link(&self, i: usize, j: usize, enabled: bool) {
         if let Some(name) = self.end(i, j) {
             self.net.enable(name, enabled);
         }
     }
 
-    /// Returns the name of the end from `i` to `j`, if server `i` has ever been started.
+    /// Returns the name of the RPC endpoint from server `i` to server `j`, if server `i` has ever
+    /// been started.
     pub fn end(&self, i: usize, j: usize) -> Option<String> {
         self.slots.lock().list[i].ends.get(j).cloned()
     }
@@ -66,13 +70,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
+    /// Enables or disables the link between servers `i` and `j` in both directions.
     fn link_both(&self, i: usize, j: usize, enabled: bool) {
         self.link(i, j, enabled);
         self.link(j, i, enabled);
     }
 
-    /// Creates a new clerk's disabled ends, one to every server, in random order. They refer to
-    /// servers by name, so they survive a server's crash.
+    /// Creates disabled RPC endpoints for a new clerk, one to every server, in random order. They
+    /// refer to servers by name, so they still work after a server has crashed and restarted.
     pub fn clerk_ends(&self, clerk: u64, rng: &mut SmallRng) -> Vec<End> {
         let mut order: Vec<usize> = (0..self.len()).collect();
         order.shuffle(rng);
@@ -99,7 +104,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         from.iter().for_each(|&i| self.net.enable(self.clerk_end(clerk, i), false));
     }
 
-    /// Returns the name of a clerk's end to server `i`.
+    /// Returns the name of a clerk's RPC endpoint to server `i`.
     pub fn clerk_end(&self, clerk: u64, i: usize) -> String {
         format!("{}clerk-{clerk}-{i}", self.prefix)
     }

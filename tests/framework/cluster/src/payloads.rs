@@ -13,7 +13,8 @@ use simulator::{Lock, Payload, Sim};
 
 use crate::watched::Referee;
 
-/// Records the payloads of one group. Clones share the same state.
+/// Adds the bytes of one group's log entries and snapshots to the trace. Clones share the same
+/// state.
 #[derive(Clone)]
 pub(crate) struct Payloads {
     sim: Sim,
@@ -28,23 +29,25 @@ pub(crate) struct Payloads {
 struct Recorded {
     /// The index and the term of every entry.
     entries: BTreeSet<(u64, u64)>,
-    /// The commit index and the last entry of each term's leader.
+    /// Maps each term to its leader's commit index, and to the index and term of the last entry
+    /// that the leader has sent.
     logs: BTreeMap<u64, (u64, (u64, u64))>,
     /// What to add to the solution's indexes, so that the first entry has index 1.
     index_offset: i64,
     storages: BTreeMap<usize, Storage>,
 }
 
+/// A server's persister, and the snapshot that was last recorded from it.
 struct Storage {
     persister: Persister,
     snapshot: Vec<u8>,
-    /// Whether the snapshot was recorded at a crash, when its index is not known.
+    /// Whether the snapshot was recorded without its last index, which is not known at a crash.
     lacks_index: bool,
 }
 
 impl Payloads {
-    /// Returns `None` if the run does not record payloads. Reading a simulated disk would change
-    /// the run, so runs with disks record none either.
+    /// Creates the recorder for one group, or returns `None` if the run does not record payloads.
+    /// Runs with simulated disks record none, because reading such a disk would change the run.
     pub(crate) fn new(sim: &Sim, referee: &Referee, prefix: &str) -> Option<Self> {
         (sim.records_payloads() && !cfg!(feature = "disk")).then(|| Payloads {
             sim: sim.clone(),
@@ -54,7 +57,8 @@ impl Payloads {
         })
     }
 
-    /// Wraps the listener for the requests of server `from` to server `to`.
+    /// Wraps the listener for the requests of server `from` to server `to`, so that their log
+    /// entries and the two servers' snapshots are recorded too.
     pub(crate) fn wrap(
         &self,
         inner: Arc<dyn Listener>,
@@ -126,7 +130,8 @@ impl Payloads {
     }
 }
 
-/// Listens to one direction between two servers.
+/// Observes the requests from one server to another and their replies, to record log entries and
+/// snapshots. Every notification is also passed to `inner`.
 struct Link {
     payloads: Payloads,
     inner: Arc<dyn Listener>,

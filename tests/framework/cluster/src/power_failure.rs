@@ -1,4 +1,5 @@
-//! Crashes a server between two saves, a point that no test could hit from outside.
+//! Crashes a server right after a chosen save, in the middle of the server's own code. A test could
+//! not hit that point by calling `crash`.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -9,7 +10,7 @@ use super::{Cluster, storage};
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// Crashes server `i` as soon as it has saved `saves` more times (at least 1), in the middle of
     /// whatever it is doing. Anything that it sends or saves after that is lost. Has no effect if
-    /// the server crashes earlier or its slot is empty.
+    /// the server crashes earlier or is not running.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
         self.watch_saves(i, saves);
     }
@@ -23,14 +24,15 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         }
     }
 
-    /// Checks each save of the current incarnation for a planned crash and for a schedule's faults.
-    /// If `planned` is 0, no crash is planned.
+    /// Installs a hook that runs after each save of server `i`, until the server crashes. The hook
+    /// injects a schedule's faults, and crashes the server after `planned` saves. If `planned` is
+    /// 0, no such crash is planned.
     fn watch_saves(&self, i: usize, planned: u64) {
         let Some(persister) = self.slots.lock().list[i].persister.clone() else { return };
         let (group, sim) = (self.weak(), self.sim.clone());
         let (incarnation, left) = (self.slots.lock().list[i].incarnation, AtomicU64::new(planned));
         persister.watch(move |storage| {
-            // Past zero the counter wraps around, so the planned crash happens only once.
+            // The counter wraps around after reaching zero, so the planned crash happens only once.
             let is_due = left.fetch_sub(1, Ordering::Relaxed) == 1;
             if !is_due && !sim.has_faults_left() {
                 return;
@@ -53,8 +55,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         });
     }
 
-    /// Crashes the server from inside its own code. The server may hold any of its locks at that
-    /// point, so a separate task calls its `kill`.
+    /// Crashes server `i`, and may be called in the middle of that server's own code. The server
+    /// may hold any of its locks at that point, so a separate task calls its `kill`.
     pub(super) fn fail_power(&self, i: usize) {
         if let Some(living) = self.power_off(i) {
             tokio::spawn(async move { (living.controls.kill)() });
@@ -69,6 +71,8 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         self.renew_persister(i);
     }
 
+    /// Applies the fault, if there is one, to server `i`. If the fault is temporary, also schedules
+    /// the server's recovery.
     pub(super) fn inject(&self, i: usize, fault: Option<Fault>) {
         match fault {
             None => {}

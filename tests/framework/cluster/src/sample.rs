@@ -19,7 +19,8 @@ const INTERVAL: Duration = Duration::from_millis(20);
 const QUIET_INTERVAL: Duration = Duration::from_secs(2);
 
 impl<R: Clone + Send + 'static> Cluster<R> {
-    /// Polls a server's state until the server is dropped, and returns a receiver for it.
+    /// Polls a server's term and leadership until the server is dropped. Returns a channel that
+    /// receives each change.
     pub(super) fn sample(&self, controls: &Arc<Controls>) -> watch::Receiver<(Term, bool)> {
         let (sender, receiver) = watch::channel((controls.state)());
         tokio::spawn(poll_state(self.net.clone(), Arc::downgrade(controls), sender));

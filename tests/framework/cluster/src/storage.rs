@@ -12,7 +12,8 @@ pub(super) fn empty() -> Persister {
     Persister::new()
 }
 
-/// Returns the saves that the storage has observed so far.
+/// Returns how many saves the persister has received and, for a simulated disk, how many of them
+/// are durable.
 pub(super) fn seen(persister: &Persister) -> Seen {
     #[cfg(feature = "disk")]
     return Seen { saves: persister.saves(), durable: Some(persister.durable_saves()) };

@@ -23,12 +23,12 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use super::{Cluster, Controls};
 
-/// A server consists of nothing but its storage.
+/// A group of fake servers, each of which is represented only by its persister.
 type Group = Cluster<Persister>;
 
 const MS: Duration = Duration::from_millis(1);
 
-/// Starts a server without connecting it.
+/// Starts server `i` without connecting it, and returns its RPC endpoints to all servers.
 fn start(group: &Group, i: usize) -> Vec<End> {
     start_with(group, i, watch::channel((0, false)).1)
 }
@@ -51,7 +51,7 @@ fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> 
     ends
 }
 
-/// Returns the servers that answer through these ends.
+/// Sends a request through each endpoint, and returns the numbers of the servers that answer.
 async fn reached(ends: &[End]) -> Vec<u8> {
     let mut reached = Vec::new();
     for end in ends {
@@ -78,7 +78,7 @@ async fn a_crashed_server_has_no_effect() {
     old.save_raft_state(b"after");
     assert_eq!((reached(&clerk).await, group.is_alive(0)), (vec![], false));
     assert_eq!(group.persisters().len(), 1, "a disk outlives its server");
-    // Dead servers need no status.
+    // This must not skip the test, because only live servers have to report their status.
     group.needs_status(&sim);
     start(&group, 0);
     assert_eq!(group.replica(0).expect("it is alive").read_raft_state(), b"before");
@@ -89,7 +89,8 @@ async fn a_crashed_server_has_no_effect() {
     assert_eq!(reached(&clerk).await, [0; 0]);
 }
 
-/// Checks from another thread which servers answer, whenever a crash is reported.
+/// A tracing layer that calls the servers from another thread whenever a crash is reported, and
+/// records which of them answer.
 struct CrashObserver {
     ends: Vec<End>,
     answers: Arc<Mutex<Vec<Vec<u8>>>>,
@@ -107,8 +108,9 @@ impl<S: Subscriber> Layer<S> for CrashObserver {
     }
 }
 
-/// The checks ignore a server after its crash, so no other server may hear from it then, although
-/// it still runs. The test makes calls to and from it at that instant.
+/// The checks ignore a server once its crash is reported, so from then on it must be unreachable,
+/// although its code still runs. The test makes calls to and from the server at the instant of the
+/// report.
 #[tokio::test(start_paused = true)]
 async fn a_crash_is_reported_after_the_server_is_cut_off() {
     let group = Group::new(&Sim::unwatched(1), 2);
@@ -123,9 +125,9 @@ async fn a_crash_is_reported_after_the_server_is_cut_off() {
     assert_eq!(*answers.lock().expect("nobody has panicked"), [[0; 0]]);
 }
 
-/// The power fails between two saves, and at no other time. One crash is planned for the second
-/// save. Another planned crash is preceded by an ordinary crash, and must not hit the next
-/// incarnation. A killed server saves "last words".
+/// A planned crash happens right after the chosen save, and at no other time. The test first plans
+/// a crash for the second save. It then plans another but crashes the server earlier, and that plan
+/// must not affect the restarted server. A server saves "last words" when it is killed.
 #[tokio::test(start_paused = true)]
 async fn a_planned_crash_comes_after_its_save() {
     let sim = Sim::unwatched(1);
@@ -160,7 +162,8 @@ async fn a_planned_crash_comes_after_its_save() {
     assert_eq!(third.read_raft_state(), b"last words");
 }
 
-/// Returns connected servers that a schedule can restart, and their ends.
+/// Starts a group of connected servers that a schedule can restart. Returns the group and each
+/// server's RPC endpoints.
 fn revivable(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
     let group = Group::new(sim, servers);
     let again = group.clone();
@@ -179,7 +182,8 @@ fn state<const N: usize>(group: &Group) -> [(bool, bool); N] {
 }
 
 /// Each of a schedule's actions has its stated effect on a server or on one direction of a link.
-/// The test tries them in turn, and then loses a message by its name.
+/// The test tries the actions one after another. Its schedule also names one message that must be
+/// lost.
 #[tokio::test(start_paused = true)]
 async fn a_schedule_crashes_cuts_and_recovers() {
     let servers =
@@ -246,9 +250,10 @@ async fn a_schedule_injects_faults_at_saves() {
     assert_eq!(state(&group), [(true, true), (true, true), (true, true), (true, false)]);
 }
 
-/// A server recovers only once, and not if something else was done to it in the meantime. Two
-/// servers are cut off for a while and a third crashes. Then the test restarts some, and the
-/// schedule cuts one off permanently.
+/// A server recovers from a temporary fault only once, and not if it was restarted or disconnected
+/// again in the meantime. The schedule temporarily disconnects servers 0 and 2 and crashes server
+/// 1, and then disconnects server 2 permanently. In the second pass, the test also restarts servers
+/// 0 and 1.
 #[tokio::test(start_paused = true)]
 async fn temporary_faults_end() {
     for is_restarted in [false, true] {
@@ -275,7 +280,7 @@ async fn temporary_faults_end() {
         assert_eq!(
             reached(&ends[2]).await,
             [0; 0],
-            "no link leads out of a server that is cut off"
+            "a server that is cut off must not reach any server"
         );
     }
 }
@@ -305,11 +310,16 @@ async fn links_are_cut_in_both_directions() {
         group.connect_clerk(clerk, &[0, 1, 2]);
         firsts.extend(reached(&ends[..1]).await);
     }
-    assert_eq!(firsts, BTreeSet::from([0, 1, 2]), "clerks do not all begin with the same server");
+    assert_eq!(
+        firsts,
+        BTreeSet::from([0, 1, 2]),
+        "every server must be the first choice of some clerk"
+    );
 }
 
 /// Two leaders of one term are detected for any solution, but a crashed server's claims are
-/// ignored. Two servers claim to lead, and one of them has either crashed or not.
+/// ignored. Two servers claim to lead the same term. The test runs once with both alive, and once
+/// after one of them has crashed.
 #[tokio::test(start_paused = true)]
 async fn only_running_servers_count_as_leaders() {
     for has_crashed in [false, true] {

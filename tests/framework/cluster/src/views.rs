@@ -13,8 +13,8 @@
 use raft::{Index, Raft, Status, Term};
 use tokio::sync::watch;
 
-/// The defaults for a solution without these methods.
-#[allow(dead_code, reason = "the solution's own methods come first")]
+/// Default implementations of the optional methods, for a solution whose `Raft` lacks them.
+#[allow(dead_code, reason = "the solution's own methods take precedence over these")]
 trait Absent {
     fn status(&self) -> Option<Status> {
         None

@@ -1,4 +1,5 @@
-//! Passes the messages between a group's servers to the referee.
+//! Passes the messages between a group's servers to the referee, which checks them against the
+//! rules of the Raft paper.
 
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use simulator::{Lock, Sim};
 
 use crate::changes;
 
-/// The referee of one group. Clones share the same state.
+/// Connects one group to the referee, which checks the rules of the Raft paper. Clones share the
+/// same state.
 #[derive(Clone)]
 pub(crate) struct Referee {
     pure: Arc<Lock<referee::Referee>>,
@@ -41,7 +43,8 @@ impl Referee {
         };
         let states = Arc::new(Lock::new(names.iter().map(state).collect()));
         let pure = Arc::new(Lock::new(referee::Referee::new(names)));
-        // On the real clock, timing reflects only how busy the machine is.
+        // Explain failures by their timing only on the virtual clock. On the real clock, timing
+        // reflects only how busy the machine is.
         if sim.clock() == Clock::Virtual {
             let asked = pure.clone();
             sim.checks().explain_by(move |now| Some(asked.try_lock()?.explain(now)?.to_string()));
@@ -60,10 +63,12 @@ impl Referee {
         Arc::new(LinkListener { referee: self.clone(), from, to, incarnation })
     }
 
+    /// Reports that `server` has crashed. `is_stored` is whether its storage holds any saved state.
     pub(crate) fn crashed(&self, server: usize, is_stored: bool) {
         self.see(Seen::Crashes { server, is_stored });
     }
 
+    /// Reports that `server` has started. `look` reads its status from now on.
     pub(crate) fn started(&self, server: usize, look: StatusReader) {
         {
             let state = &mut self.states.lock()[server];
@@ -77,18 +82,23 @@ impl Referee {
         }
     }
 
+    /// Reports that `server` claims to be the leader of `term`.
     pub(crate) fn leads(&self, server: usize, term: u64) {
         self.see(Seen::Leads { server, term });
     }
 
+    /// Reports that the service on `server` has received the command at `index` from Raft.
     pub(crate) fn applies(&self, server: usize, index: u64, command: &[u8]) {
         self.see(Seen::Applies { server, index, command });
     }
 
+    /// Reports that the service on `server` starts from its own snapshot, which ends at `index`.
     pub(crate) fn restores(&self, server: usize, index: u64) {
         self.see(Seen::Restores { server, index });
     }
 
+    /// Reports that the service on `server` has received a leader's snapshot, which ends at
+    /// `index`.
     pub(crate) fn resets(&self, server: usize, index: u64) {
         self.see(Seen::Resets { server, index });
     }
@@ -98,7 +108,8 @@ impl Referee {
         (self.states.lock()[server].look)()?.first_index.checked_sub(1)
     }
 
-    /// Records a server's state if it has changed and the solution does not record it.
+    /// Reads a server's status and adds any changes to the trace, unless the solution traces its
+    /// state itself.
     fn look(&self, server: usize) {
         if !self.sim.lacks_states() {
             return;
@@ -127,6 +138,7 @@ impl Referee {
         self.pure.lock().has_entries_without_commands()
     }
 
+    /// Passes an observation to the referee, and reports a warning if it violates a rule.
     fn see(&self, seen: Seen<'_>) {
         let found = self.pure.lock().observe(self.sim.now(), seen);
         if let Some(finding) = found {
@@ -147,7 +159,7 @@ fn sentences(referee: &referee::Referee) -> Vec<Sentence> {
     Rule::ALL.iter().map(sentence).collect()
 }
 
-/// Listens to one direction between two servers.
+/// Reports the requests from one server to another, and their replies, to the referee.
 struct LinkListener {
     referee: Referee,
     from: usize,

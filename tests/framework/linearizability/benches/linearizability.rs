@@ -1,12 +1,14 @@
-//! How many operations per second the checker decides: 10 clients, 10,000 operations.
+//! Measures how many operations per second the checker processes, on histories of 10 clients and
+//! 10,000 operations.
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use linearizability::generate::{Shape, illegal, linearizable};
 use linearizability::kv::KvModel;
 use linearizability::{Budget, Verdict, check};
 
-/// Ten keys as in the labs, and five keys for more contention.
+/// The numbers of keys in the measured histories: ten as in the labs, and five for more contention.
 const KEYS: [usize; 2] = [10, 5];
 
+/// Benchmarks the checker on a legal and an illegal history for each number of keys.
 fn decide(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("linearizability");
     for keys in KEYS {

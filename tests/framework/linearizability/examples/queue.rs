@@ -15,7 +15,7 @@ use linearizability::{Budget, Caption, Model, Operation, Stamps, check, write_ht
 /// The sequential specification of a queue.
 struct Queue;
 
-/// What a client asks.
+/// A client's request to the queue.
 #[derive(Clone, Debug)]
 enum Request {
     /// Add a job at the end.
@@ -68,7 +68,8 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Two clients push and pop; `pop` is the queue under test.
+/// Lets two clients push and pop jobs, and returns their history. `pop` is the implementation of
+/// Pop that is being tested.
 fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answer>> {
     let (queue, history, stamps) =
         (Mutex::new(VecDeque::new()), Mutex::new(Vec::new()), Stamps::new());

@@ -4,8 +4,8 @@ use super::list::List;
 use super::model::Model;
 use super::part::{NEVER, Part};
 
-/// For each change, the change that must be placed before it: an equivalent one that was called
-/// earlier and did not return later.
+/// Maps each change (an operation that modifies the state) to the change that must be linearized
+/// before it: an equivalent change that was called earlier and did not return later.
 ///
 /// If an order has such a pair reversed, the two can be swapped. They are legal in the same states
 /// and lead to the same states, so the swap changes no state. It also respects real time. An
@@ -20,7 +20,8 @@ impl Alike {
     pub(super) fn new<M: Model>(model: &M, part: &Part<'_, M>, list: &List) -> Self {
         let mut before = vec![NEVER; part.operations.len()];
         let classes = model.alike(part).unwrap_or_default();
-        // For each class, the last change that returned and the last one that is pending.
+        // For each class of equivalent changes, this holds the last change that returned and the
+        // last change that is pending.
         let mut last =
             vec![(NEVER, NEVER); classes.iter().max().map_or(0, |&class| class as usize + 1)];
         for (number, class) in (0..).zip(classes) {

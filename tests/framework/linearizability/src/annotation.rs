@@ -24,7 +24,7 @@ pub enum AnnotationKind {
     Restart,
     /// A server became leader.
     Leader,
-    /// Anything else worth a mark.
+    /// Any other event that is worth showing.
     Note,
 }
 

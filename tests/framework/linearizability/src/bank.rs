@@ -133,10 +133,12 @@ impl Model for BankModel {
 }
 
 impl BankModel {
+    /// Returns the account's name, or its number if it has no name.
     fn name(&self, account: usize) -> String {
         self.names.get(account).cloned().unwrap_or_else(|| account.to_string())
     }
 
+    /// Formats the balances as `{name: balance, …}`, or as `unknown` for `None`.
     fn list(&self, balances: Option<&[i64]>) -> String {
         let Some(balances) = balances else { return "unknown".to_owned() };
         let all = 0..balances.len().max(self.names.len());

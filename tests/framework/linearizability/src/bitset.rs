@@ -47,8 +47,9 @@ impl Bitset {
         self.words[number / BITS] >> (number % BITS) & 1 == 1
     }
 
-    /// Returns the number of leading full words and the window that follows them. Two sets are
-    /// equal if both of these values are equal.
+    /// Returns the number of leading words with all bits set, and the following words up to the
+    /// last one that is not zero (the window). Two sets are equal if both of these values are
+    /// equal.
     pub fn window(&self) -> (usize, &[u64]) {
         (self.low, &self.words[self.low..self.high])
     }
@@ -59,8 +60,8 @@ mod tests {
     use super::*;
     use std::collections::{BTreeSet, HashMap};
 
-    /// Goal: the window identifies the set. Method: make random changes and compare with a plain
-    /// set.
+    /// Goal: two sets have equal results of `window` only if they are equal. Method: make random
+    /// changes and compare with a plain set.
     #[test]
     fn equal_windows_mean_equal_sets() {
         let mut bits = Bitset::new(200);
@@ -88,9 +89,10 @@ mod tests {
         }
     }
 
-    /// Goal: full words leave the window, and come back. Method: fill 128 numbers, take one out.
+    /// Goal: a word with all bits set is excluded from the window, and is included again when a bit
+    /// is cleared. Method: add 128 numbers, and then remove one.
     #[test]
-    fn full_words_leave_the_window() {
+    fn the_window_excludes_words_with_all_bits_set() {
         let mut bits = Bitset::new(130);
         (0..128).for_each(|number| bits.set(number));
         assert_eq!(bits.window(), (2, &[][..]));

@@ -31,7 +31,7 @@
 //! `B.first_return < A.last_call`. In such a pair, at least one block is *stretched*, meaning
 //! `first_return < last_call`. (Otherwise
 //! `A.first_return < B.last_call < B.first_return < A.last_call < A.first_return`.) One pass over
-//! the moments finds such pairs ([`Blocks::do_not_cross`]).
+//! the moments finds such pairs ([`Blocks::blocks_can_be_ordered`]).
 //!
 //! # The first operation that fits nowhere
 //!
@@ -43,7 +43,7 @@ use super::inference::{End, INITIAL, Inferred};
 use super::model::Model;
 use super::part::{NEVER, Part};
 
-/// The verdict that follows from the blocks.
+/// The verdict that can be reached from the inferred order alone, without a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Finding {
     /// This order is legal.
@@ -55,31 +55,35 @@ pub(super) enum Finding {
     Unclear,
 }
 
-/// Operations that must be adjacent, as known at some moment.
+/// A group of operations that must be adjacent in every legal order, according to the answers up to
+/// some point in the history.
 #[derive(Clone, Copy)]
 struct Block {
-    /// The rank of the first return plus one, so that 0 precedes every moment. [`NEVER`] if no
-    /// operation has returned.
+    /// The rank (position in time order) of the block's first return, plus one so that 0 precedes
+    /// every call and return. [`NEVER`] if none of the block's operations has returned.
     first_return: u32,
-    /// The rank of the last call plus one.
+    /// The rank (position in time order) of the block's last call, plus one.
     last_call: u32,
     content: Content,
 }
 
+/// The operations that a block consists of.
 #[derive(Clone, Copy)]
 enum Content {
-    /// The observed part of an epoch, as a range in [`Blocks::seen`].
+    /// The reads of one epoch (the period between two overwrites) and the changes that they saw, as
+    /// a range in [`Blocks::seen`].
     Seen((usize, usize)),
     /// A change that no read saw.
     Unseen(u32),
 }
 
-/// The data about one operation that the passes need.
+/// One operation with its inferred position, and the ranks of its call and return.
 #[derive(Clone, Copy)]
 struct Seen {
     number: u32,
     epoch: u32,
-    /// Twice the level, plus one for a read, which comes after the change that it saw.
+    /// A sort key within the epoch: twice the number of changes since the epoch began, plus one for
+    /// a read, so that a read comes after the change that it saw.
     level: u32,
     call: u32,
     ret: u32,
@@ -89,14 +93,14 @@ struct Seen {
 /// Everything inferred about a part, arranged so that any prefix of the history can be checked.
 struct Blocks<'a, M: Model> {
     part: &'a Part<'a, M>,
-    /// The operations whose place was inferred, sorted by place.
+    /// The operations whose position in the order was inferred, sorted by that position.
     seen: Vec<Seen>,
-    /// Where each epoch begins and ends in `seen`.
+    /// The range of `seen` that each epoch (the period between two overwrites) occupies.
     epochs: Vec<(usize, usize)>,
     /// The changes that returned, in call order.
     changes: Vec<Seen>,
-    /// For each moment, the last call of the stretched blocks that have a return before it. This is
-    /// a field so that the buffer can be reused.
+    /// For each moment, the latest call in any block that has a return before that moment and is
+    /// stretched (see [`Block::is_stretched`]). This is a field so that the buffer can be reused.
     reach: Vec<u32>,
 }
 
@@ -146,16 +150,18 @@ impl<'a, M: Model> Blocks<'a, M> {
 
     /// Returns whether everything seen before the moment `now` has a legal order.
     fn fit(&mut self, now: u32) -> bool {
-        self.epochs.iter().all(|&epoch| self.levels_fit(epoch, now)) && self.do_not_cross(now)
+        self.epochs.iter().all(|&epoch| self.levels_fit(epoch, now))
+            && self.blocks_can_be_ordered(now)
     }
 
-    /// Returns the operations of an epoch that were seen before `now`, sorted by level.
+    /// Returns the operations of an epoch whose position was known before the moment `now`, in
+    /// their inferred order.
     fn seen_before(&self, (begin, end): (usize, usize), now: u32) -> impl Iterator<Item = &Seen> {
         self.seen[begin..end].iter().filter(move |seen| seen.since < now)
     }
 
-    /// Returns whether no operation of the epoch returned before one of an earlier level was
-    /// called.
+    /// Returns whether the inferred order within the epoch respects real time: no operation
+    /// returned before an operation that precedes it was called.
     fn levels_fit(&self, epoch: (usize, usize), now: u32) -> bool {
         let (mut level, mut last_call_below, mut last_call) = (0, 0, 0);
         self.seen_before(epoch, now).all(|seen| {
@@ -167,7 +173,7 @@ impl<'a, M: Model> Blocks<'a, M> {
         })
     }
 
-    /// Returns the blocks as they were at `now`.
+    /// Returns the blocks that follow from the answers before the moment `now`.
     fn at(&self, now: u32) -> Vec<Block> {
         let seen = self.epochs.iter().filter_map(|&epoch| self.block(epoch, now));
         let unseen = self.changes.iter().filter(|change| change.ret < now && change.since >= now);
@@ -179,7 +185,8 @@ impl<'a, M: Model> Blocks<'a, M> {
         .collect()
     }
 
-    /// Returns the block of an epoch, if any part of it was seen before `now`.
+    /// Returns the block with an epoch's operations, or `None` if no answer before the moment `now`
+    /// revealed any of them.
     fn block(&self, epoch: (usize, usize), now: u32) -> Option<Block> {
         // Treat the initial epoch as if an operation had started it and returned before all others.
         let begun = if self.seen[epoch.0].epoch == INITIAL { 0 } else { NEVER };
@@ -193,15 +200,18 @@ impl<'a, M: Model> Blocks<'a, M> {
         (block.last_call > 0).then_some(block)
     }
 
-    /// Returns whether no two blocks must each come before the other.
-    fn do_not_cross(&mut self, now: u32) -> bool {
+    /// Returns whether the blocks can be ordered in real time, which is the case unless two blocks
+    /// must each come before the other.
+    fn blocks_can_be_ordered(&mut self, now: u32) -> bool {
         let blocks = self.at(now);
         self.fill_reach(&blocks);
         let reach = |moment: u32| self.reach[moment as usize];
         blocks.iter().all(|block| {
             if block.is_stretched() {
-                // Look for a stretched block that starts before this one and overlaps it. An
-                // overlap with a block that starts later is found when that later block is checked.
+                // This block is stretched: one of its operations returned before another was
+                // called. Look for another stretched block that starts before this block and
+                // overlaps it. An overlap with a block that starts later is found when that later
+                // block is checked.
                 reach(block.first_return) <= block.first_return
             } else {
                 reach(block.last_call) <= block.first_return
@@ -209,8 +219,8 @@ impl<'a, M: Model> Blocks<'a, M> {
         })
     }
 
-    /// Computes, for each moment, the last call of all stretched blocks whose first return is
-    /// before it.
+    /// Fills `reach`: for each moment, the latest call in any stretched block (see
+    /// [`Block::is_stretched`]) whose first return is before that moment.
     fn fill_reach(&mut self, blocks: &[Block]) {
         self.reach.fill(0);
         for block in blocks.iter().filter(|block| block.is_stretched()) {
@@ -271,14 +281,19 @@ impl<'a, M: Model> Blocks<'a, M> {
             }
         }
         let is_it = |&&number: &&u32| self.part.ret[number as usize] == fits;
-        let bad =
-            *self.part.by_return.iter().find(is_it).expect("only a return can rule out an order");
+        let bad = *self
+            .part
+            .by_return
+            .iter()
+            .find(is_it)
+            .expect("a history can become illegal only when an operation returns");
         Finding::Illegal { bad, order: self.order(fits) }
     }
 }
 
 impl Block {
-    /// Returns whether the block's operations cannot all take effect at one moment.
+    /// Returns whether one of the block's operations returned before another was called, so that
+    /// they cannot all take effect at one moment.
     fn is_stretched(&self) -> bool {
         self.first_return < self.last_call
     }

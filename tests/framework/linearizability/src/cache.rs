@@ -12,14 +12,15 @@ use super::bitset::Bitset;
 /// The number of an explored configuration, in the order of discovery.
 pub type ConfigId = u32;
 
-/// The configuration before any operation is placed.
+/// The initial search configuration, in which no operation has been linearized yet.
 pub const ROOT: ConfigId = 0;
 
-/// Marks the end of a chain of configurations.
+/// Marks the end of a chain of configurations with the same hash.
 const NONE: ConfigId = u32::MAX;
 
-/// The placed operations, as two sets: those that returned and those that are pending. The sets are
-/// separate because few pending operations are placed, so a combined set would have a long window.
+/// The operations linearized so far, as two sets: those that returned and those that are pending.
+/// The sets are separate because few pending operations are linearized. A combined set would have
+/// many gaps, which [`Bitset::window`] cannot compress.
 pub type Placed<'a> = [&'a Bitset; 2];
 
 /// One explored configuration. `parent` and `operation` link all configurations into a tree. The
@@ -29,8 +30,9 @@ pub type Placed<'a> = [&'a Bitset; 2];
 struct Config<S> {
     state: S,
     full_words: [u32; 2],
-    /// The offset in the cache's `words` of the two consecutive windows, whose lengths are in
-    /// `lengths`.
+    /// The offset in the cache's `words` at which this configuration's two bit sets are stored, one
+    /// after the other. Only each set's [`Bitset::window`] is stored, and `lengths` holds their
+    /// lengths.
     begin: u32,
     lengths: [u32; 2],
     same_hash: ConfigId,
@@ -38,13 +40,14 @@ struct Config<S> {
     operation: u32,
 }
 
-/// All explored configurations of one part.
+/// The configurations (pairs of linearized operations and model state) that the search of one part
+/// of the history has explored.
 #[derive(Debug)]
 pub struct Cache<S> {
     configs: Vec<Config<S>>,
     words: Vec<u64>,
     newest: HashMap<u64, ConfigId, BuildHasherDefault<IdentityHasher>>,
-    /// The heap memory of the states, in bytes, beyond their slots in `configs`.
+    /// The heap memory that the states own, in bytes. It excludes the memory of `configs` itself.
     in_states: usize,
 }
 
@@ -136,6 +139,8 @@ impl<S: Eq + Hash> Cache<S> {
         operations
     }
 
+    /// Returns whether the chain of equal hashes that starts at `candidate` contains a
+    /// configuration with these operations and this state.
     fn find(&self, mut candidate: ConfigId, placed: Placed<'_>, state: &S) -> bool {
         let windows = placed.map(Bitset::window);
         while candidate != NONE {

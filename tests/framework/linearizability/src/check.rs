@@ -18,8 +18,8 @@ use super::part::Part;
 use super::report::{Budget, Limit, PartReport, Report, Verdict};
 use super::search::Search;
 
-/// How many steps one part's search makes before the next part's search continues. They take about
-/// a tenth of a millisecond.
+/// How many steps the search of one part of the history makes before the next part's search
+/// continues. This many steps take about a tenth of a millisecond.
 pub(super) const MOVES_PER_TURN: u64 = 1_024;
 
 /// Decides whether `history` is linearizable with respect to `model`.
@@ -109,8 +109,8 @@ impl<M: Model> PartCheck<'_, M> {
         }
     }
 
-    /// Returns the part's report. If the first operation that fits nowhere is not known yet,
-    /// finding it may explore up to `states_max` states.
+    /// Returns the part's report. If the part is illegal but the first operation that cannot be
+    /// linearized is not known yet, finding that operation may explore up to `states_max` states.
     fn into_report(self, model: &M, states_max: u64) -> PartReport {
         let search = match self {
             Self::Decided(report) => return report,
@@ -167,8 +167,8 @@ fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M
     }
 }
 
-/// Advances all searches in turn until all are decided, one is illegal, or the budget is spent.
-/// Returns the number of explored states and the limit that was reached, if any.
+/// Advances the searches round-robin until all parts are decided, one is illegal, or the budget is
+/// spent. Returns the number of explored states and the limit that was reached, if any.
 fn take_turns<M: Model>(
     part_checks: &mut [PartCheck<'_, M>],
     budget: &Budget,

@@ -15,8 +15,8 @@ const REORDERED_MAX: usize = 200;
 /// milliseconds.
 const STATES: u64 = 5_000;
 
-/// How much memory the search for the first operation that fits nowhere may take at a time, in
-/// bytes.
+/// The memory limit, in bytes, for each search that looks for the first operation that cannot be
+/// linearized.
 const MEMORY: usize = 200 << 20;
 
 /// Returns a copy of the report with more [`linearizations`](PartReport::linearizations) for the
@@ -38,6 +38,8 @@ pub fn explain<M: Model>(
     report
 }
 
+/// Adds alternative partial orders to `report`, by reordering the last operations before `bad`, the
+/// first operation that cannot be linearized.
 fn add_orders<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -54,7 +56,8 @@ fn add_orders<M: Model>(
         far.iter().for_each(|&index| is_far[index] = true);
         move |index: usize| is_far[index]
     };
-    // Skip operations that stayed open for a long time and that the best order did not need.
+    // Skip operations that were called long ago, had not returned yet, and are not needed in the
+    // best order.
     let since = if far.is_empty() {
         0
     } else {
@@ -88,9 +91,9 @@ fn add_orders<M: Model>(
     report.set_first_bad(bad, best);
 }
 
-/// Finds the first operation of `part` that fits nowhere, given that the history up to the moment
-/// `misfit` has no legal order. Returns its number and an order of everything seen before it
-/// returned, or `None` if that takes more than `states_max` states.
+/// Finds the first operation of `part` that cannot be linearized, given that the history up to the
+/// moment `misfit` has no legal order. Returns the operation's number and a legal order of the
+/// history before it returned, or `None` if that takes more than `states_max` states.
 pub(super) fn first_misfit<M: Model>(
     model: &M,
     part: &Part<'_, M>,
@@ -98,8 +101,9 @@ pub(super) fn first_misfit<M: Model>(
     states_max: u64,
 ) -> Option<(u32, Vec<u32>)> {
     // The history is legal before `fits` and illegal after `misfits`. Usually the return at
-    // `misfits` is the first one that makes the history illegal, so it is tried first. If it is
-    // not, the interval is also halved.
+    // `misfits` is the first one that makes the history illegal, so it is tried first. If the
+    // history is already illegal before that return, the interval is also halved, as in a binary
+    // search.
     let (mut fits, mut misfits) = (0, misfit);
     let mut left = states_max;
     loop {
@@ -122,8 +126,9 @@ pub(super) fn first_misfit<M: Model>(
     }
 }
 
-/// Returns an order of everything seen before the moment `now`, or else an earlier moment from
-/// which on no order exists.
+/// Searches the history before the moment `now`. Returns `Ok` with a legal order, or `Err` with an
+/// earlier moment after which no legal order exists. Returns `None` if the search exceeds the
+/// memory limit or the `left` states that it may still explore.
 fn order_before<M: Model>(
     model: &M,
     part: &Part<'_, M>,

@@ -29,14 +29,14 @@ impl Default for Shape {
     }
 }
 
-/// The maximum delay, in moments, before an unanswered request takes effect.
+/// The maximum delay, in steps of the generator's clock, before an unanswered request takes effect.
 const LATE_MAX: u64 = 1_000;
 
 /// An operation in progress.
 struct RunningOperation {
     input: Input,
     call: u64,
-    /// Set once it has taken effect.
+    /// The operation's result, which is set once the operation has taken effect.
     output: Option<Output>,
 }
 
@@ -130,6 +130,8 @@ pub fn stale(shape: &Shape, share: f64) -> Vec<Operation<Input, Output>> {
     history
 }
 
+/// Returns the first Get at or after index `from` that read a non-empty value and satisfies
+/// `is_it`.
 fn read_after(
     history: &mut [Operation<Input, Output>],
     from: usize,
@@ -141,6 +143,7 @@ fn read_after(
     history.iter_mut().skip(from).find(|operation| reads(operation) && is_it(operation))
 }
 
+/// Generates a random Get, Put or Append. `client` and `number` make the written value unique.
 fn request(random: &mut SmallRng, keys: usize, client: usize, number: usize) -> Input {
     let op = match random.random_range(0..10) {
         0..5 => Op::Append,

@@ -38,7 +38,7 @@ impl<I, O> Operation<I, O> {
     }
 }
 
-/// A counter that orders calls and returns. No two stamps are equal.
+/// A counter that issues unique timestamps ("stamps") to order calls and returns.
 ///
 /// A clock is not enough. In virtual time many events share one instant, and operations that share
 /// an instant count as concurrent, so a stale read that begins just as a write ends would be

@@ -11,8 +11,9 @@
 //! it, because no other combination produces its value.
 use super::part::NEVER;
 
-/// The place of an operation: its epoch, and its level there. A read has the level of the last
-/// change that it saw.
+/// An operation's inferred position in the order. It consists of an epoch, which begins when the
+/// state is overwritten, and a level, which counts the changes within the epoch. A read has the
+/// level of the last change that it saw.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Place {
     /// The number of the epoch.
@@ -21,26 +22,29 @@ pub struct Place {
     pub level: u32,
 }
 
-/// The epoch of the initial state. No operation begins it, so it comes before all others.
+/// The number of the first epoch, which lasts from the initial state until the first overwrite. No
+/// operation begins it, so it comes before all others.
 pub const INITIAL: u32 = 0;
 
-/// The place of a read of the initial state, which is also the place that the first change follows.
+/// The position of a read of the initial state. The first change to that state directly follows
+/// this position.
 pub const START: Place = Place { epoch: INITIAL, level: 0 };
 
-/// What was inferred so far about one part.
+/// What the answers examined so far imply about the order of operations in one part of a history.
 #[derive(Debug)]
 pub struct Inferred {
     places: Vec<Option<Place>>,
     since: Vec<u32>,
-    /// The highest level of each epoch so far.
+    /// For each epoch (the period between two overwrites), the number of changes inferred so far.
     heights: Vec<u32>,
     end: End,
 }
 
-/// How far the answers could be decomposed.
+/// Why inference ended: either every answer was traced back to the changes that produced it, or one
+/// answer could not be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum End {
-    /// All answers were decomposed.
+    /// Every answer was traced back to the changes that produced it.
     All,
     /// This operation's answer contradicts earlier inferences, or no combination of changes
     /// produces it.
@@ -64,8 +68,9 @@ impl Inferred {
         }
     }
 
-    /// Records that `change`, which overwrites the state, begins an epoch, and returns its place.
-    /// `since` is the rank of the first return that reveals it.
+    /// Records that `change` overwrites the state and so begins a new epoch, and returns its
+    /// position in the order. `since` is the rank (position in time order) of the first return that
+    /// reveals this.
     pub fn begins(&mut self, change: u32, since: u32) -> Result<Place, Contradiction> {
         match self.places[change as usize] {
             Some(place) if place.level == 0 => Ok(place),
@@ -79,7 +84,8 @@ impl Inferred {
         }
     }
 
-    /// Records that `change` is the next change after `before`, and returns its place.
+    /// Records that `change` is the next change after the position `before`, and returns the
+    /// position of `change`.
     pub fn follows(
         &mut self,
         before: Place,
@@ -110,22 +116,23 @@ impl Inferred {
         self.end = end;
     }
 
-    /// Returns how far the answers could be decomposed.
+    /// Returns why inference ended.
     pub fn end(&self) -> End {
         self.end
     }
 
-    /// Returns the operation's place, if it was inferred.
+    /// Returns the operation's position in the order, if it was inferred.
     pub fn place(&self, operation: u32) -> Option<Place> {
         self.places[operation as usize]
     }
 
-    /// Returns the rank of the return that revealed the operation's place, or [`NEVER`] if none
-    /// did.
+    /// Returns the rank (position in time order) of the return whose answer revealed the
+    /// operation's [`Place`], or [`NEVER`] if no answer did.
     pub fn since(&self, operation: u32) -> u32 {
         self.since[operation as usize]
     }
 
+    /// Stores an operation's inferred position, and the rank of the return that revealed it.
     fn put(&mut self, operation: u32, place: Place, since: u32) {
         self.places[operation as usize] = Some(place);
         self.since[operation as usize] = since;

@@ -1,4 +1,4 @@
-//! The key/value service of the labs, one key at a time.
+//! The sequential model of the labs' key/value service. Each key is checked separately.
 use super::inference::Inferred;
 use super::model::Model;
 use super::part::Part;

@@ -1,13 +1,13 @@
-//! The operations that are still to be placed, in each order that the search needs. They are kept
-//! in rings with O(1) removal and O(1) undo.
+//! The operations that the search has not linearized yet, sorted in each of the ways that it needs.
+//! They are kept in circular linked lists ("rings") with O(1) removal and O(1) undo.
 //!
 //! An unlinked node keeps its own two pointers, which is all that is needed to undo removals in
 //! reverse order (Knuth's *dancing links*).
 use super::model::Model;
 use super::part::{NEVER, Part};
 
-/// A doubly linked ring of some of the numbers below a bound. The bound itself is the sentinel,
-/// which comes after the last number and before the first.
+/// A circular doubly linked list of some of the numbers below a bound. The bound itself is the
+/// sentinel, which comes after the last number and before the first.
 #[derive(Debug)]
 pub struct Ring {
     next: Vec<u32>,
@@ -74,21 +74,23 @@ pub enum Event {
 pub struct Traits {
     /// Whether the operation never returned.
     pub is_pending: bool,
-    /// See [`Model::only_reads`].
+    /// Whether the operation only reads the state. See [`Model::only_reads`].
     pub reads: bool,
-    /// See [`Model::forgets`].
+    /// Whether the operation overwrites the state. See [`Model::forgets`].
     pub forgets: bool,
 }
 
-/// All operations not yet placed. Reads that never returned constrain nothing and are omitted.
+/// All operations that the search has not linearized yet. Reads that never returned constrain
+/// nothing and are omitted.
 #[derive(Debug)]
 pub struct List {
-    /// For each moment, twice the number of its operation, plus one if it is the return.
+    /// All calls and returns in time order. Each is encoded as twice the number of its operation,
+    /// plus one for a return.
     events: Vec<u32>,
     call: Vec<u32>,
     ret: Vec<u32>,
     traits: Vec<Traits>,
-    /// The calls and returns of the operations that returned, by rank.
+    /// The calls and returns of the operations that returned, in time order.
     pub moments: Ring,
     /// The operations that never returned, in call order.
     pub pending: Ring,
@@ -134,7 +136,7 @@ impl List {
         }
     }
 
-    /// Returns the event at a moment.
+    /// Returns the call or return at this position in time order.
     pub fn event(&self, moment: u32) -> Event {
         let event = self.events[moment as usize];
         if event.is_multiple_of(2) { Event::Call(event / 2) } else { Event::Return(event / 2) }
@@ -145,7 +147,7 @@ impl List {
         self.traits[operation as usize]
     }
 
-    /// Removes an operation from all rings.
+    /// Removes an operation from all lists, because the search has linearized it.
     pub fn lift(&mut self, operation: u32) {
         let Traits { is_pending, reads, forgets } = self.traits(operation);
         if is_pending {
@@ -192,8 +194,8 @@ mod tests {
             .collect()
     }
 
-    /// Goal: undoing restores all rings. Method: lift all in each order, undo; one of them never
-    /// returned.
+    /// Goal: `unlift` restores every list that `lift` changed. Method: remove all operations in
+    /// every possible order, and undo the removals. One of the operations never returned.
     #[test]
     fn unlift_undoes_lift() {
         let operation = |(op, call, ret)| {

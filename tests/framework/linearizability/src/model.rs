@@ -7,8 +7,8 @@ use super::part::Part;
 
 /// The behaviour of a service when operations run one at a time.
 pub trait Model: Sized {
-    /// Everything later outputs depend on. Cloned, hashed and compared for every explored state, so
-    /// keep all three cheap.
+    /// The service's state, which is everything that later outputs depend on. It is cloned, hashed
+    /// and compared for every explored state, so keep these three operations cheap.
     type State: Clone + Eq + Hash + Debug;
     /// A client's request.
     type Input: Clone + Debug;

@@ -26,11 +26,11 @@ const moment = (position) => (isTimed ? `${(data.micros[position] / 1e6).toFixed
 // be ALL. `chosen` is the selected operation, and `cursor` is an axis position.
 const view = { left: 0, scale: 1, width: 0, part: 0, order: 0, chosen: null, cursor: null };
 let colours = {};
-// For every operation: where it takes effect in the order drawn, or undefined.
+// Maps each operation in the displayed order to that order and its index in it.
 let placed = new Map();
 
-// Overlapping annotations get separate rows. An annotation without a duration is as wide as its
-// text.
+// Returns a row number for each annotation, so that overlapping annotations get separate rows. An
+// annotation without a duration is as wide as its text.
 function layTracks(annotations) {
   const ends = [];
   return annotations.map((mark) => {
@@ -41,8 +41,10 @@ function layTracks(annotations) {
   });
 }
 
+// Converts an axis position to a horizontal pixel coordinate.
 const x = (position) => GUTTER + (position - view.left) * view.scale;
 const laneTop = (client) => LANES_TOP + laneOf.get(client) * LANE + (LANE - BOX) / 2;
+// Returns whether the operation belongs to the selected part of the history.
 const isDrawn = (op) => view.part === ALL || op.part === view.part;
 const drawnOrders = () =>
   view.part === ALL ? data.parts.map((part) => part.orders[0]) : [data.parts[view.part]?.orders[view.order]].filter(Boolean);
@@ -54,6 +56,7 @@ function readColours() {
   colours = Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
 }
 
+// Resizes a canvas for the screen's pixel density, and returns its drawing context.
 function sized(canvas, width, tall) {
   const ratio = window.devicePixelRatio || 1;
   canvas.width = Math.round(width * ratio);
@@ -161,17 +164,20 @@ function drawAnnotationText(pen, mark, index) {
   pen.restore();
 }
 
+// Returns the axis position at which an operation takes effect in the displayed order.
 function pointOf(index) {
   const { drawn, at } = placed.get(index);
   return drawn.points[at];
 }
 
+// Returns the operation's category in the legend, which determines its colour.
 function kindOf(op, index) {
   if (!isDrawn(op)) return "other";
   if (placed.has(index)) return "placed";
   const bad = data.parts[op.part].first_bad;
   if (bad === index) return "bad";
-  // Operations called after the bad answer, or in an undecided part, are not suspects.
+  // An operation counts as not examined if it was called after the first illegal answer, or if its
+  // part of the history has no such answer.
   return bad === null || op.from > data.operations[bad].to ? "later" : "unplaced";
 }
 
@@ -203,6 +209,7 @@ function drawLabel(pen, text, from, to, top, kind) {
   pen.restore();
 }
 
+// Draws a rectangle with rounded corners.
 function rounded(pen, left, top, width, tall, fill, stroke) {
   pen.beginPath();
   pen.roundRect(left, top, width, tall, Math.min(5, width / 2));
@@ -267,7 +274,8 @@ function drawOverview() {
   pen.strokeRect(overviewX(view.left) + 0.5, 0.5, overviewX(shown) - 1, OVERVIEW - 1);
 }
 
-// The marker is a DOM element, so that tests and screen readers can find it.
+// Creates the marker for the first operation that cannot be linearized. It is a DOM element, so
+// that tests and screen readers can find it.
 function makeMarker() {
   if (data.first_bad === null) return;
   const op = data.operations[data.first_bad], marker = document.createElement("div"), label = document.createElement("span");
@@ -290,6 +298,7 @@ function placeMarker() {
   marker.style.height = `${BOX + 6}px`;
 }
 
+// Clamps a zoom scale to the allowed range.
 const limited = (scale) => Math.min(Math.max(scale, (view.width - GUTTER) / (end + 2 * MARGIN)), SCALE_MAX);
 
 function clampView() {
@@ -312,12 +321,14 @@ function move(pixels) {
   clampView();
 }
 
+// Zooms out until the whole history is visible.
 function fit() {
   view.scale = 0;
   view.left = -MARGIN;
   clampView();
 }
 
+// Centres the chart on the first operation that cannot be linearized.
 function showBad() {
   choosePart(data.operations[data.first_bad].part);
   showOperation(data.first_bad);
@@ -332,9 +343,11 @@ function showOperation(index) {
   clampView();
 }
 
+// Returns the display name of a part of the history.
 const keyOf = (part) => (part.key === null ? "all operations" : `key ${part.key}`);
 const option = (text, value) => Object.assign(document.createElement("option"), { textContent: text, value });
 
+// Fills the drop-down list of the history's parts.
 function fillParts() {
   const describe = (part) => `${keyOf(part)}: ${part.verdict}, ${part.size} operations`;
   data.parts.forEach((part, index) => element("part").append(option(describe(part), index)));

@@ -20,9 +20,9 @@ function describeOperation(index) {
     op.pending ? `called at ${moment(op.from)}, never returned` : `from ${moment(op.from)} to ${moment(op.to)}`];
   if (place) {
     const { drawn, at } = place;
-    lines.push(`number ${at + 1} of ${drawn.operations.length} in the order drawn`, `before: ${drawn.states[at]}`, `after: ${drawn.states[at + 1]}`);
+    lines.push(`number ${at + 1} of ${drawn.operations.length} in the displayed order`, `before: ${drawn.states[at]}`, `after: ${drawn.states[at + 1]}`);
   } else if (isDrawn(op)) {
-    lines.push({ bad: "cannot be placed: no order explains this answer", unplaced: "not placed in the order drawn",
+    lines.push({ bad: "cannot be placed: no order explains this answer", unplaced: "not placed in the displayed order",
       later: "not examined, because the search ended earlier" }[kindOf(op, index)]);
   }
   return lines;
@@ -33,6 +33,7 @@ function describeAnnotation(mark) {
   return [mark.text, `${mark.kind}, ${moment(mark.from)}${until}`];
 }
 
+// Returns the tooltip's lines for the annotation or operation at these pixel coordinates.
 function linesAt(left, top) {
   const annotation = annotationAt(left, top), operation = annotation < 0 ? operationAt(left, top) : -1;
   if (annotation >= 0) return describeAnnotation(data.annotations[annotation]);
@@ -50,7 +51,8 @@ function hover(event) {
   tip.style.top = `${below ? event.clientY + 18 : event.clientY - tip.offsetHeight - 12}px`;
 }
 
-// Returns a link to this operation in the run's view, with a margin before and after it.
+// Returns a link to this operation in the run's trace diagram, with some time before and after it.
+// Returns null if there is no diagram or the times are unknown.
 function linkToView(op) {
   if (!data.view || !isTimed) return null;
   const from = data.micros[op.from], to = data.micros[Math.min(op.to, end - 1)], span = Math.max(20000, 2 * (to - from));
@@ -58,13 +60,15 @@ function linkToView(op) {
   return `${address}#t=${((from + to) / 2e6).toFixed(6)}&span=${(span / 1e6).toFixed(6)}`;
 }
 
+// Points the link element at the operation in the run's trace diagram, or hides it if there is no
+// such link.
 function offer(link, op) {
   const address = linkToView(op);
   link.hidden = address === null;
   if (address !== null) link.href = address;
 }
 
-// Shows the selected operation and its link permanently, because a tooltip disappears.
+// Selects an operation. Its description and link stay on the page, unlike its tooltip.
 function choose(index) {
   view.chosen = index;
   element("chosen").hidden = index === null;
@@ -80,8 +84,10 @@ function click(event) {
   choose(found < 0 ? null : found);
 }
 
-// Goes to the next operation in call order for which `isGoal` holds, wrapping around at the end.
+// The indexes of the operations, in call order.
 const byCall = data.operations.map((_, index) => index).sort((a, b) => data.operations[a].from - data.operations[b].from);
+// Selects the next (or, if `direction` is negative, the previous) operation for which `isGoal`
+// holds, wrapping around at the end. Returns false if there is no such operation.
 function step(direction, isGoal) {
   const goals = byCall.filter(isGoal), at = (index) => data.operations[index].from;
   if (!goals.length) return false;
@@ -92,6 +98,7 @@ function step(direction, isGoal) {
   choose(goal);
   return true;
 }
+// Returns whether an operation was examined but is missing from the displayed order.
 const isSuspect = (index) => ["bad", "unplaced"].includes(kindOf(data.operations[index], index));
 const nextSuspect = (direction) => step(direction, isSuspect);
 
@@ -100,7 +107,8 @@ function search(direction) {
   if (wanted) element("search").classList.toggle("missing", !step(direction, (index) => data.operations[index].text.toLowerCase().includes(wanted)));
 }
 
-// A link to a moment: #t=1.234, in seconds.
+// Centres the chart on the time in the URL, such as #t=1.234 for 1.234 seconds. Returns false if
+// the URL has no time or the history's times are unknown.
 function followLink() {
   const wish = new URLSearchParams(location.hash.slice(1)).get("t");
   if (wish === null || !isTimed) return false;
@@ -112,6 +120,7 @@ function followLink() {
   return true;
 }
 
+// Registers all event handlers.
 function listen() {
   chart.addEventListener("wheel", (event) => {
     const left = event.clientX - chart.getBoundingClientRect().left;
@@ -158,8 +167,10 @@ function listenToPrinter() {
   window.addEventListener("afterprint", onPaper(false));
 }
 
+// Copies the replay command to the clipboard.
 function copy() {
-  // Some browsers deny local pages the clipboard. In that case, select the command instead.
+  // Some browsers do not let local pages write to the clipboard, so also select the command for
+  // copying by hand.
   getSelection().selectAllChildren(element("replay").querySelector("code"));
   navigator.clipboard?.writeText(data.replay).catch(() => {});
 }
@@ -180,7 +191,8 @@ function resize() {
   clampView();
 }
 
-// Shows how two texts differ, and abbreviates a long common prefix or suffix.
+// Splits `text` into three pieces: the prefix that it shares with `other`, the middle that differs,
+// and the shared suffix.
 function difference(text, other) {
   let front = 0, back = 0;
   const most = Math.min(text.length, other.length);
@@ -189,9 +201,11 @@ function difference(text, other) {
   return [text.slice(0, front), text.slice(front, text.length - back), text.slice(text.length - back)];
 }
 
+// Abbreviates a long run of characters that two texts share, keeping its end or its beginning.
 const folded = (text, keepEnd) =>
   text.length <= 70 ? text : keepEnd ? `(${text.length - 50} equal) …${text.slice(-50)}` : `${text.slice(0, 50)}… (${text.length - 50} equal)`;
 
+// Adds a row to the explanation that shows `text` and highlights where it differs from `other`.
 function evidence(name, lead, text, other) {
   const row = document.createElement("dd"), mark = document.createElement("mark"), equal = () => document.createElement("i");
   const [front, middle, back] = other === undefined ? ["", text, ""] : difference(text, other);
@@ -202,6 +216,8 @@ function evidence(name, lead, text, other) {
   element("evidence").append(Object.assign(document.createElement("dt"), { textContent: name }), row);
 }
 
+// Fills the section about the first operation that cannot be linearized, or hides it if there is
+// none.
 function explain() {
   const { explanation, first_bad: bad } = data;
   element("jump").hidden = element("suspect").hidden = element("why").hidden = bad === null || !explanation;
@@ -214,7 +230,7 @@ function explain() {
   else evidence(caller, explanation.operation.slice(0, cut + 4), answer, closest);
   element("bad-in-view").hidden = linkToView(op) === null;
   offer(element("bad-in-view").firstElementChild, op);
-  explanation.states.forEach((state, at) => evidence(at ? "then" : "state, while it ran", "", state, answer));
+  explanation.states.forEach((state, at) => evidence(at ? "then" : "state during this operation", "", state, answer));
 }
 
 function summarize() {

@@ -1,4 +1,5 @@
-//! One part of a history, with its operations numbered in call order and its moments ranked.
+//! One independent part of a history, such as the operations on one key. Its operations are
+//! numbered in call order, and its calls and returns (its *moments*) are numbered in time order.
 //!
 //! A rank is a moment's position among all calls and returns of the part, with calls before returns
 //! that have the same stamp. All ranks therefore differ, and A must come before B if and only if
@@ -10,7 +11,8 @@ use super::cache::Mixer;
 use super::history::Operation;
 use super::model::Model;
 
-/// The rank of an event that never happens, such as the return of a pending operation.
+/// The rank (position in time order) of an event that never happens, such as the return of a
+/// pending operation.
 pub const NEVER: u32 = u32::MAX;
 
 /// The operations of one part, in call order. An operation's number is its position in this order.
@@ -21,9 +23,11 @@ pub struct Part<'a, M: Model> {
     pub indices: Vec<u32>,
     /// The operations.
     pub operations: Vec<&'a Operation<M::Input, M::Output>>,
-    /// The rank of each call.
+    /// The rank of each operation's call, which is its position among all calls and returns in time
+    /// order.
     pub call: Vec<u32>,
-    /// The rank of each return; [`NEVER`] for a pending operation.
+    /// The rank (position in time order) of each operation's return; [`NEVER`] for a pending
+    /// operation.
     pub ret: Vec<u32>,
     /// The operations that returned, in return order.
     pub by_return: Vec<u32>,
@@ -68,7 +72,8 @@ impl<'a, M: Model> Part<'a, M> {
             .copied()
             .take_while(|&number| self.ret[number as usize] < now)
             .collect();
-        // Exactly the moments before `now` remain, so their ranks do not change.
+        // The new part keeps exactly the calls and returns before `now`, so their ranks (positions
+        // in time order) do not change.
         let (call, mut ret) = (self.call[..known].to_vec(), vec![NEVER; known]);
         by_return.iter().for_each(|&number| ret[number as usize] = self.ret[number as usize]);
         Self {
@@ -81,7 +86,8 @@ impl<'a, M: Model> Part<'a, M> {
         }
     }
 
-    /// Returns the number of moments. Every rank except [`NEVER`] is smaller.
+    /// Returns the number of calls and returns. Every rank except [`NEVER`] is smaller than this
+    /// number.
     pub fn moments(&self) -> u32 {
         (self.operations.len() + self.by_return.len()) as u32
     }
@@ -98,7 +104,8 @@ impl<'a, M: Model> Part<'a, M> {
         model.forgets(input, output)
     }
 
-    /// Numbers the operations so that those with the same `key` have the same number.
+    /// Returns a class number for each operation. Operations for which `key` returns equal values
+    /// get the same number.
     pub fn classes<K: Eq + Hash>(
         &self,
         key: impl Fn(&'a M::Input, &'a M::Output) -> K,
@@ -117,7 +124,8 @@ impl<'a, M: Model> Part<'a, M> {
     }
 }
 
-/// Computes the ranks of calls and returns by merging the two sorted lists.
+/// Computes the rank (position in time order) of every call and return, by merging the sorted calls
+/// with the sorted returns.
 fn rank<I, O>(operations: &[&Operation<I, O>], returns: &[(u64, u32)]) -> (Vec<u32>, Vec<u32>) {
     let (mut call, mut ret) = (Vec::with_capacity(operations.len()), vec![NEVER; operations.len()]);
     let mut returned = 0;
@@ -140,6 +148,7 @@ mod tests {
     use crate::PENDING;
     use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 
+    /// Returns a register read for each pair of call and return timestamps.
     fn reads(intervals: &[(u64, u64)]) -> Vec<Operation<RegisterInput, RegisterOutput>> {
         let read = |&(call, ret)| Operation {
             client: 0,

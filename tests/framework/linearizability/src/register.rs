@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 use super::model::Model;
 use super::part::Part;
 
-/// One integer register with compare-and-set, as in the public etcd histories. Empty at first.
+/// A model of one integer register with compare-and-set, as in the public etcd histories. The
+/// register is initially empty.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct RegisterModel;
 

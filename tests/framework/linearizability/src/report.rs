@@ -9,8 +9,8 @@ use super::search::LINEARIZATIONS_MAX;
 /// reached ends the check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Budget {
-    /// Explored states (distinct pairs of placed operations and model state). A verdict under this
-    /// limit alone does not depend on the machine.
+    /// The maximum number of explored states (distinct pairs of linearized operations and model
+    /// state). If this is the only limit, the verdict does not depend on the machine.
     pub states: u64,
     /// The memory for explored states, in bytes. Each takes 100 to 250 bytes in the key/value
     /// model. The history and the structures built from it once are not counted. This limit does
@@ -52,11 +52,11 @@ impl fmt::Display for Verdict {
 /// The limit that ended a search early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Limit {
-    /// [`Budget::states`].
+    /// The limit on explored states, [`Budget::states`].
     States,
-    /// [`Budget::memory`].
+    /// The limit on memory, [`Budget::memory`].
     Memory,
-    /// [`Budget::wall`].
+    /// The limit on wall time, [`Budget::wall`].
     Wall,
 }
 
@@ -73,7 +73,8 @@ impl fmt::Display for Limit {
 /// The verdict on a history, with its reasons.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// Illegal if any part is; else Unknown if any part is; else Ok.
+    /// Illegal if any part of the history is illegal. Otherwise Unknown if any part is undecided,
+    /// and Ok if all parts are linearizable.
     pub verdict: Verdict,
     /// One report for every part, sorted by key.
     pub parts: Vec<PartReport>,
@@ -89,7 +90,7 @@ impl Report {
         self.parts.iter().find(|part| part.verdict == Verdict::Illegal)
     }
 
-    /// Returns the index in the history of the first operation that cannot be placed, if the
+    /// Returns the index in the history of the first operation that cannot be linearized, if the
     /// history is illegal.
     pub fn first_bad(&self) -> Option<usize> {
         self.illegal_part().and_then(|part| part.first_bad)
@@ -109,9 +110,9 @@ pub struct PartReport {
     pub verdict: Verdict,
     /// Explored states of this part.
     pub states_explored: u64,
-    /// The order found if the verdict is Ok; else the longest of the orders that explain all that
-    /// was seen before [`first_bad`](Self::first_bad) returned. Pending operations that need not
-    /// have happened are absent.
+    /// If the verdict is Ok, the legal order that was found. Otherwise, the longest partial order
+    /// that explains every answer received before [`first_bad`](Self::first_bad) returned. Pending
+    /// operations that need not have happened are omitted.
     pub best: Vec<usize>,
     /// Maximal partial orders, longest first. For every operation, this holds the longest order
     /// found that contains it, without duplicates and up to
@@ -119,8 +120,8 @@ pub struct PartReport {
     /// holds only the full order. If no search was needed, it holds only the best order, and
     /// [`explain`](super::explain()) can look for more.
     pub linearizations: Vec<Vec<usize>>,
-    /// The first operation that cannot be placed. Everything seen before it returned can be
-    /// explained, but its own answer cannot. This is set if the verdict is Illegal, unless the
+    /// The first operation that cannot be linearized. Every answer received before it returned can
+    /// be explained, but its own answer cannot. This is set if the verdict is Illegal, unless the
     /// budget ran out before the operation was found.
     pub first_bad: Option<usize>,
 }
@@ -139,9 +140,9 @@ impl PartReport {
         }
     }
 
-    /// Sets the first operation that fits nowhere, and the longest known order of what was seen
-    /// before it. Adds that order to the maximal orders, and keeps those that are still the longest
-    /// for at least one of their operations.
+    /// Sets `bad` as the first operation that cannot be linearized, and `best` as the longest known
+    /// order that explains all earlier answers. Adds `best` to `linearizations`, and keeps only the
+    /// orders that are still the longest for at least one of their operations.
     pub(super) fn set_first_bad(&mut self, bad: usize, best: Vec<usize>) {
         let mut orders = std::mem::take(&mut self.linearizations);
         orders.push(best.clone());

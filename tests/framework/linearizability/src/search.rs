@@ -63,19 +63,22 @@ use super::report::{PartReport, Verdict};
 /// the history.
 pub const LINEARIZATIONS_MAX: usize = 64;
 
-/// The maximum total length of those orders. The first order is kept regardless.
+/// The maximum total number of operations in the partial orders that a report keeps. The first
+/// order is kept even if it is longer.
 const LINEARIZED_MAX: usize = 1 << 20;
 
-/// A placed operation on the search's stack.
+/// An entry on the search's stack: one operation of the order that is being built.
 struct Frame {
     operation: u32,
     config: ConfigId,
-    /// Whether it was placed as a read, so that no alternative to it has to be tried.
+    /// Whether the operation was linearized as a read, in which case backtracking need not try an
+    /// alternative to it.
     is_read: bool,
-    /// The longest order recorded while this frame was in place. The value is a length, and is
-    /// never less than that of a frame higher on the stack.
+    /// The length of the longest order recorded while this frame was on the stack. It is never less
+    /// than the value in a frame higher on the stack.
     recorded: usize,
-    /// For a pending change, the return before which it was placed.
+    /// If the operation is a pending change, the earliest return of any operation that was not
+    /// linearized yet when this frame was pushed.
     first_return: u32,
 }
 
@@ -101,18 +104,21 @@ pub struct Search<'a, M: Model> {
     cache: Cache<M::State>,
     stack: Vec<Frame>,
     phase: Phase,
-    /// The next candidate: a moment, or the number of a pending change.
+    /// The next candidate to try: the rank of a call or return or, in [`Phase::Pending`], the
+    /// number of a pending change.
     cursor: u32,
-    /// The first remaining return, once the cursor has reached it.
+    /// The earliest return of any operation that is not linearized yet. It is set when the cursor
+    /// reaches that return.
     first_return: u32,
-    /// The number of operations that returned and are not placed yet.
+    /// The number of operations that returned but are not linearized yet.
     unplaced: usize,
     /// For every operation the longest order that contains it.
     longest: Vec<Option<Prefix>>,
     /// The latest return at which the search had to backtrack, and the longest order that reached
     /// that return.
     furthest: (u32, Prefix),
-    /// The latest return of a read that made the search abandon a state.
+    /// The rank of the latest return among the reads that made the search abandon a state, because
+    /// they could not become legal from that state.
     given_up: Cell<u32>,
     verdict: Option<Verdict>,
 }
@@ -122,8 +128,9 @@ impl<'a, M: Model> Search<'a, M> {
     pub fn new(model: &'a M, part: Part<'a, M>, init: M::State) -> Self {
         let operations = part.operations.len();
         let list = List::new(model, &part);
-        // Operations are numbered in call order, so apart from pending ones, the placed operations
-        // are nearly a prefix (see `bitset`).
+        // Operations are numbered in call order, so the linearized operations that returned are
+        // nearly the numbers from 0 to some n, which `bitset` stores compactly. Pending operations
+        // therefore get a separate set.
         let (placed, placed_pending) = (Bitset::new(operations), Bitset::new(operations));
         let unplaced = part.by_return.len();
         let size = model.heap_size(&init);
@@ -167,9 +174,9 @@ impl<'a, M: Model> Search<'a, M> {
         &self.part
     }
 
-    /// After a failed search, returns the rank of a return from which on no order exists, and
-    /// whether it is certainly the first such return. It may not be if states were abandoned
-    /// because of what a later read saw.
+    /// After a failed search, returns the rank (position in time order) of a return after which no
+    /// legal order exists, and whether it is certainly the first such return. An earlier one may
+    /// exist if the search abandoned states because of what a later read saw.
     pub fn misfit(&self) -> (u32, bool) {
         let stopped = self.furthest.0;
         (stopped.max(self.given_up.get()), self.given_up.get() <= stopped)
@@ -180,9 +187,8 @@ impl<'a, M: Model> Search<'a, M> {
         (self.verdict == Some(Verdict::Ok)).then(|| self.cache.path(self.config()))
     }
 
-    /// Continues for at most `moves` moves of the cursor. Stops early if more than `states_max`
-    /// states have been explored, or if one more state could need more than `memory_max` bytes in
-    /// total.
+    /// Continues the search for at most `moves` steps. Stops early if more than `states_max` states
+    /// have been explored, or if one more state could need more than `memory_max` bytes in total.
     pub fn advance(&mut self, moves: u64, states_max: u64, memory_max: usize) {
         for _ in 0..moves {
             if self.verdict.is_some() || self.explored() > states_max || self.memory() > memory_max
@@ -196,8 +202,9 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Examines the call or return at the cursor, among the operations that returned. The list
-    /// contains a return, because at least one such operation is unplaced.
+    /// Examines the call or return at the cursor, among the operations that returned. The cursor
+    /// always reaches a return before the end of the list, because at least one of these operations
+    /// is not linearized yet.
     fn try_next_returned(&mut self) {
         match (self.list.event(self.cursor), self.phase) {
             (Event::Return(_), Phase::Reads) => self.begin(Phase::Changes),
@@ -237,6 +244,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
+    /// Switches to `phase`, and moves the cursor to that phase's first candidate.
     fn begin(&mut self, phase: Phase) {
         self.phase = phase;
         self.cursor = match phase {
@@ -245,6 +253,7 @@ impl<'a, M: Model> Search<'a, M> {
         };
     }
 
+    /// Moves the cursor to the next candidate.
     fn skip(&mut self) {
         self.cursor = match self.phase {
             Phase::Reads | Phase::Changes => self.list.moments.after(self.cursor),
@@ -252,11 +261,13 @@ impl<'a, M: Model> Search<'a, M> {
         };
     }
 
+    /// Returns the cached configuration that the current partial order leads to.
     fn config(&self) -> ConfigId {
         self.stack.last().map_or(ROOT, |frame| frame.config)
     }
 
-    /// Places an operation, unless it does not fit, or need not be tried.
+    /// Appends the operation to the current order, unless it is illegal there or a pruning rule
+    /// excludes it.
     fn try_to_place(&mut self, operation: u32) {
         let Some(state) = self.state_with(operation) else { return self.skip() };
         self.set(operation, true);
@@ -279,8 +290,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Returns the state after placing `operation`, or `None` if it does not fit or need not be
-    /// tried.
+    /// Returns the state after appending `operation` to the current order, or `None` if it is
+    /// illegal there or a pruning rule excludes it.
     fn state_with(&self, operation: u32) -> Option<M::State> {
         let before = self.alike.before(operation);
         if before != NEVER && !self.is_placed(before) {
@@ -327,12 +338,14 @@ impl<'a, M: Model> Search<'a, M> {
         set.contains(operation as usize)
     }
 
+    /// Adds the operation to the set of linearized operations, or removes it.
     fn set(&mut self, operation: u32, is_placed: bool) {
         let is_pending = self.list.traits(operation).is_pending;
         let set = if is_pending { &mut self.placed_pending } else { &mut self.placed };
         if is_placed { set.set(operation as usize) } else { set.clear(operation as usize) }
     }
 
+    /// Appends the operation to the current order, which then leads to `config`.
     fn place(&mut self, operation: u32, config: ConfigId) {
         let is_read = self.phase == Phase::Reads;
         self.stack.push(Frame {
@@ -350,7 +363,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    /// Takes back the last change and the reads after it, and continues with the next candidate.
+    /// Removes the last change and the reads after it from the current order, and continues with
+    /// the next candidate.
     fn backtrack(&mut self) {
         while let Some(Frame { operation, first_return, is_read, .. }) = self.stack.pop() {
             let traits = self.list.traits(operation);
@@ -372,15 +386,16 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Remembers the current order if it is the longest so far that contains one of its operations,
-    /// or if it has reached the latest return so far.
+    /// or if it gets further into the history than any earlier order.
     fn record(&mut self) {
         let prefix = (self.stack.len(), self.config());
         if (self.first_return, prefix.0) > (self.furthest.0, self.furthest.1.0) {
             self.furthest = (self.first_return, prefix);
         }
         for frame in self.stack.iter_mut().rev() {
-            // The frames below were part of that longer order too. Without this check, every step
-            // back would traverse the whole stack.
+            // This frame is already part of a recorded order that is at least as long, and so are
+            // all frames below it. Without this check, every backtracking step would traverse the
+            // whole stack.
             if frame.recorded >= prefix.0 {
                 break;
             }
@@ -418,6 +433,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
+    /// Returns the longest recorded order for each operation, without duplicates, longest first,
+    /// and up to the limits on their number and total length.
     fn maximal_orders(&self) -> Vec<Vec<usize>> {
         let mut prefixes: Vec<Prefix> = self.longest.iter().flatten().copied().collect();
         prefixes.sort_by_key(|&(length, config)| (std::cmp::Reverse(length), config));
@@ -429,6 +446,7 @@ impl<'a, M: Model> Search<'a, M> {
         orders
     }
 
+    /// Returns the operations that lead to `config`, as indices into the history.
     fn order(&self, config: ConfigId) -> Vec<usize> {
         self.part.in_history(&self.cache.path(config))
     }

@@ -21,7 +21,8 @@ use super::inference::{Contradiction, End, Inferred, Place, START};
 use super::kv::{Input, KvModel, Op};
 use super::part::Part;
 
-/// Infers what the Gets of a part saw, in return order, until an answer is ambiguous or impossible.
+/// Infers which Put and which Appends produced each Get's value. Examines the Gets in return order,
+/// and stops at the first answer that is ambiguous or impossible.
 pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
     let mut inferred = Inferred::new(part.operations.len());
     let mut reader = Reader::new(part);
@@ -82,8 +83,8 @@ impl<'a> WrittenValues<'a> {
         all
     }
 
-    /// Returns the length and the writer of each word that is a prefix of `text` and longer than
-    /// `known`.
+    /// Returns the length and the writer of each written value that is a prefix of `text` and
+    /// longer than `known` bytes.
     fn at_start_of(&self, text: &[u8], known: usize) -> impl Iterator<Item = (usize, Writer)> {
         let first = self.lengths.partition_point(|&length| length <= known);
         let lengths = self.lengths[first..].iter().take_while(|&&length| length <= text.len());
@@ -91,25 +92,26 @@ impl<'a> WrittenValues<'a> {
     }
 }
 
-/// A position in the value being read.
+/// A position in a Get's value such that the text before it is a concatenation of written values.
 #[derive(Clone, Copy)]
 struct Cut {
     /// The length of the text before the cut.
     at: usize,
-    /// Whether there is more than one way to produce that text.
+    /// Whether more than one sequence of writes produces the text before this position.
     is_unclear: bool,
-    /// The previous cut's position and the operation whose value ends here, or `None` if nothing
-    /// was written before this position.
+    /// The operation whose value ends here, preceded by the position at which that value starts
+    /// (`None` for a Put). The whole field is `None` if nothing was written before this position.
     by: Option<(Option<usize>, u32)>,
-    /// The inferred place of the change whose value ends at this cut.
+    /// The inferred position in the order of the write whose value ends here.
     place: Option<Place>,
 }
 
-/// Decomposes the values of successive reads.
+/// Splits the values of successive Gets into the written values that they consist of.
 struct Reader<'a> {
     puts: WrittenValues<'a>,
     appends: WrittenValues<'a>,
-    /// The most recently read value. `cuts` holds its cuts in ascending order.
+    /// The most recently read value. `cuts` holds the positions in it at which a written value
+    /// ends, in ascending order.
     text: &'a [u8],
     cuts: Vec<Cut>,
 }
@@ -124,7 +126,8 @@ impl<'a> Reader<'a> {
             )
         };
         let puts = words(Op::Put);
-        // The empty value may be the initial one, or that of a Put.
+        // An empty value may be the initial value or the value of a Put, so it is ambiguous if such
+        // a Put exists.
         let start = Cut {
             at: 0,
             is_unclear: puts.lengths.first() == Some(&0),
@@ -134,8 +137,9 @@ impl<'a> Reader<'a> {
         Self { puts, appends: words(Op::Append), text: &[], cuts: vec![start] }
     }
 
-    /// Decomposes `text`, records the inferences, and returns the place of the last change in it.
-    /// Returns `None` if the decomposition is ambiguous.
+    /// Splits `text` into written values, records the order that this implies, and returns the
+    /// position of the last write. Returns `None` if `text` can be split in several ways, and an
+    /// error if it cannot be split or contradicts an earlier answer.
     fn read(
         &mut self,
         text: &'a str,
@@ -153,7 +157,8 @@ impl<'a> Reader<'a> {
         self.record(last, inferred, since).map(Some)
     }
 
-    /// Finds the cuts of `text`.
+    /// Finds every position in `text` up to which it is a concatenation of written values, and
+    /// stores these positions in `cuts`.
     fn cut(&mut self, text: &'a [u8]) {
         let shared = shared(self.text, text);
         self.text = text;
@@ -163,8 +168,8 @@ impl<'a> Reader<'a> {
         }
         let longest = self.appends.lengths.last().copied().unwrap_or(0);
         let mut next = self.cuts.partition_point(|cut| cut.at + longest <= shared);
-        // New cuts are always added after the current one, so all ways to reach a cut are known
-        // before it is visited.
+        // The loop only adds positions after the current one, so all ways to reach a position are
+        // known before the loop visits it.
         while let Some(&Cut { at, is_unclear, .. }) = self.cuts.get(next) {
             for (length, writer) in self.appends.at_start_of(&text[at..], shared.saturating_sub(at))
             {
@@ -174,7 +179,8 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// Records the changes that produced the text before a cut, unless they are already recorded.
+    /// Records the order of the writes that produced the text before `self.cuts[cut]`, unless it is
+    /// already recorded. Returns the position of the last of these writes.
     fn record(
         &mut self,
         cut: usize,
@@ -205,7 +211,8 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// Adds a way to produce the text up to `at`.
+/// Records that the text up to position `at` can end with the value of `writer`. If another way to
+/// reach that position is already known, marks the position as ambiguous.
 fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, writer: Writer) {
     let place = cuts.partition_point(|cut| cut.at < at);
     if let Some(known) = cuts.get_mut(place).filter(|cut| cut.at == at) {
@@ -214,7 +221,8 @@ fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, 
     }
     let (is_unclear, by) = match writer {
         Writer::One(number) => (is_unclear, number),
-        // Any number will do, because the writer of an ambiguous text is never used.
+        // The operation number 0 is a placeholder, because the writer of an ambiguous text is never
+        // used.
         Writer::Several => (true, 0),
     };
     cuts.insert(place, Cut { at, is_unclear, by: Some((before, by)), place: None });

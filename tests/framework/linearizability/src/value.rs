@@ -12,7 +12,8 @@ use std::sync::Arc;
 #[derive(Clone, Default)]
 pub struct Value(Option<Arc<Link>>);
 
-/// The last piece of a value. Never empty, so that only the empty value has no link.
+/// One piece of a value, linked to the pieces before it. A piece is never empty, so only the empty
+/// value has no link.
 struct Link {
     before: Value,
     length: usize,
@@ -26,8 +27,8 @@ impl Value {
         if piece.is_empty() {
             return self.clone();
         }
-        // The hash continues where the text before left off, so that it depends on the characters
-        // only, not on their pieces.
+        // Continue the hash of the preceding text, so that the hash depends only on the characters
+        // and not on how they are split into pieces.
         let hash = piece.bytes().fold(self.hash_so_far(), |hash, byte| {
             (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
         });
@@ -51,7 +52,7 @@ impl Value {
         self.len() == text.len() && self.ends(text.as_bytes())
     }
 
-    /// Returns whether `text` ends with this value.
+    /// Returns whether this value is a suffix of `text`.
     fn ends(&self, text: &[u8]) -> bool {
         let mut rest = text;
         self.pieces().all(|piece| match rest.strip_suffix(piece) {
@@ -63,7 +64,7 @@ impl Value {
         })
     }
 
-    /// Returns whether `text` begins with this value.
+    /// Returns whether this value is a prefix of `text`.
     pub fn begins(&self, text: &str) -> bool {
         text.as_bytes().get(..self.len()).is_some_and(|start| self.ends(start))
     }
@@ -85,7 +86,8 @@ impl Value {
             .map(|link| link.piece.as_bytes())
     }
 
-    /// Compares two values of equal length, from the end, until they differ or share the rest.
+    /// Returns whether two values of equal length have the same characters. Compares from the end,
+    /// and stops at a difference or at a piece that both values share.
     fn same_characters(&self, other: &Self) -> bool {
         let (mut left, mut right) = (self, other);
         let (mut a, mut b): (&[u8], &[u8]) = (&[], &[]);
@@ -111,8 +113,8 @@ impl Value {
         }
     }
 
-    /// Returns whether both values are the same link, in which case all earlier pieces are shared
-    /// too.
+    /// Returns whether both values point to the same last piece, in which case they share all
+    /// earlier pieces too.
     fn shares(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (None, None) => true,
@@ -210,8 +212,8 @@ mod tests {
         }
     }
 
-    /// Goal: one different character is noticed, wherever it is, also when the hashes clash.
-    /// Method: `same_characters` alone.
+    /// Goal: a difference in any one character is detected, even if the hashes collide. Method:
+    /// call `same_characters` directly, which ignores the hashes.
     #[test]
     fn different_characters_are_different_values() {
         let text = "abcdef";

@@ -10,9 +10,9 @@ use crate::Clock;
 pub enum Kind {
     /// A port of an official test, with the course's name, title and numbers.
     Official,
-    /// Our own test, which counts towards its part like an official one. It looks for bugs that the
-    /// official tests aim at but cannot find on one thread. It runs on the real clock for about a
-    /// second, so it is left out when runs are repeated.
+    /// A test of this project that counts towards its part's result like an official test. It looks
+    /// for bugs that the official tests aim at but cannot find on one thread. It runs on the real
+    /// clock for about a second, so it is skipped when runs are repeated.
     Threaded,
     /// Our own test, in addition to the official ones. Listed by `lab list --extra`.
     Extra,
@@ -28,8 +28,9 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// Returns whether a warning fails a test of this kind by default. The tests that make up a
-    /// part's result give the course's verdict, so they only report warnings.
+    /// Returns whether a warning fails a test of this kind by default. The tests that count towards
+    /// a part's result must give the same verdict as the course's tests, so they report warnings
+    /// without failing.
     pub fn is_strict(self) -> bool {
         !matches!(self, Kind::Official | Kind::Threaded)
     }
@@ -63,13 +64,14 @@ pub struct TestCase {
     /// If true, the test always runs in real time, because it uses real processes, sockets and
     /// files.
     pub real_clock: bool,
-    /// If true, the test takes less than a tenth of a second, and its findings are reported
-    /// automatically after its part has passed.
+    /// If true, the test takes less than a tenth of a second, so it runs automatically after its
+    /// part has passed, and any problems that it finds are reported.
     pub early: bool,
 }
 
 impl TestCase {
-    /// Returns the clock that the test uses when `asked` is requested.
+    /// Returns the clock that the test runs on. This is `asked`, unless the test always needs the
+    /// real clock.
     pub fn clock(&self, asked: Clock) -> Clock {
         if self.real_clock { Clock::Real } else { asked }
     }

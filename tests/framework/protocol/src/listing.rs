@@ -90,6 +90,7 @@ impl Listing {
 }
 
 impl OwnedTestCase {
+    /// Converts this test to a [`TestCase`], whose strings are `'static`, by leaking them.
     fn leak(self) -> TestCase {
         let OwnedTestCase { part, name, function, title, kind, real_clock, early } = self;
         TestCase {
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn rubbish_and_other_versions_are_refused() {
+    fn malformed_listings_and_other_versions_are_rejected() {
         assert!(matches!(Listing::from_json("PASS"), Err(ListingError::Malformed(_))));
         let other = Listing::new(true, Vec::new()).to_json().replace(":1,", ":2,");
         assert!(matches!(Listing::from_json(&other), Err(ListingError::Version(2))));

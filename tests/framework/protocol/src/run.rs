@@ -51,7 +51,8 @@ pub enum TraceMode {
 /// The specification of one run. It is the only line that the parent sends.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunSpec {
-    /// A secret for this run. A record without it is forged.
+    /// A secret value for this run. The run's final record must repeat it, or else the record is
+    /// treated as forged.
     pub nonce: String,
     /// The part of the course that the test belongs to, see [`crate::TestCase::part`].
     pub part: String,
@@ -87,22 +88,23 @@ pub enum Play {
     Noted(PathBuf),
     /// From the schedule in this file. Faults that it does not list do not happen.
     Schedule(PathBuf),
-    /// By trying all schedules with a given number of faults in turn, all starting from the same
-    /// run.
+    /// By a search, which tries every schedule with a given number of faults. All of them start
+    /// from the same run.
     Search(SearchOrder),
 }
 
-/// The parameters of a search.
+/// The parameters of a search through all schedules with a given number of faults.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SearchOrder {
     /// The exact number of faults in each schedule.
     pub faults: usize,
-    /// The schedules are divided into shares, one for each process. This is the index, from 0, of
-    /// this process's share.
+    /// The schedules are divided into equal shares, one for each parallel process. This is the
+    /// index, from 0, of the share that this process tries.
     pub share: u64,
-    /// The total number of shares.
+    /// The number of parallel processes among which the schedules are divided.
     pub shares: u64,
-    /// The fraction of the choices for the last fault that is tried, sampled evenly. 1 means all.
+    /// The fraction of the possible last faults that the search tries, sampled evenly. 1 means that
+    /// it tries all of them.
     pub part: f64,
     /// Whether to also try schedules that are expected to be redundant.
     pub unreduced: bool,
@@ -114,8 +116,8 @@ pub struct SearchOrder {
     /// A file to which the search appends one [`Searched`] per line. If a schedule fails, the run's
     /// record reports that too.
     pub report: PathBuf,
-    /// The point in a scheduled run at which the search starts. If `None`, the search covers the
-    /// whole of a fault-free run.
+    /// The schedule to follow, and the time in that run at which the search starts to inject
+    /// faults. If `None`, the search covers the whole of a fault-free run.
     #[serde(default)]
     pub start: Option<Start>,
 }
@@ -144,7 +146,8 @@ pub enum Searched {
     Ended {
         /// The number of schedules tried.
         tried: u64,
-        /// Whether all schedules were tried, except those that `part` excluded.
+        /// Whether the search tried all schedules, apart from those that the sampling fraction
+        /// [`SearchOrder::part`] excluded.
         is_whole: bool,
     },
 }
@@ -153,7 +156,7 @@ pub enum Searched {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Message {
-    /// A section began. Holds its official title, without the three dots.
+    /// A titled section of the test began. Holds its official title, without the trailing `...`.
     Begin(String),
     /// A section passed.
     Passed(Section),
@@ -215,8 +218,8 @@ pub enum FailureKind {
     Check,
     /// A task of the code under test panicked.
     Panic,
-    /// The applier saw commands that differ or are out of order. The course calls this an "apply
-    /// error".
+    /// The task that reads the apply channel saw servers apply different commands at one index, or
+    /// apply commands out of order. The course calls this an "apply error".
     Apply,
     /// The test took longer than 120 seconds (Lab 1: 180) on its own clock.
     TimeLimit,
@@ -246,8 +249,8 @@ impl FailureKind {
         matches!(self, Self::Harness | Self::Machine)
     }
 
-    /// Returns whether the point at which such a failure ends a run depends on the machine. All
-    /// other failures depend only on the seed.
+    /// Returns whether this kind of failure is detected by a watchdog, so that the point at which
+    /// it ends a run depends on the machine. All other failures depend only on the seed.
     pub fn is_by_the_guard(self) -> bool {
         matches!(self, Self::Hang | Self::Slow)
     }
@@ -277,9 +280,10 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// Begins the line of the message that reports a warning from before the failure.
+    /// The prefix of the line in a failure's message that reports a warning from before the
+    /// failure.
     pub const EARLIER: &str = "earlier in this run: ";
-    /// Begins the line of the message that reports a heuristic's guess.
+    /// The prefix of the line in a failure's message that suggests a possible, unproven cause.
     pub const GUESS: &str = "possibly related: ";
 
     /// Returns the line of the message that may explain the failure, including its prefix.
@@ -312,15 +316,15 @@ pub struct Sentence {
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct RunRecord {
-    /// Copied from the spec.
+    /// The run's secret, copied from [`RunSpec::nonce`].
     pub nonce: String,
-    /// Copied from the spec.
+    /// The part of the course, copied from [`RunSpec::part`].
     pub part: String,
-    /// Copied from the spec.
+    /// The test's name, copied from [`RunSpec::test`].
     pub test: String,
-    /// Copied from the spec.
+    /// The run's seed, copied from [`RunSpec::seed`].
     pub seed: u64,
-    /// Copied from the spec.
+    /// The run's clock, copied from [`RunSpec::clock`].
     pub clock: Clock,
     /// `None` if the run passed.
     pub failure: Option<Failure>,
@@ -334,11 +338,13 @@ pub struct RunRecord {
     pub trace_hash: Option<String>,
     /// Number of recorded events.
     pub trace_events: u64,
-    /// The rules of the paper's figures, in order. Empty if no Raft was observed.
+    /// What the run showed about each rule in the Raft paper's figures, in the paper's order. Empty
+    /// if no Raft server was observed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sentences: Vec<Sentence>,
-    /// The first problem that the course's tests accept, if the run passed in spite of it: for
-    /// example a broken rule of Figure 2 that was inferred from messages.
+    /// The first problem found that would not fail the course's tests, for example a violation of
+    /// Figure 2 that was inferred from messages. `None` if there was no such problem or the run
+    /// failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
     /// Which checks could not be made in this run, and how to enable them.
@@ -359,8 +365,8 @@ mod tests {
         assert_eq!(Section { line: "  ... Passed --".to_owned(), ..skipped }.why_skipped(), None);
     }
 
-    /// The code under test is blamed only for its own failures, and only failures that the guard
-    /// detects may differ between runs.
+    /// Failures of the framework or the machine are not attributed to the code under test, and only
+    /// failures that the watchdog detects may differ between runs of one seed.
     #[test]
     fn failure_kinds_are_classified_by_their_cause() {
         use FailureKind::{

@@ -31,6 +31,8 @@ pub fn other_solutions() -> String {
     variables(|name| env::var(name).ok())
 }
 
+/// Returns ` NAME=value` for each `make` variable that selects a solution, isolation or disks, and
+/// for which `given` returns a non-empty value.
 fn variables(given: impl Fn(&str) -> Option<String>) -> String {
     let variable = |name: String| {
         Some(format!(" {name}={}", word(&given(&name).filter(|value| !value.is_empty())?)))
@@ -64,8 +66,8 @@ mod tests {
         }
     }
 
-    /// A printed command runs the same solutions again. The test first sets all relevant `make`
-    /// variables, and then only one of them and an empty one.
+    /// A printed command repeats the `make` variables that select the solutions. The test first
+    /// sets all of these variables. It then sets only two, one of them to an empty value.
     #[test]
     fn a_printed_command_repeats_the_solution_variables() {
         let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv \
@@ -80,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_names_stay_as_they_are() {
+    fn paths_without_special_characters_are_not_quoted() {
         assert_eq!(
             path(Path::new("target/lab/2A-TestReElection2A-7.jsonl")),
             "target/lab/2A-TestReElection2A-7.jsonl"

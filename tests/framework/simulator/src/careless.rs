@@ -54,7 +54,7 @@ async fn finishing_order() -> String {
         tokio::spawn(async move {
             let pause = rand::rng().random_range(0..5);
             tokio::time::sleep(Duration::from_millis(pause)).await;
-            sender.send(task).expect("the receiver waits for all");
+            sender.send(task).expect("the receiver stays open until all tasks have sent");
         });
     }
     drop(sender);

@@ -12,12 +12,12 @@ pub type Body = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// One test of a suite.
 #[derive(Clone, Copy, Debug)]
 pub struct Case {
-    /// The test's public description.
+    /// The test's name, title and other metadata, which the suite lists for other programs.
     pub about: TestCase,
     /// Starts the body.
     pub start: fn(Sim) -> Body,
-    /// A schedule, in the file format, that replaces random faults unless the run specifies
-    /// otherwise.
+    /// The text of a schedule that replaces random faults, unless the run requests another schedule
+    /// or a search.
     pub schedule: Option<&'static str>,
 }
 

@@ -29,7 +29,8 @@ pub struct Checks {
     shared: Arc<Shared>,
 }
 
-/// A description of a message storm.
+/// A description of a message storm, which is more messages in one millisecond than any solution
+/// needs.
 pub(crate) struct Storm {
     /// How many messages were sent, and by whom.
     pub(crate) whose: String,
@@ -59,7 +60,7 @@ type Counter = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
 /// block.
 type Explainer = Arc<dyn Fn(Duration) -> Option<String> + Send + Sync>;
 
-/// Returns which checks could not be made, and the remedy. Must not block.
+/// A function that describes which checks could not be made and how to enable them. Must not block.
 type Adviser = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 #[derive(Default)]
@@ -82,10 +83,13 @@ impl Checks {
         Checks { shared: Arc::new(Shared { strict, ..Shared::default() }) }
     }
 
-    /// Checks an event. Clients' calls and replies are proof; a server's own events are not.
+    /// Checks a trace event against the invariants. A violation in clients' calls and replies fails
+    /// the run. A violation in a server's own events is only a warning, because the solution emits
+    /// those.
     pub fn observe(&self, event: &dyn Fields) {
         let is_proof = event.text(Name::Topic) == Some("CLIENT");
-        // After a warning, the invariants' model of the servers can no longer be trusted.
+        // After a warning, what the checks have recorded about the servers may be wrong, so ignore
+        // further events from servers.
         if !is_proof && self.warning().is_some() {
             return;
         }
@@ -111,8 +115,8 @@ impl Checks {
         }
     }
 
-    /// Registers the storage that `server` uses from now on. `saves` returns what that storage has
-    /// observed.
+    /// Registers the storage that `server` uses from now on. `saves` returns how many saves that
+    /// storage has received.
     pub fn storage(&self, server: &str, saves: impl Fn() -> Seen + Send + Sync + 'static) {
         let saves: Saves = Arc::new(saves);
         lock(&self.shared.invariants).storage(server, saves);
@@ -124,12 +128,13 @@ impl Checks {
         self.warn(BrokenRule { rule, message });
     }
 
-    /// Returns whether a warning fails this run.
+    /// Returns whether this run is strict, which means that a warning fails it.
     pub fn is_strict(&self) -> bool {
         self.shared.strict
     }
 
-    /// Returns the first warning of a run that is not strict.
+    /// Returns the run's first warning, if any. A strict run has none, because it treats warnings
+    /// as failures.
     pub fn warning(&self) -> Option<&str> {
         self.shared.warning.get().map(String::as_str)
     }
@@ -173,7 +178,8 @@ impl Checks {
         sum.unwrap_or_default()
     }
 
-    /// Returns a description of what looks wrong at this time, if anything.
+    /// Returns a possible cause of a failure at time `now`, from the first function added by
+    /// [`Checks::explain_by`] that suggests one.
     pub(crate) fn explanation(&self, now: Duration) -> Option<String> {
         let explainers = lock(&self.shared.explainers).clone();
         explainers.iter().find_map(|explain| explain(now))
@@ -190,7 +196,7 @@ impl Checks {
         lock(&self.shared.storm).take()
     }
 
-    /// Waits for a violation, or a storm.
+    /// Waits until a rule is violated or a message storm is detected.
     pub(crate) async fn violated(&self) {
         self.shared.violated.notified().await;
     }
@@ -205,11 +211,13 @@ impl Checks {
         lock(&self.shared.broken).take()
     }
 
+    /// Stores the violation unless an earlier one is stored, and wakes the run so that it fails.
     fn fail(&self, found: BrokenRule) {
         lock(&self.shared.broken).get_or_insert(found);
         self.shared.violated.notify_one();
     }
 
+    /// Fails a strict run. In any other run, stores the violation as a warning if it is the first.
     fn warn(&self, found: BrokenRule) {
         if self.shared.strict {
             self.fail(found);
@@ -246,8 +254,8 @@ mod tests {
         Event { line: 1, fields: fields.as_object().expect("an event is an object").clone().into() }
     }
 
-    /// Each finding in this test is inferred, or is not a safety violation, so the course would not
-    /// notice it.
+    /// A warning fails a strict run, but no other run. Each problem in this test is only inferred
+    /// or is not a safety violation, so the course's tests would not notice it.
     #[test]
     fn a_warning_fails_only_a_strict_run() {
         let causes: [fn(&Checks); 4] = [
@@ -290,8 +298,8 @@ mod tests {
         }
     }
 
-    /// A violated invariant ends the run, and storage serves as evidence. Here a server crashes
-    /// without ever having saved its term.
+    /// A violated invariant ends the run, even if only the server's storage shows the violation.
+    /// Here a server crashes without ever having saved its term.
     #[tokio::test(start_paused = true)]
     async fn a_violation_wakes_the_run() {
         let checks = Checks::new(true);

@@ -32,6 +32,7 @@ pub struct Sim {
     pub(crate) shared: Arc<Shared>,
 }
 
+/// The state of a run, which all clones of its [`Sim`] share.
 pub(crate) struct Shared {
     pub(crate) spec: RunSpec,
     title: &'static str,
@@ -48,7 +49,8 @@ pub(crate) struct Shared {
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
     pub(crate) reported: Once,
-    /// The number of live `OwnWork` guards.
+    /// The number of live `OwnWork` guards. While it is above zero, the test framework is doing
+    /// lengthy work that is not charged to the run.
     own_works: AtomicUsize,
 }
 
@@ -64,7 +66,9 @@ struct Notes {
     counter: Option<Counter>,
 }
 
+/// A function that describes how much work the test has done, e.g. `300 operations`.
 type Counter = Arc<dyn Fn() -> String + Send + Sync>;
+/// A function that describes what every server is doing, with one line per server.
 type Reporter = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
 /// A step of the test that is in progress. The step ends when this guard is dropped.
@@ -90,7 +94,8 @@ impl Drop for OwnWork {
     }
 }
 
-/// Derives a stream's seed from the run's seed, the test's name and the stream's name.
+/// Derives the seed of a named random stream from the run's seed, the test's name and the stream's
+/// name.
 fn stream_seed(seed: u64, test: &str, stream: &str) -> u64 {
     let mut hasher = DefaultHasher::new();
     hasher.write_u64(seed);
@@ -100,7 +105,8 @@ fn stream_seed(seed: u64, test: &str, stream: &str) -> u64 {
 }
 
 impl Sim {
-    /// Must be called inside the run's runtime. The run's clock starts now.
+    /// Creates the context of a run, and starts the run's clock. Must be called inside the run's
+    /// runtime.
     pub(crate) fn new(
         spec: RunSpec,
         title: &'static str,
@@ -245,14 +251,16 @@ impl Sim {
         cpu::time()
     }
 
-    /// Marks the time until the guard is dropped as the test framework's own work, which has a
-    /// separate budget. Its CPU time is not charged to the run, and a stopped clock is not treated
-    /// as a hang.
+    /// Declares that the test framework is doing lengthy work, such as checking a history, until
+    /// the returned guard is dropped. That work has a separate budget: its CPU time is not charged
+    /// to the run, and a stopped clock is not treated as a hang.
     pub fn own_work(&self) -> OwnWork {
         self.shared.own_works.fetch_add(1, Ordering::AcqRel);
         OwnWork { sim: self.clone() }
     }
 
+    /// Returns whether the test framework is doing lengthy work that is not charged to the run. See
+    /// [`Sim::own_work`].
     pub(crate) fn is_excused(&self) -> bool {
         self.shared.own_works.load(Ordering::Acquire) > 0
     }
@@ -273,13 +281,14 @@ impl Sim {
         self.announce(&Message::Begin(title.into()));
     }
 
-    /// Describes the current scene for readers of the trace. `lab scenario` prints it with the
-    /// time.
+    /// Adds a line of narration to the trace that says what is happening now. `lab scenario` prints
+    /// it with the time.
     pub fn scene(&self, text: impl Display) {
         tracing::trace!(target: "tests", topic = "TEST", text = %text, "scene");
     }
 
-    /// Announces that a section has passed, unless its last step violated a rule.
+    /// Reports that a section of the test has passed. Does nothing if the checks have found a
+    /// violation that is not reported yet.
     pub fn passed(&self, section: Section) {
         if self.shared.checks.is_broken() {
             return;
@@ -288,8 +297,8 @@ impl Sim {
         self.shared.notes.lock().sections.push(section);
     }
 
-    /// Reports the run's progress, except in a search, which would report it a thousand times a
-    /// second.
+    /// Sends a progress message to the parent process. Does nothing during a search through
+    /// schedules, which would send a thousand such messages a second.
     fn announce(&self, message: &Message) {
         if !matches!(self.shared.spec.play, Play::Search(_)) {
             self.shared.wire.send(message);
@@ -345,7 +354,8 @@ impl Sim {
             let message = format!("{reason}\nthen{place}: {message}");
             return self.keep_failure(FailureKind::Check, message, "", 0, places);
         }
-        // The failure is a fact and its explanation is an inference, so the failure comes first.
+        // Keep the failure in the first line and insert the possible cause after it, because the
+        // cause is only a guess.
         let message = match (self.explanation(kind), message.split_once('\n')) {
             (None, _) => message,
             (Some(explanation), None) => format!("{message}\n{explanation}"),
@@ -363,7 +373,7 @@ impl Sim {
         if let Some(warning) = self.shared.checks.warning() {
             return Some(format!("{}{warning}", Failure::EARLIER));
         }
-        // The other kinds, such as a panic, name their own cause.
+        // Other kinds of failure, such as a panic, already name their cause, so they need no guess.
         if !matches!(kind, FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit) {
             return None;
         }
@@ -378,6 +388,8 @@ impl Sim {
         self.note_failure_with(kind, message, &file, line, places);
     }
 
+    /// Stores the run's failure with the steps in progress and the servers' states, unless a
+    /// failure is already stored. Then wakes the run so that it ends.
     fn keep_failure(
         &self,
         kind: FailureKind,

@@ -3,7 +3,8 @@
 
 use trace::invariants::is_checked;
 
-/// Filters one event while its fields are visited, in the run's process or in an isolated server's.
+/// Decides whether a trace event and each of its fields are needed, while the fields are visited.
+/// It is used both in the run's process and in the process of an isolated server.
 #[derive(Clone, Copy, Debug)]
 pub struct Filter {
     wants_all: bool,
@@ -25,7 +26,8 @@ impl Filter {
     pub fn see(&mut self, field: &str, text: &str) {
         if field == "topic" && !self.wants_all {
             self.is_wanted = is_checked(text);
-            // Nearly every entry causes a save, and the check of a save needs only the last index.
+            // Omit the `log` field of `PERSIST` events. Nearly every log entry causes such an
+            // event, and checking it needs only the last index.
             self.omits_log = text == "PERSIST";
         }
     }

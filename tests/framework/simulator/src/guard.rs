@@ -25,22 +25,25 @@ use crate::{
     waits::{self, StallReport},
 };
 
-/// The time between two samples.
+/// The interval at which the watchdog samples the run's progress.
 const INTERVAL: Duration = Duration::from_millis(250);
-/// The guard sends a heartbeat after this many samples, which is once a second.
+/// The watchdog sends a heartbeat to the parent process after this many samples, which is once a
+/// second.
 const SAMPLES_PER_HEARTBEAT: u32 = 4;
-/// The number of samples for which the guard waits for a failed run to report its own failure.
+/// The number of samples for which the watchdog waits for a failed run to report its own failure.
+/// After that, the watchdog reports it.
 const SAMPLES_TO_REPORT: u32 = 8;
 /// The maximum number of tasks. A loop that spawns more, most of which never run, would exhaust
 /// memory before any other limit ends the run.
 const TASKS_MAX: usize = 200_000;
 /// How many stack samples are taken to locate slow code.
 const STACK_SAMPLES: usize = 15;
-/// The CPU time that the guard allows for its probe task to run. If the probe does not run in that
-/// time, the other tasks are not yielding.
+/// How much CPU time the run may use before a probe task that the watchdog has spawned must have
+/// run. If the probe has not run by then, the other tasks are not yielding.
 const YIELD_CPU_TIME: Duration = Duration::from_millis(500);
 
-/// Starts the guard, which ends the run when it stops making progress or exceeds its time limit.
+/// Starts the guard, a watchdog thread that ends the run when it stops making progress or exceeds
+/// its time limit.
 ///
 /// If the run has no limit, no guard is started, because the run may be paused in a debugger.
 ///
@@ -109,9 +112,9 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
     None
 }
 
-/// Returns whether the run's tasks still yield to each other. If they do while the clock is
-/// stopped, one of them keeps waking itself. The probe task changes the scheduling order, so call
-/// this only when there is nothing left to replay.
+/// Spawns a probe task, and returns whether the run's tasks yield so that the probe can run. If
+/// they yield although the clock is stopped, one of them keeps waking itself. The probe changes the
+/// scheduling order, so call this only when the run is about to be ended.
 fn tasks_still_yield(sim: &Sim, runtime: &Handle) -> bool {
     let came = Arc::new(AtomicBool::new(false));
     let come = Arc::clone(&came);
@@ -139,6 +142,7 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
     }
 }
 
+/// Returns the kind of failure and the message for a run that is stuck or too slow.
 fn describe(objection: Stall, sim: &Sim, look: Sample, runtime: &Handle) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
     let still = |why: &str| (FailureKind::Hang, format!("time stands still at {now:.3} s: {why}"));
@@ -153,14 +157,15 @@ fn describe(objection: Stall, sim: &Sim, look: Sample, runtime: &Handle) -> (Fai
         Stall::TooSlow => {
             let done = sim.done();
             let for_what = if done.is_empty() { String::new() } else { format!(" for {done}") };
-            let message =
-                format!("too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of its clock");
+            let message = format!(
+                "too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of virtual time"
+            );
             (FailureKind::Slow, message)
         }
     }
 }
 
-/// Waits until the limit on wall time is reached.
+/// Waits until the limit on wall time is reached, and returns the failure to report.
 fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
     let start = Instant::now();
     loop {
@@ -174,7 +179,8 @@ fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
     let (limit, cpu) = (limit.as_secs_f64(), cpu::time().as_secs_f64());
     let done = sim.done();
     let colon = if done.is_empty() { "" } else { ": " };
-    let message =
-        format!("no end after {limit} s of wall time, {cpu:.1} s of CPU time{colon}{done}");
+    let message = format!(
+        "the test did not finish within {limit} s of wall time, and used {cpu:.1} s of CPU time{colon}{done}"
+    );
     (FailureKind::Hang, message)
 }

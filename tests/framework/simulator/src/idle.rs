@@ -6,20 +6,22 @@ use tokio::time::Instant;
 
 use crate::lock::Lock;
 
-/// The length of a clock jump that indicates a deadlock. Live servers have timers that fire several
-/// times a second, so if the clock skips this much time, nothing is alive.
+/// A jump of the virtual clock by this much indicates a deadlock. Working servers have timers that
+/// fire several times a second, so such a jump means that no server is working.
 const STANDSTILL: Duration = Duration::from_secs(5);
 
 /// The maximum number of intermediate stops of tokio's clock on its way to a distant timer, one per
 /// level of its timer wheel.
 const STOPS_MAX: usize = 3;
 
-/// The latest instants at which the clock jumped because no task could run. Clones share them.
+/// The latest instants at which the virtual clock jumped because no task could run. Clones share
+/// the same list.
 #[derive(Clone, Default)]
 pub(super) struct ClockJumps(Arc<Lock<VecDeque<Instant>>>);
 
 impl ClockJumps {
-    /// Must be called whenever no task can run, before the clock jumps to the next timer.
+    /// Records a clock jump. Must be called whenever no task can run, before the clock jumps to the
+    /// next timer.
     pub(super) fn note(&self) {
         let mut jumps = self.0.lock();
         if jumps.len() > STOPS_MAX {
@@ -28,7 +30,8 @@ impl ClockJumps {
         jumps.push_back(Instant::now());
     }
 
-    /// Returns the time of the last event, if it was long ago.
+    /// Returns when a task last ran, if none has run for at least [`STANDSTILL`]. Returns `None` if
+    /// the run is still active.
     pub(super) fn standstill_since(&self) -> Option<Instant> {
         let jumps = self.0.lock();
         let is_recent = |jump: &&Instant| jump.elapsed() < STANDSTILL;
@@ -43,8 +46,8 @@ impl ClockJumps {
 mod tests {
     use super::*;
 
-    /// A run with nothing left but its time limit is distinguished from an active run. The test
-    /// records one old clock jump and a varying number of recent ones.
+    /// A deadlocked run, whose only remaining timer is its time limit, is distinguished from an
+    /// active run. The test records one old clock jump and a varying number of recent ones.
     #[tokio::test(start_paused = true)]
     async fn a_few_jumps_in_five_seconds_are_a_standstill() {
         for (recent, is_still) in [(0, true), (STOPS_MAX, true), (STOPS_MAX + 1, false)] {

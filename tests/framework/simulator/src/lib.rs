@@ -89,5 +89,5 @@ pub use scheduler::AllowedFaults as Perils;
 pub use scheduler::{Act, AllowedFaults, Due, Fault};
 pub use system::entropy;
 pub use trace::invariants::Seen;
-// For the macro `case!`.
+// Re-exported because the `case!` macro refers to these types.
 pub use protocol::{Kind, TestCase};

@@ -11,7 +11,7 @@ use crate::context::Sim;
 /// The limit for the encoded payloads of one run. Later payloads are not recorded.
 const BYTES_MAX: usize = 32 << 20;
 
-/// What a payload is.
+/// Identifies the bytes that [`Sim::record_payload`] adds to the trace.
 #[derive(Clone, Copy, Debug)]
 pub enum Payload<'a> {
     /// A log entry that a leader sends for the first time.
@@ -25,7 +25,7 @@ pub enum Payload<'a> {
         /// The term of the entry before it.
         prev_term: u64,
     },
-    /// The state of a leader's log, as its requests show it. It has no bytes.
+    /// The state of a leader's log, as inferred from its requests. No bytes are recorded with it.
     Log {
         /// The leader.
         server: &'a str,
@@ -43,22 +43,24 @@ pub enum Payload<'a> {
         /// The last entry that the snapshot covers, if the server reports it.
         index: Option<u64>,
     },
-    /// A request or a reply that has arrived at another group.
+    /// A request or a reply that has arrived at a server of a different replica group.
     Message {
         /// The sender.
         from: &'a str,
         /// The receiver.
         to: &'a str,
     },
-    /// The value of the latest client event, which that event may show only in shortened form.
+    /// The full value that a client has just written or read. The trace event for that call or
+    /// return contains only the end of a long value.
     Value {
         /// The call's key.
         key: &'a str,
     },
 }
 
-/// The previous payload of each stream. The map is ordered because one more hash map would change
-/// the seeds of those in the code under test.
+/// The previous payload of each kind for each server or key, against which the next payload is
+/// encoded. The map is a B-tree, because creating one more hash map would change the random seeds
+/// of the hash maps in the code under test.
 #[derive(Default)]
 pub(crate) struct Streams {
     previous: BTreeMap<(&'static str, String), Vec<u8>>,
@@ -66,8 +68,8 @@ pub(crate) struct Streams {
 }
 
 impl Sim {
-    /// Returns whether [`Sim::record_payload`] has an effect. It has in a traced run of a service
-    /// on the virtual clock.
+    /// Returns whether [`Sim::record_payload`] has an effect. Payloads are recorded only in traced
+    /// runs on the virtual clock, and not in the Raft tests of Lab 2.
     pub fn records_payloads(&self) -> bool {
         let spec = &self.shared.spec;
         matches!(spec.trace, TraceMode::File(_) | TraceMode::Hash)

@@ -11,7 +11,8 @@ const SHOWN_MAX: usize = 6;
 /// The provided crates that the labs build on. Their frames are attributed to the caller.
 const PROVIDED_CRATES: [&str; 4] = ["labgob/", "labrpc/", "support/", "tools/"];
 
-/// The test framework, whose frames say nothing about a test.
+/// The folder of the test framework. Its stack frames are never shown, because they do not help to
+/// locate a failure.
 const FRAMEWORK: &str = "tests/framework/";
 
 /// A stack frame: a function and its current line.
@@ -85,14 +86,15 @@ pub(crate) fn has_slept(stack: &Backtrace) -> bool {
     is_sleep_function(&stack.to_string())
 }
 
-/// Matches the name loosely, because the standard library has moved `sleep` between its modules.
+/// Returns whether a printed backtrace has a frame for `std::thread::sleep`. The name is matched
+/// loosely, because the standard library has moved `sleep` between its modules.
 fn is_sleep_function(stack: &str) -> bool {
     let functions = stack.lines().filter_map(|line| Some(line.trim_start().split_once(": ")?.1));
     functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
 }
 
-/// Captures the whole backtrace if `RUST_BACKTRACE=full` is set. Many people always set it to `1`,
-/// and a hundred frames would bury the report.
+/// Captures the whole backtrace if `RUST_BACKTRACE=full` is set. `RUST_BACKTRACE=1` does not enable
+/// this, because many people always set it, and a hundred frames would bury the report.
 pub(crate) fn whole_stack() -> Option<Backtrace> {
     std::env::var_os("RUST_BACKTRACE")
         .filter(|value| value == "full")

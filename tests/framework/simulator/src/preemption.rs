@@ -51,9 +51,9 @@ const CALLS: usize = 50;
 /// Preempts calls at one mutex of the code under test.
 pub struct Preemption {
     mutex: ForeignMutex,
-    /// Keeps the mutex alive.
+    /// The closure that owns the mutex. Holding it keeps the mutex alive.
     owner: Arc<dyn Fn() + Send + Sync>,
-    /// Seeds the threads.
+    /// Generates the random seed for each thread that runs a preempted call.
     rng: Lock<SmallRng>,
 }
 
@@ -101,8 +101,8 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
         let mut rounds = 0;
         while found.get().is_none() && rounds < ROUNDS_MAX && !rival.is_finished() {
             let before = calls.load(Ordering::Relaxed);
-            // On a single core, this thread's wake-up is what interrupts the rival while it holds
-            // the mutex.
+            // On a single core, the other thread can only be interrupted while it holds the mutex
+            // if this thread sleeps and then wakes up.
             thread::sleep(Duration::from_micros(20));
             let found = found.clone();
             let _observing = futex::observe(move |call| {
@@ -111,12 +111,14 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
                 }
             });
             (0..CALLS).for_each(|_| locks());
-            // On a busy machine the rival may not have run at all.
+            // Count this attempt only if the other thread made progress. On a busy machine it may
+            // not have run at all.
             rounds += usize::from(calls.load(Ordering::Relaxed) > before);
         }
         is_over.store(true, Ordering::Relaxed);
     });
-    // Anything else that a thread can wait for is a counter, which does not return to "unlocked".
+    // Verify that the address belongs to a mutex. Anything else that a thread can wait for is a
+    // counter, which does not return to the "unlocked" value.
     found.get().filter(|mutex| mutex.try_lock().is_some())
 }
 
@@ -164,28 +166,33 @@ impl Preemption {
             poll_fn(|cx| first.lock().poll(cx)).await;
         }
         let output = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-        Preempted { output: output.expect("the call has had all its turns"), meanwhile: done }
+        Preempted {
+            output: output.expect("the call was polled until it completed"),
+            meanwhile: done,
+        }
     }
 }
 
-/// An instruction to the second thread.
+/// An instruction from the run's thread to the second thread, which runs the preempted call.
 enum Turn {
     Poll(Waker),
     Resume,
-    /// The run's thread waits for a lock, and may hold another that the second thread will need.
+    /// Resume the call, but pause again as soon as it blocks. This is used when the run's thread
+    /// waits for a lock, because that thread may hold another lock that the call will need.
     ResumeUntilBlocked,
 }
 
-/// Why the second thread returned control.
+/// Why the thread that runs the preempted call returned control to the run's thread.
 #[derive(Clone, Copy, PartialEq)]
 enum Stop {
     Pending,
-    /// It paused in the middle of a poll.
+    /// The call was paused in the middle of a poll.
     Halted,
     Ended,
 }
 
-/// The state of the run's thread in the handover.
+/// The channels through which the run's thread passes control to the preempted call's thread and
+/// gets it back.
 struct RunThreadState {
     turns: Sender<Turn>,
     stops: Receiver<Stop>,
@@ -193,17 +200,21 @@ struct RunThreadState {
 }
 
 impl RunThreadState {
+    /// Sends an instruction to the second thread, and blocks until that thread returns control.
     fn give(&mut self, turn: Turn) {
-        // A thread that has ended has closed both channels.
+        // Errors on either channel mean that the second thread has ended.
         self.turns.send(turn).ok();
         self.last = self.stops.recv().unwrap_or(Stop::Ended);
     }
 
+    /// Lets the second thread poll the call once. Returns `Ready` if the call has been paused or
+    /// has ended.
     fn poll(&mut self, cx: &Context<'_>) -> Poll<Stop> {
         self.give(Turn::Poll(cx.waker().clone()));
         if self.last == Stop::Pending { Poll::Pending } else { Poll::Ready(self.last) }
     }
 
+    /// Lets the second thread continue if it is paused.
     fn resume(&mut self, turn: Turn) {
         if self.last == Stop::Halted {
             self.give(turn);
@@ -211,7 +222,8 @@ impl RunThreadState {
     }
 }
 
-/// The state of the second thread in the handover.
+/// The state of the second thread, which runs the preempted call, and its channels to the run's
+/// thread.
 struct SecondThreadState {
     mutex: ForeignMutex,
     unlocks_left: Cell<usize>,
@@ -235,8 +247,8 @@ impl SecondThreadState {
         None
     }
 
-    /// Returns an observer that counts the unlocks during one poll, and pauses after the chosen
-    /// one.
+    /// Returns a futex observer that counts the call's unlocks of the mutex during one poll, and
+    /// pauses the thread after the chosen unlock.
     fn observer(self: Rc<Self>) -> impl FnMut(Call) {
         let mut in_advance = self.lock_in_advance();
         let mut until_blocked = false;
@@ -256,12 +268,15 @@ impl SecondThreadState {
         }
     }
 
+    /// Locks the mutex before the call does, so that the call has to wait and its later unlock
+    /// becomes observable. Returns `None` if no more unlocks are counted or the mutex is already
+    /// locked.
     fn lock_in_advance(&self) -> Option<futex::Locked> {
         if self.unlocks_left.get() > 0 { self.mutex.try_lock() } else { None }
     }
 
-    /// Waits until the run's thread lets this thread continue. Returns whether it may continue only
-    /// until it blocks.
+    /// Pauses this thread until the run's thread lets it continue. Returns `true` if it must pause
+    /// again as soon as it blocks.
     fn halt(&self) -> bool {
         self.stops.send(Stop::Halted).ok();
         matches!(self.turns.recv(), Ok(Turn::ResumeUntilBlocked))
@@ -281,8 +296,8 @@ mod tests {
         Sim::unwatched(1).preemption(move || drop(list.lock()))
     }
 
-    /// The call pauses after exactly the requested unlock, even one that follows an await. The call
-    /// pushes three numbers, and the run pushes a zero.
+    /// A call is paused after exactly the requested unlock, even if that unlock follows an await.
+    /// The call pushes 1, 2 and 3 onto a list, and the run pushes 0 during the pause.
     #[tokio::test(start_paused = true)]
     async fn a_call_is_preempted_after_each_of_its_unlocks() {
         let list = Shared::default();
@@ -346,7 +361,8 @@ mod tests {
         assert!(preempted.meanwhile.is_some());
     }
 
-    /// No other kind of lock is mistaken for a mutex and written to.
+    /// `find_mutex` does not mistake another kind of lock for a mutex. Preemption writes to the
+    /// mutex's memory, which would corrupt such a lock.
     #[tokio::test]
     async fn other_locks_are_not_found() {
         let lock = RwLock::new(0);

@@ -13,7 +13,9 @@ use crate::{
     wire::Wire,
 };
 
+/// The exit status for invalid arguments.
 const USAGE: u8 = 2;
+/// The exit status if no test has the requested name.
 const NOTHING_MATCHED: u8 = 4;
 
 /// The `main` function of a suite with these tests, given in the course's order.
@@ -38,17 +40,20 @@ pub fn program(mut cases: Vec<Case>) -> ExitCode {
     }
 }
 
+/// Prints an error message and returns `code` as the exit status.
 fn refuse(code: u8, why: &str) -> ExitCode {
     eprintln!("error: {why}");
     code.into()
 }
 
+/// Prints the suite's tests as JSON.
 fn list(cases: &[Case]) -> ExitCode {
     let tests = cases.iter().map(|case| case.about).collect();
     println!("{}", Listing::new(entropy::is_seedable(), tests).to_json());
     ExitCode::SUCCESS
 }
 
+/// Performs the run that the parent process specifies over the socket, and then exits.
 fn one_run(cases: &[Case]) -> ExitCode {
     seal();
     let (wire, spec) = match Wire::accept() {
@@ -56,7 +61,9 @@ fn one_run(cases: &[Case]) -> ExitCode {
         Err(error) => {
             return refuse(
                 USAGE,
-                &format!("a single run is started by `lab test` or `lab grade` only ({error})"),
+                &format!(
+                    "cannot read the specification of the run, which must be started by `lab test` or `lab grade` ({error})"
+                ),
             );
         }
     };
@@ -89,7 +96,7 @@ fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         let names: Vec<&str> = cases.iter().map(|case| case.about.name).collect();
         return refuse(
             NOTHING_MATCHED,
-            &format!("no test here is called `{test}`\n  there are: {}", names.join(", ")),
+            &format!("no test here is called `{test}`\n  the tests are: {}", names.join(", ")),
         );
     };
     let spec = RunSpec {
@@ -99,7 +106,7 @@ fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         seed,
         clock: case.about.clock(Clock::Virtual),
         trace: TraceMode::Off,
-        // The run may be paused at a breakpoint.
+        // There is no limit, because the run may be paused at a breakpoint.
         wall_limit_seconds: f64::INFINITY,
         seconds_max: None,
         play: Play::Chance,

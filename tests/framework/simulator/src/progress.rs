@@ -28,7 +28,7 @@ pub(crate) struct CpuUsage {
 }
 
 impl CpuUsage {
-    /// `all` is the total CPU time used so far.
+    /// Creates the tracker. `all` is the total CPU time used so far.
     pub(crate) fn new(all: Duration) -> Self {
         Self { all, excused: Duration::ZERO }
     }
@@ -36,7 +36,7 @@ impl CpuUsage {
     /// Records the total CPU time so far, and whether the framework is doing its own work. Returns
     /// the CPU time used since the previous call.
     pub(crate) fn see(&mut self, all: Duration, is_excused: bool) -> Duration {
-        // The total comes from two clocks, so it may go back slightly.
+        // The total is computed from two separate clock readings, so it may decrease slightly.
         let spent = all.saturating_sub(self.all);
         self.all += spent;
         if is_excused {
@@ -51,7 +51,7 @@ impl CpuUsage {
     }
 }
 
-/// Why a run will not end, or not in time.
+/// The way in which a run is stuck or too slow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Stall {
     /// The clock is stopped, there are no events, and the run is using the CPU.
@@ -88,7 +88,8 @@ impl Progress {
         } else if !got_on && asleep >= self.stuck {
             Some(Stall::Blocks)
         } else {
-            // A run that may be in an endless loop is watched a little longer.
+            // If much CPU time has passed without progress, delay the verdict "too slow", because
+            // the run may soon turn out to be in an endless loop.
             (look.cpu >= self.limit && used < self.stuck / 2).then_some(Stall::TooSlow)
         }
     }
@@ -102,10 +103,12 @@ mod tests {
         Duration::from_secs_f64(seconds)
     }
 
+    /// Creates a sample from times in seconds and a number of events.
     fn look(cpu: f64, asleep: f64, now: f64, events: u64) -> Sample {
         Sample { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
     }
 
+    /// Returns the first problem that these samples show under a limit of 60 seconds of CPU time.
     fn judge(looks: &[Sample]) -> Option<Stall> {
         let mut progress = Progress::new(seconds(60.0));
         looks.iter().filter_map(|look| progress.see(*look)).next()
@@ -133,7 +136,8 @@ mod tests {
         );
     }
 
-    /// A loop is reported as a loop even if the limit is short.
+    /// An endless loop is reported as a loop rather than as a slow run, even if the limit on CPU
+    /// time is short.
     #[test]
     fn a_loop_that_reaches_the_cpu_limit_is_reported_as_a_loop() {
         let looks: Vec<Sample> = (1..=8).map(|n| look(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();

@@ -81,8 +81,8 @@ mod tests {
     use super::*;
     use crate::checks::Storm;
 
-    /// A last-moment failure reaches the report, and the first failure is the one that counts. The
-    /// test uses runs whose body has already succeeded.
+    /// A failure is reported even if it occurs just before the run ends, and the first of several
+    /// failures is the one reported. The test uses runs whose body has already succeeded.
     #[test]
     fn the_last_events_of_a_run_are_reported() {
         let leaders: fn(&Sim) =
@@ -102,7 +102,7 @@ mod tests {
             let sim = Sim::unwatched(1);
             fails.iter().for_each(|fail| fail(&sim));
             report(&sim, None);
-            assert!(sim.wire().has_failed(), "{expected}: the run is said to have passed");
+            assert!(sim.wire().has_failed(), "{expected}: the run must be reported as failed");
             let failure = sim.failure().expect("it was reported");
             assert!(failure.message.starts_with(expected), "{expected}: {}", failure.message);
         }

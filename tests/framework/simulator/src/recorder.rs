@@ -45,7 +45,8 @@ const TARGETS: [&str; 9] = [
 ];
 /// The crate whose very numerous events the checks do not need.
 const UNCHECKED: &str = "labrpc";
-/// The only event of that crate that is always needed, because it ends the run.
+/// The target of labrpc's event for a message storm. It is the only labrpc event that is always
+/// needed, because it ends the run.
 const STORM: &str = "labrpc::storm";
 
 /// The number of events so far. The guard treats new events as progress.
@@ -77,6 +78,7 @@ pub(crate) struct Recorder {
     start: Instant,
 }
 
+/// Hashes and counts a run's events, and writes them to the trace file if there is one.
 struct TraceWriter {
     hash: DefaultHasher,
     events: u64,
@@ -132,8 +134,8 @@ impl Recorder {
         if krate == "raft" && row.text(Name::Role).is_some() {
             SOLUTION_REPORTS_STATE.store(true, Ordering::Relaxed);
         }
-        // A crashed server may still emit events, so only events that name their incarnation are
-        // checked.
+        // A crashed Raft instance may still emit events. Check a Raft event only if it has an
+        // incarnation number, which distinguishes the crashed instance from the restarted one.
         let is_vouched_for = krate != "raft" || row.number(Name::Incarnation).is_some();
         if krate != UNCHECKED && is_vouched_for && row.is_checked() {
             self.checks.observe(row);
@@ -162,6 +164,7 @@ impl Recorder {
         line
     }
 
+    /// Adds the current time and the target to an event, and writes it to the trace.
     fn write(&self, tape: &Lock<TraceWriter>, row: &Row, target: &str) {
         let micros = self.start.elapsed().as_micros() as u64;
         let mut fields = vec![("t", Value::Number(micros)), ("target", Value::Text(target))];
@@ -210,10 +213,11 @@ impl Subscriber for Recorder {
         let mut row = Row::new(self.tape.is_some() || target == STORM);
         row.fill(event);
         if target == STORM {
-            // It is emitted while a request is being sent, so the stack shows the sender.
+            // The storm event is emitted while a request is being sent, so the current stack shows
+            // the sender.
             let sender = places::of(&Backtrace::force_capture()).places.into_iter().next();
             let places = sender
-                .map(|place| format!("the last of them was sent at {place}"))
+                .map(|place| format!("the last of these requests was sent at {place}"))
                 .into_iter()
                 .collect();
             self.checks.storm(Storm { whose: row.storm(), places });

@@ -20,23 +20,27 @@ use crate::filter::Filter;
 /// events, so all strings share one allocation.
 pub(crate) struct Row {
     cells: Vec<(&'static str, Cell)>,
-    /// The position of each known field's cell, counted from 1.
+    /// For each field name that the checks use, the one-based position of that field in `cells`,
+    /// or 0 if the event lacks the field.
     places: [u8; Name::COUNT],
-    /// The known name of each of the event's fields, by field index.
-    known: KnownField,
+    /// For each of the event's fields, by field index, its [`Name`] if the checks use that field.
+    known: KnownFields,
     texts: String,
     filter: Filter,
 }
 
-type KnownField = &'static [Option<Name>];
+/// For each field of an event, its [`Name`] if the checks use that field, or else `None`.
+type KnownFields = &'static [Option<Name>];
 
 thread_local! {
-    /// Caches the known fields for each call site, since a call site always emits the same fields.
-    static FIELDS_BY_CALL_SITE: RefCell<FxHashMap<Identifier, KnownField>> = RefCell::default();
+    /// Caches the [`Name`] of each field for every call site, since a call site always emits the
+    /// same fields.
+    static FIELDS_BY_CALL_SITE: RefCell<FxHashMap<Identifier, KnownFields>> = RefCell::default();
     /// The previous row's buffers, which the next row reuses.
     static SPARE: std::cell::Cell<Buffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
 }
 
+/// A row's `cells` and `texts`, kept so that their allocations can be reused.
 type Buffers = (Vec<(&'static str, Cell)>, String);
 
 impl Drop for Row {
@@ -50,6 +54,7 @@ impl Drop for Row {
     }
 }
 
+/// The value of one field of an event.
 pub(crate) enum Cell {
     Number(u64),
     Signed(i64),
@@ -58,7 +63,7 @@ pub(crate) enum Cell {
     Text(usize, usize),
 }
 
-/// A cell in the form in which it is serialized.
+/// A field's value in the form in which it is serialized.
 #[derive(Serialize)]
 #[serde(untagged)]
 pub(crate) enum Value<'a> {
@@ -120,7 +125,7 @@ impl Row {
         self.cells.iter().map(|(name, cell)| (*name, self.value(name, cell)))
     }
 
-    /// Describes the storm that this network event reports.
+    /// Describes the message storm that this network event reports.
     pub(crate) fn storm(&self) -> String {
         let (text, number) = (
             |field: Name| self.text(field).unwrap_or_default(),
@@ -129,10 +134,11 @@ impl Row {
         let (requests, percent) = (number(Name::Requests), number(Name::Percent));
         let (from, request) = (text(Name::From), text(Name::Request));
         format!(
-            "{requests} requests within one millisecond, {percent} % of them {request} of {from}"
+            "{requests} requests within one millisecond, {percent} % of them `{request}` requests from {from}"
         )
     }
 
+    /// Stores the value of a field that `tracing` is visiting.
     fn put(&mut self, field: &Field, cell: Cell) {
         self.place(name_in_trace(field.name()), self.known[field.index()], cell);
     }
@@ -143,6 +149,7 @@ impl Row {
         self.place(name, Name::of(name), cell);
     }
 
+    /// Appends a field, and remembers its position if the checks look it up by name.
     fn place(&mut self, name: &'static str, known: Option<Name>, cell: Cell) {
         self.cells.push((name, cell));
         if let Some(known) = known {
@@ -156,12 +163,15 @@ impl Row {
         self.add(name, cell);
     }
 
+    /// Copies the text into the row's shared buffer, and returns a cell that refers to it.
     fn keep(&mut self, text: &str) -> Cell {
         let start = self.texts.len();
         self.texts.push_str(text);
         Cell::Text(start, self.texts.len())
     }
 
+    /// Returns a cell's value for the trace. Only the end of a long `value` or `output` field is
+    /// kept.
     fn value(&self, name: &str, cell: &Cell) -> Value<'_> {
         match *cell {
             Cell::Number(number) => Value::Number(number),
@@ -213,7 +223,8 @@ impl Fields for Row {
 
 impl Visit for Row {
     fn record_u64(&mut self, field: &Field, value: u64) {
-        // In `server = me`, the number is the server's name, so store it as text.
+        // An event may give the server as a number, as in `server = me`. That number is the
+        // server's name, so store it as text.
         if field.name() == "server" {
             return self.record_str(field, &value.to_string());
         }

@@ -43,8 +43,8 @@ pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
     }
 }
 
-/// Reports a panic before the body starts as a lack of resources. For example, tokio panics if it
-/// cannot start its threads.
+/// Installs a panic hook for the time before the test body starts. It reports a panic as a lack of
+/// machine resources, because tokio, for example, panics if it cannot start its threads.
 fn report_early_panics(wire: &Wire, spec: &RunSpec) {
     let (wire, spec) = (wire.clone(), spec.clone());
     std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
@@ -90,6 +90,7 @@ fn run(case: Case, spec: RunSpec, wire: Wire) {
     }
 }
 
+/// Derives the seed for the system randomness that the code under test receives.
 fn entropy_seed(seed: u64) -> u64 {
     seed ^ 0x6c61_6220_656e_7472
 }
@@ -102,12 +103,12 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
             return report_start_failure(
                 &wire,
                 &spec,
-                &format!("its schedule cannot be played: {error}"),
+                &format!("its schedule cannot be loaded: {error}"),
             );
         }
     };
-    // A search forks this process, and other threads do not survive a fork. It therefore has no
-    // threads to ask where tasks wait or to end a loop.
+    // A search through schedules forks this process, and other threads do not survive a fork. A
+    // search therefore runs without the watchdog thread, and does not track where tasks wait.
     let is_watched = !matches!(spec.play, Play::Search(_));
     if is_watched {
         tasks::know_all();
@@ -139,7 +140,8 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
     let usual_limit =
         if matches!(case.about.part, "1" | "mr") { LAB_1_TIME_LIMIT } else { TIME_LIMIT };
     let limit = sim.shared.spec.seconds_max.map_or(usual_limit, Duration::from_secs_f64);
-    // The body stays alive during the report, which asks it what it was doing.
+    // Keep the test body alive until the run is reported, so that the report can show where it was
+    // waiting.
     let mut body = tasks::watched(AssertUnwindSafe((case.start)(sim.clone())).catch_unwind());
     tokio::select! {
         biased;
@@ -179,7 +181,8 @@ async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: i
     sim.note_stall(kind, message, standing);
 }
 
-/// A panic in any task fails the run. Without this, tokio would swallow it.
+/// Installs a hook that makes a panic in any task fail the run. Without the hook, tokio would catch
+/// the panic and the run would continue.
 fn install_panic_hook(sim: &Sim) {
     let sim = sim.clone();
     std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
@@ -187,7 +190,8 @@ fn install_panic_hook(sim: &Sim) {
         let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
         let file = &*places::normalize_path(file);
         let kind = kind_at(file);
-        // In a handout, every server's tasks hit the same `todo!()`, so print it only once.
+        // In an unfinished lab, the tasks of every server hit the same `todo!()`, so print that
+        // panic only once.
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
         if !is_echo {
             eprintln!("panic at {file}:{line}: {message}");
@@ -232,18 +236,20 @@ mod tests {
     use super::*;
     use crate::case;
 
-    async fn with_a_hook_of_its_own(_: Sim) {
+    /// A test body that replaces the framework's panic hook and then panics.
+    async fn replace_panic_hook_and_panic(_: Sim) {
         std::panic::set_hook(Box::new(|_| ()));
-        panic!("as it should be in this test");
+        panic!("this test panics on purpose");
     }
 
     /// A test that panics fails even if the code under test has removed our panic hook. The run
     /// gets its own process, because the hook is global.
     #[test]
     fn a_panic_that_no_hook_has_seen_fails_the_run() {
+        /// The environment variable that marks the child process in which the run happens.
         const ALONE: &str = "SIMULATOR_TEST_ALONE";
         if env::var_os(ALONE).is_some() {
-            let case = case!("sim", Fixture, "TestOwnHook", with_a_hook_of_its_own, "");
+            let case = case!("sim", Fixture, "TestOwnHook", replace_panic_hook_and_panic, "");
             return on_a_fresh_thread(
                 case,
                 Sim::unwatched(1).shared.spec.clone(),

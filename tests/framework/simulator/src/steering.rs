@@ -57,14 +57,14 @@ impl Sim {
         }
     }
 
-    /// Returns the schedule's timed actions for servers, links and clients. The caller performs
-    /// those that concern it. See [`Sim::comes`].
+    /// Returns the schedule's timed actions for servers, links and clients. The caller picks the
+    /// actions that it is responsible for, waits for each with [`Sim::comes`], and performs it.
     pub fn timetable(&self) -> Vec<Due> {
         let played = self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.played());
         if let Some(played) = played { played.timetable() } else { Vec::new() }
     }
 
-    /// Waits until the action is due.
+    /// Waits until the time of a scheduled action, and records that the action happens.
     pub async fn comes(&self, due: &Due) {
         tokio::time::sleep(due.at.saturating_sub(self.now())).await;
         if let Some(scheduler) = &self.shared.scheduler {
@@ -97,7 +97,9 @@ impl Sim {
     /// Returns the duration of a test that only follows a schedule. It is long enough to show the
     /// effects of the last action.
     pub fn stage_time(&self) -> Duration {
+        /// The minimum duration of the test.
         const AT_LEAST: Duration = Duration::from_millis(2500);
+        /// How long the test continues after the schedule's last action.
         const AFTER_THE_LAST: Duration = Duration::from_millis(1500);
         let last = self.timetable().iter().map(|due| due.at).max().unwrap_or_default();
         // Round up to half a second, so that the end of the run does not move with every added
@@ -119,8 +121,8 @@ impl Sim {
         self.shared.scheduler.as_ref().is_none_or(|scheduler| scheduler.may_inject(kind, server))
     }
 
-    /// Lets a search inject these faults from now on. After [`AllowedFaults::None`], the test may
-    /// require progress.
+    /// Lets a search inject these faults from now on. After a call with [`AllowedFaults::None`],
+    /// the test may require the servers to make progress.
     ///
     /// Returns how long it takes from now for every delayed message to arrive. Those messages must
     /// also be harmless when they do.
@@ -175,6 +177,10 @@ mod tests {
             .as_ref()
             .and_then(|scheduler| scheduler.played())
             .expect("it is played");
-        assert_eq!(played.unmet(), ["x 1 from 0 to 1: lost"], "all else has come about");
+        assert_eq!(
+            played.unmet(),
+            ["x 1 from 0 to 1: lost"],
+            "all other decisions must have taken effect"
+        );
     }
 }

@@ -12,11 +12,11 @@ use crate::{
 /// Printed instead of a location for a task that nothing can wake.
 const NOWHERE: &str = "something that can never wake it";
 
-/// Printed below the locations of a thread that was sleeping.
-const SLEPT: &str = "it sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
+/// The hint that a report prints below the backtrace of a thread that was in `std::thread::sleep`.
+const SLEPT: &str = "the thread sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
                      use tokio::time::sleep(…).await instead";
 
-/// The maximum number of names on one line.
+/// The maximum number of servers or other task owners that one line of the report names.
 const NAMES_MAX: usize = 5;
 
 /// The maximum number of lines in the report of where tasks wait.
@@ -39,7 +39,8 @@ pub(crate) async fn ask(body: impl Future) -> StallReport {
         waiting = tasks::waits() => waiting,
         _ = body => tasks::waits().await,
     };
-    // The test itself began to wait before all other tasks.
+    // The first task without an owner is the test body, because it began to wait before all other
+    // tasks.
     let test = waiting
         .iter()
         .find(|task| task.owner.is_none() && !task.nested)
@@ -73,8 +74,9 @@ pub(crate) fn most_sampled_line(looks: impl Iterator<Item = SourceLine>) -> Stal
         count += 1;
     }
     let most = by_place.iter().max_by_key(|(_, times)| **times);
-    let sentence = most
-        .map(|(place, times)| format!("most often it was at {place} ({times} of {count} samples)"));
+    let sentence = most.map(|(place, times)| {
+        format!("the test's thread was most often at {place} ({times} of {count} samples)")
+    });
     StallReport { test: None, places: sentence.into_iter().collect() }
 }
 
@@ -96,7 +98,8 @@ fn sentences(waiting: &[Waiting]) -> Vec<String> {
     }
     let hidden = by_place.len().saturating_sub(LINES_MAX);
     let mut lines: Vec<String> = by_place.into_iter().take(LINES_MAX).map(sentence).collect();
-    // List the test first, although its folder sorts differently from the labs'.
+    // Move the test's lines to the front. The lines are sorted by source path so far, which does
+    // not put the test first.
     lines.sort_by_key(|line| !line.starts_with("the test"));
     if hidden > 0 {
         lines.push(format!("and at {hidden} more places"));
@@ -104,13 +107,15 @@ fn sentences(waiting: &[Waiting]) -> Vec<String> {
     lines
 }
 
-/// Returns an owner's display name. Most servers are identified by a number.
+/// Returns the display name of a task's owner. An owner that is just a number is a server, so `0`
+/// becomes `server 0`.
 fn name(owner: &str) -> String {
     let is_number = owner.bytes().all(|byte| byte.is_ascii_digit());
     if is_number { format!("server {owner}") } else { owner.to_owned() }
 }
 
-/// Returns the innermost line, followed by the test's line if that is different.
+/// Formats the innermost relevant source line of a backtrace, followed by the test's line if that
+/// is different.
 fn place(stack: &Backtrace) -> Option<String> {
     let RelevantFrames { places, test } = places::of(stack);
     let innermost = places.into_iter().next()?;
@@ -123,6 +128,8 @@ fn place(stack: &Backtrace) -> Option<String> {
     )
 }
 
+/// Formats one line of the report, such as `server 0 waits at raft/src/node.rs:7`. `owners` maps
+/// each owner to the number of its tasks that wait there.
 fn sentence((place, owners): (String, BTreeMap<String, usize>)) -> String {
     let several = |(owner, tasks): (&String, &usize)| match tasks {
         1 => owner.clone(),
@@ -144,18 +151,21 @@ mod tests {
 
     /// The report on slow code shows the line at which it spends most of its time.
     #[test]
-    fn slow_code_is_where_it_was_seen_most_often() {
+    fn the_most_often_sampled_line_is_reported() {
         let looks = [1, 2, 2].map(|line| SourceLine {
             function: String::new(),
             file: "raft/src/log.rs".into(),
             line,
         });
         let places = most_sampled_line(looks.into_iter()).places;
-        assert_eq!(places, ["most often it was at raft/src/log.rs:2 (2 of 3 samples)"]);
+        assert_eq!(
+            places,
+            ["the test's thread was most often at raft/src/log.rs:2 (2 of 3 samples)"]
+        );
     }
 
     #[test]
-    fn many_servers_at_one_line_are_not_all_named() {
+    fn a_long_list_of_waiting_servers_is_truncated() {
         let line = |owners: &[&str]| {
             let owners = owners.iter().map(|owner| (name(owner), 1)).collect();
             sentence(("raft/src/node.rs:7".into(), owners))

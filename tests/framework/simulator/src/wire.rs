@@ -22,9 +22,10 @@ pub(crate) struct Wire {
     end: Arc<End>,
 }
 
+/// Where a run's messages go: to the parent process, or to the terminal.
 enum End {
     Parent(Lock<UnixStream>),
-    /// Holds whether the run has failed.
+    /// Messages are printed to standard output. The flag records whether the run has failed.
     Terminal(AtomicBool),
 }
 
@@ -55,7 +56,7 @@ impl Wire {
         std::thread::Builder::new().name("parent".into()).spawn(wait).map(drop)
     }
 
-    /// Creates a wire that prints to standard output.
+    /// Creates a destination that prints the run's messages to standard output.
     pub(crate) fn terminal() -> Wire {
         Wire { end: Arc::new(End::Terminal(AtomicBool::new(false))) }
     }
@@ -89,7 +90,7 @@ fn describe(message: &Message) -> String {
     match message {
         Message::Begin(title) => format!("{title} ...\n"),
         Message::Passed(section) => format!("{}\n", section.line),
-        // A run in a debugger has no guard.
+        // Heartbeats come from the watchdog thread, which a run in a debugger does not have.
         Message::Alive => String::new(),
         Message::Done(record) => match &record.failure {
             None => {
@@ -114,6 +115,7 @@ fn describe(message: &Message) -> String {
     }
 }
 
+/// Formats a failure with its source location, its step and the servers' states.
 fn place(failure: &Failure) -> String {
     let Failure { message, file, line, step, servers, places, .. } = failure;
     let rest = places.iter().chain(servers).map(|line| format!("\n{line}")).collect::<String>();

@@ -18,12 +18,12 @@ use linearizability::kv::KvModel;
 use linearizability::register::RegisterModel;
 use linearizability::{Budget, Model, Operation, Verdict, check};
 
-/// The time limit per row for the peer, which is Porcupine's algorithm. Some rows would otherwise
-/// take far too long.
+/// The time limit for Porcupine's algorithm (the "peer" in the results) on one history. Some
+/// histories would otherwise take far too long.
 const PEER_MAX: Duration = Duration::from_secs(20);
 
-/// Rows faster than this are repeated, because the CPU clock advances in steps of several
-/// milliseconds.
+/// A measurement that is shorter than this is repeated, because the CPU clock advances in steps of
+/// several milliseconds.
 const SHORT: Duration = Duration::from_millis(60);
 
 /// What makes a history wrong.
@@ -36,6 +36,7 @@ enum Corruption {
     Stale(u32),
 }
 
+/// One row of the results table: a history to generate and to measure.
 struct Row {
     name: String,
     shape: Shape,
@@ -112,8 +113,8 @@ fn main() {
     }
 }
 
-/// Measures one row in this process. This checker runs first, so the memory printed is only its own
-/// and the history's.
+/// Measures one row of the results table in this process. Our checker runs before Porcupine's
+/// algorithm, so the printed memory covers only our checker and the history.
 fn measure(row: &Row) {
     let history = match row.wrong {
         Corruption::Nothing => linearizable(&row.shape),
@@ -129,6 +130,8 @@ fn measure(row: &Row) {
     print(&row.name, verdict, ours, peer.flatten(), (memory, before));
 }
 
+/// Runs Porcupine's algorithm. Returns whether the history is linearizable and the mean time, or
+/// `None` if the algorithm timed out.
 fn peer<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -137,6 +140,8 @@ fn peer<M: Model>(
     Some((verdict?, time))
 }
 
+/// Prints one row of the results table, after asserting that the two checkers agree. `memory` is
+/// the peak memory in bytes after and before our checker ran.
 fn print(
     name: &str,
     verdict: Verdict,
@@ -148,7 +153,7 @@ fn print(
     let (peers, ratio) = peer.map_or(("-".into(), "-".into()), |(agreed, time)| {
         assert!(
             verdict == Verdict::Unknown || agreed == (verdict == Verdict::Ok),
-            "{name}: the peer says {agreed}"
+            "{name}: the checkers disagree; the peer's result is linearizable = {agreed}"
         );
         (milliseconds(time), format!("{:.1}", time.as_secs_f64() / ours.as_secs_f64()))
     });
@@ -160,8 +165,8 @@ fn print(
     );
 }
 
-/// Returns the result and the mean time, repeating the run until the total time is long enough to
-/// measure.
+/// Returns the result of `run` and its mean time. Repeats `run` until the total time is long enough
+/// to measure.
 fn mean<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
     for runs in (0..).map(|power| 1 << power) {
         let begin = now();
@@ -174,9 +179,10 @@ fn mean<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
             return (result, time / runs);
         }
     }
-    unreachable!("more runs take more time")
+    unreachable!("the loop returns once the runs take long enough to measure")
 }
 
+/// Measures both checkers on every public history in `folder`, and prints our lowest speedup.
 fn public_files(folder: &Path) {
     let files = |kind: &str| {
         let folder = folder.join(kind);
@@ -201,10 +207,13 @@ fn public_files(folder: &Path) {
         above.fold(f64::INFINITY, f64::min)
     };
     let (all, long) = (worst(Duration::ZERO), worst(Duration::from_millis(1)));
-    println!("public: the worst ratio of all {all:.1}, of those above 1 ms {long:.1}");
+    println!(
+        "public: the lowest speedup is {all:.1} over all histories, and {long:.1} over those that take the peer at least 1 ms"
+    );
 }
 
-/// Measures both checkers on one public history. Returns the peer's time and the ratio.
+/// Measures both checkers on one public history. Returns the time of Porcupine's algorithm and its
+/// ratio to our time, or `None` if that algorithm timed out.
 fn both<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
     name: &str,
     models: (&M, &P),

@@ -1,7 +1,7 @@
-//! The peer: a Rust implementation of Porcupine's published algorithm (Wing and Gong, Lowe, with
-//! the state hashed along with the set as in current Porcupine), using the models of its own tests.
-//! Like this checker, it runs the parts on one core, here one after another, and stops at the first
-//! illegal part.
+//! The baseline for the benchmark: a Rust implementation of Porcupine's published algorithm (Wing
+//! and Gong, Lowe, with the state hashed along with the set as in current Porcupine), using the
+//! models of Porcupine's own tests. Like our checker, it uses one core and stops at the first
+//! illegal part of a history. It checks the parts one after another.
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Instant;
@@ -52,12 +52,14 @@ struct Node {
     previous: usize,
 }
 
+/// The operations of one independent part of a history, such as those on one key.
 type PartOf<'a, M> = Vec<&'a Operation<<M as Model>::Input, <M as Model>::Output>>;
 
-/// The operations placed so far, one bit each; and the state that they lead to.
+/// A cache entry: the set of operations linearized so far, one bit each, and the state that they
+/// lead to.
 type Entry<S> = (Vec<u64>, S);
 
-/// Decides a history, or returns `None` if `deadline` passes first.
+/// Returns whether the history is linearizable, or `None` if `deadline` passes first.
 pub(crate) fn check<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -133,6 +135,7 @@ fn relink(nodes: &mut [Node], at: usize) {
     nodes[next].previous = at;
 }
 
+/// Hashes a set of linearized operations and a state into a key for the cache.
 fn key<S: Hash>(placed: &[u64], state: &S) -> u64 {
     let set =
         placed.iter().fold(0_u64, |hash, word| (hash ^ word).wrapping_mul(0xff51_afd7_ed55_8ccd));
@@ -141,6 +144,7 @@ fn key<S: Hash>(placed: &[u64], state: &S) -> u64 {
     set ^ hasher.finish()
 }
 
+/// Returns whether one part of a history is linearizable, or `None` if `deadline` passes first.
 fn check_part<M: Model>(
     model: &M,
     part: &[&Operation<M::Input, M::Output>],

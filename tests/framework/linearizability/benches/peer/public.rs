@@ -1,12 +1,12 @@
-//! Porcupine's public histories, from a folder of its repository (`test_data`). They are not part
-//! of this repository.
+//! Parses Porcupine's public histories, which are in the `test_data` folder of its repository. They
+//! are not part of this repository.
 use std::collections::HashMap;
 
 use linearizability::kv::{Input, Op};
 use linearizability::register::{RegisterInput, RegisterOutput};
 use linearizability::{Operation, PENDING};
 
-/// A history of the key/value service: lines such as
+/// Parses a key/value history, which has lines such as
 /// `{:process 9, :type :invoke, :f :append, :key "0", :value "x"}`. The line number serves as the
 /// timestamp.
 pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {

@@ -9,7 +9,7 @@ use super::space::{Space, orders};
 use super::text::{FULL_MAX, abbreviate};
 use crate::{Annotation, Model, Operation, PENDING, PartReport, Report};
 
-/// How many states the explanation shows.
+/// The maximum number of model states listed for the first operation that cannot be linearized.
 const STATES_MAX: usize = 6;
 
 /// The whole page. Times are positions on the axis, which numbers the distinct stamps 0, 1, 2, … in
@@ -54,11 +54,12 @@ struct Part {
     size: usize,
     states: u64,
     first_bad: Option<usize>,
-    /// The best order, then other maximal ones.
+    /// The linearization orders to offer: the best one first, followed by alternative partial
+    /// orders.
     orders: Vec<Order>,
 }
 
-/// An annotation.
+/// An event other than an operation, such as a crash, with its times as positions on the axis.
 #[derive(Serialize)]
 struct Mark {
     from: usize,
@@ -67,11 +68,11 @@ struct Mark {
     kind: &'static str,
 }
 
-/// Why the first bad operation fits nowhere.
+/// The evidence that the page shows for the first operation that cannot be linearized.
 #[derive(Serialize)]
 struct Explanation {
     operation: String,
-    /// The states it could have seen, in the best order.
+    /// The states that the operation could have seen, according to the best partial order.
     states: Vec<String>,
 }
 
@@ -128,10 +129,12 @@ impl Axis {
         self.0.binary_search(&stamp).unwrap_or(self.0.len())
     }
 
+    /// Returns the axis positions of an operation's call and return.
     fn interval<I, O>(&self, operation: &Operation<I, O>) -> (usize, usize) {
         (self.position(operation.call), self.position(operation.ret))
     }
 
+    /// Converts every operation of the history to its box on the chart.
     fn boxes<M: Model>(
         &self,
         model: &M,
@@ -152,6 +155,7 @@ impl Axis {
         history.iter().zip(part_of).map(draw).collect()
     }
 
+    /// Converts the report on one part of the history to the data that the page needs.
     fn part<M: Model>(
         &self,
         model: &M,
@@ -173,6 +177,7 @@ impl Axis {
         }
     }
 
+    /// Converts an annotation's timestamps to positions on the axis.
     fn mark(&self, annotation: &Annotation) -> Mark {
         Mark {
             from: self.position(annotation.at),
@@ -182,8 +187,8 @@ impl Axis {
         }
     }
 
-    /// Lists the last few states of the best order between the call and the return of the first bad
-    /// operation.
+    /// Describes the first operation that cannot be linearized, and lists the last few states that
+    /// the best partial order passes through between that operation's call and return.
     fn explain<M: Model>(
         &self,
         model: &M,

@@ -10,7 +10,7 @@ use crate::{Model, Operation};
 pub(super) struct Order {
     /// The operations, by index.
     operations: Vec<usize>,
-    /// Where each takes effect on the axis.
+    /// The axis position at which each operation takes effect.
     points: Vec<f64>,
     /// The initial state, followed by the state after each operation.
     states: Vec<String>,
@@ -27,7 +27,8 @@ impl Order {
     ) -> Self {
         let points = points(operations.iter().map(|&index| interval(index).0));
         let states = replay(model, history, operations);
-        // The initial state has no position of its own, so its text always gets the maximum length.
+        // The initial state has no position on the axis, so its text may always have the maximum
+        // length.
         let characters = std::iter::once(SHORT_MAX)
             .chain(points.iter().map(|&point| space.characters(point as usize)));
         let states = states
@@ -54,9 +55,10 @@ pub(super) fn replay<M: Model>(
     states
 }
 
-/// Given the calls of an order's operations, returns the earliest moment at which each can take
-/// effect after its predecessor. Operations that share a call's moment are spread over the
-/// following unit of the axis, in which by construction nothing returns.
+/// Returns the earliest axis position at which each operation of an order can take effect: after
+/// its own call and after the previous operation. `calls` holds the positions of the calls.
+/// Operations that would get the same position are spread over the following unit of the axis, in
+/// which no operation returns.
 pub(super) fn points(calls: impl Iterator<Item = usize>) -> Vec<f64> {
     let mut latest = 0;
     let earliest: Vec<usize> = calls
@@ -74,8 +76,9 @@ pub(super) fn points(calls: impl Iterator<Item = usize>) -> Vec<f64> {
 
 #[cfg(test)]
 mod tests {
-    /// Goal: the moments increase, and each is after its call. Method: check a handwritten order
-    /// with shared moments.
+    /// Goal: the positions at which operations take effect increase, and each is after its
+    /// operation's call. Method: check a handwritten order in which several operations would get
+    /// the same position.
     #[test]
     fn points_increase_and_follow_their_calls() {
         assert_eq!(super::points([3, 0, 0, 5].into_iter()), [3.25, 3.5, 3.75, 5.5]);

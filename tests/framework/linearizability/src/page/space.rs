@@ -6,16 +6,18 @@ use std::ops::Range;
 use super::text::SHORT_MAX;
 use crate::{PartReport, Report};
 
-/// How many orders of a part the page offers. Each is as long as the part.
+/// The maximum number of linearization orders that the page offers for one part of the history.
+/// Each order may contain all of the part's operations.
 const ORDERS_MAX: usize = 8;
 
-/// The maximum total length of a part's orders. The best order is included regardless.
+/// The maximum total number of operations in the orders that the page offers for one part of the
+/// history. The best order is included even if it is longer.
 const ORDERED_MAX: usize = 30_000;
 
 /// How many characters all texts may have together.
 const CHARACTERS_MAX: usize = 2_000_000;
 
-/// The least space for a text, in characters.
+/// A text is never limited to fewer characters than this, however long the history is.
 const SHORT_MIN: usize = 40;
 
 /// Texts get the maximum length if they are within this many axis positions of the operation that
@@ -29,8 +31,8 @@ pub(super) struct Space {
 }
 
 impl Space {
-    /// Divides the space on a page with this many operations. `bad` holds the axis positions of the
-    /// call and return of the operation that fits nowhere.
+    /// Computes the limits on text length for a page with this many operations. `bad` holds the
+    /// axis positions of the call and return of the first operation that cannot be linearized.
     pub(super) fn new(operations: usize, report: &Report, bad: Option<(usize, usize)>) -> Self {
         let near =
             bad.map_or(0..0, |(from, to)| from.saturating_sub(NEARBY_MOMENTS)..to + NEARBY_MOMENTS);
@@ -45,7 +47,7 @@ impl Space {
     }
 }
 
-/// Returns the orders of a part that fit on the page: the best one, then other maximal ones.
+/// Returns as many of a part's linearization orders as fit on the page, starting with the best one.
 pub(super) fn orders(part: &PartReport) -> Vec<&Vec<usize>> {
     let others = part.linearizations.iter().filter(|&order| *order != part.best);
     let count = (ORDERED_MAX / part.best.len().max(1)).clamp(1, ORDERS_MAX);

@@ -2,6 +2,7 @@
 use crate::bank::{BankInput, BankModel, BankOutput};
 use crate::{Budget, Model, Operation, PENDING, Verdict, check};
 
+/// An operation's input and output, followed by the timestamps of its call and return.
 type Entry = (BankInput, BankOutput, u64, u64);
 
 fn transfer(amount: i64, call: u64, ret: u64) -> Entry {
@@ -57,8 +58,8 @@ fn reads_see_whole_transfers() {
     }
 }
 
-/// Goal: a reader sees amount, source and destination of a transfer, and all accounts that have a
-/// name.
+/// Goal: the description of a transfer shows its amount, source and destination, and the
+/// description of the balances includes every account that has a name.
 #[test]
 fn transfers_and_balances_are_described() {
     let bank = BankModel { names: vec!["ann".into(), "bob".into()], opening: None };

@@ -7,6 +7,7 @@ use crate::explain::Unaided;
 use crate::kv::KvModel;
 use crate::{Budget, Limit, Operation, Verdict, check};
 
+/// A budget that in practice limits only the number of explored states.
 const SMALL: Budget = Budget { states: 50_000, memory: usize::MAX, wall: Duration::from_secs(600) };
 
 /// Returns twenty concurrent appends and a Get that none of their 20! orders explains. This is hard
@@ -33,7 +34,8 @@ fn an_easy_illegal_key_is_found_among_hard_ones() {
     );
 }
 
-/// Goal: a spent budget is Unknown, not Ok and not Illegal, and memory stays within it.
+/// Goal: if the budget runs out, the verdict is Unknown rather than Ok or Illegal, and memory use
+/// stays within the budget.
 #[test]
 fn a_spent_budget_is_unknown() {
     let report = check(&Unaided(&KvModel), &hard("a"), &SMALL);
@@ -43,7 +45,10 @@ fn a_spent_budget_is_unknown() {
         SMALL.states + 1,
         "the search must stop at the first state beyond the limit"
     );
-    assert!(!report.parts[0].best.is_empty(), "how far it got is reported");
+    assert!(
+        !report.parts[0].best.is_empty(),
+        "the report must contain the partial order found so far"
+    );
 }
 
 /// Goal: a state limit that is too low gives Unknown, and a sufficient limit gives the verdict.
@@ -92,8 +97,8 @@ fn long_values_take_memory() {
     assert_eq!(found, [(Verdict::Unknown, Some(Limit::Memory)), (Verdict::Ok, None)]);
 }
 
-/// Goal: the limit counts all parts together. Method: ten keys of ten operations under a limit of
-/// fifty.
+/// Goal: the limit on explored states applies to all parts of a history together. Method: check ten
+/// keys with ten operations each under a limit of fifty states.
 #[test]
 fn the_limit_is_shared_by_all_parts() {
     let history: Vec<_> =

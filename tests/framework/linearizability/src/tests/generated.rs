@@ -77,8 +77,8 @@ fn some_equal_values_need_few_states() {
     }
 }
 
-/// Goal: an operation that stays open throughout does not make the search explode. Method: one
-/// pending append per key.
+/// Goal: an operation that never returns does not make the number of explored states explode.
+/// Method: use one pending append per key.
 #[test]
 fn pending_operations_stay_cheap() {
     let shape = Shape { operations: 5_000, ..Shape::default() };

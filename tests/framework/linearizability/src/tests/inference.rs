@@ -27,7 +27,8 @@ fn small(random: &mut SmallRng) -> Vec<Kv> {
     let mut history: Vec<Kv> = (0..)
         .zip(moments)
         .map(|(number, (call, ret))| {
-            // Without ties, make all stamps distinct, with calls before returns.
+            // If this history must not have equal timestamps, make them all distinct, with calls
+            // before returns.
             let (call, ret) =
                 if ties { (call, ret) } else { (call * 64 + number, ret * 64 + 32 + number) };
             let op = match random.random_range(0..8) {
@@ -45,6 +46,8 @@ fn small(random: &mut SmallRng) -> Vec<Kv> {
     history
 }
 
+/// Generates an operation without an answer. If `values` is 0, the written value is unique.
+/// Otherwise it is one of the first `values + 1` fixed strings.
 fn operation(random: &mut SmallRng, op: Op, number: u64, values: u64, call: u64, ret: u64) -> Kv {
     let value = match (op, values) {
         (Op::Get, _) => String::new(),
@@ -89,7 +92,7 @@ fn answer(random: &mut SmallRng, history: &mut Vec<Kv>) {
     history.retain(|operation| operation.input.op != Op::Get || !operation.is_pending());
 }
 
-/// Makes an answer wrong, or moves an interval.
+/// Corrupts the history by changing an answer or moving an operation in time.
 fn spoil(random: &mut SmallRng, history: &mut [Kv]) {
     if history.is_empty() {
         return;
@@ -119,7 +122,7 @@ fn first_bad_by_brute_force(history: &[Kv]) -> u64 {
         .into_iter()
         .filter(|&ret| ret != PENDING)
         .find(illegal)
-        .expect("an illegal history has a bad return")
+        .expect("some return must make an illegal history illegal")
 }
 
 /// Checks one history by inference, by search and by brute force, and asserts that the results
@@ -182,8 +185,8 @@ fn inferred_orders_need_no_search() {
     assert_eq!((stale.verdict, stale.first_bad()), (Verdict::Illegal, Some(31)));
 }
 
-/// Goal: every rule about blocks is necessary. Method: for each rule, use a history that breaks
-/// only that rule.
+/// Goal: every rule that the `blocks` module checks is necessary. Method: for each rule, use a
+/// history that breaks only that rule.
 #[test]
 fn each_inference_rule_is_exercised() {
     let illegal = |history: &[Kv]| {
@@ -199,15 +202,15 @@ fn each_inference_rule_is_exercised() {
         get("k", "ab", 10, 11),
         get("k", "ba", 12, 13),
     ]);
-    // A read before the Append that it saw.
+    // A read returns before the Append that it saw is called.
     illegal(&[get("k", "a", 1, 2), append("k", "a", 3, 4)]);
     // A read sees the initial state after it was overwritten.
     illegal(&[put("k", "a", 1, 2), get("k", "", 3, 4)]);
-    // A Put that nobody saw, between a Put and its read.
+    // A Put that no read saw lies between another Put and a read of that other Put's value.
     illegal(&[put("k", "a", 1, 2), put("k", "b", 3, 4), get("k", "a", 5, 6)]);
-    // An Append that no read saw, between a Put and its read.
+    // An Append that no read saw lies between a Put and a read of that Put's value.
     illegal(&[put("k", "a", 1, 2), append("k", "b", 3, 4), get("k", "a", 5, 6)]);
-    // Two values, each seen before the other.
+    // The reads require each of two concurrent Puts to come before the other.
     let puts = [put("k", "a", 1, 20), put("k", "b", 1, 20)];
     let reads = [get("k", "a", 2, 3), get("k", "b", 4, 5), get("k", "a", 6, 7)];
     illegal(&[puts.as_slice(), &reads].concat());

@@ -17,6 +17,7 @@ mod versioned;
 use super::kv::{Input, Op};
 use super::{Operation, Verdict};
 
+/// An operation of the key/value model.
 type Kv = Operation<Input, String>;
 
 /// A key/value operation of client 0. `text` is the value written or read.

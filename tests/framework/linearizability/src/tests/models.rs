@@ -39,17 +39,18 @@ impl Model for WholeKv {
     }
 }
 
-/// A store that may keep any part of what it is given: the power-set construction of a model that
-/// makes choices. The state is the set of all contents that are still possible.
+/// A non-deterministic model of a store that may keep any subset of the values that it is given.
+/// Its state is the set of all contents that are still possible (the power-set construction).
 pub(super) struct AnyModel;
 
+/// A request to the non-deterministic store.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum AnyInput {
     /// Stores some subset of the values.
     PutAny,
     /// Reads some of the contents.
     GetAny,
-    /// Reads all of them.
+    /// Reads all of the contents.
     GetAll,
 }
 
@@ -93,6 +94,7 @@ impl Model for AnyModel {
     }
 }
 
+/// Returns the values whose bits are set in the bit mask `choice`.
 fn subset(values: &[i64], choice: u32) -> Vec<i64> {
     values
         .iter()
@@ -214,7 +216,7 @@ impl Model for ReleasedKv {
 /// Goal: inference still works under the names of earlier releases. Method: a model that uses those
 /// names decides a history without exploring any state.
 #[test]
-fn the_released_names_of_inference_work() {
+fn the_former_names_of_the_inference_api_still_work() {
     let history = [super::append("k", "a", 1, 2), super::append("k", "b", 3, 4)];
     let report = crate::check(&ReleasedKv, &history, &crate::Budget::default());
     assert_eq!((report.verdict, report.states_explored), (crate::Verdict::Ok, 0));

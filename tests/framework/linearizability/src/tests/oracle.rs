@@ -8,6 +8,8 @@ pub(super) fn is_linearizable<M: Model>(model: &M, history: &History<M>) -> bool
     extends(model, history, &mut vec![false; history.len()], &model.init())
 }
 
+/// Returns whether the operations marked in `placed`, which lead to `state`, can be extended to a
+/// legal order of the whole history.
 fn extends<M: Model>(
     model: &M,
     history: &History<M>,
@@ -38,13 +40,14 @@ fn extends<M: Model>(
     false
 }
 
-/// Returns whether no unplaced operation returned before `next` was called.
+/// Returns whether operation `next` may come next in the order, which requires that every operation
+/// that returned before its call is already in `placed`.
 fn may_come_next<I, O>(history: &[Operation<I, O>], placed: &[bool], next: usize) -> bool {
     history.iter().zip(placed).all(|(other, &placed)| placed || other.ret >= history[next].call)
 }
 
-/// What was known just before the stamp `until`: operations called by then, pending if they
-/// returned later.
+/// Returns the history as it was known just before the timestamp `until`. It contains the
+/// operations called by then, which are pending if they had not returned.
 pub(super) fn seen_before<I: Clone, O: Clone>(
     history: &[Operation<I, O>],
     until: u64,
@@ -71,7 +74,10 @@ pub(super) fn assert_part_report_is_correct<M: Model>(
         |index| part.linearizations.iter().find(|order| order.contains(index)).map_or(0, Vec::len);
     for order in &part.linearizations {
         let needed = order.iter().any(|index| longest(index) == order.len()) || order.is_empty();
-        assert!(needed, "{order:?} is the longest for none of its operations: {part:?}");
+        assert!(
+            needed,
+            "the order {order:?} must be the longest for at least one of its operations: {part:?}"
+        );
     }
     assert!(
         part.best.iter().all(|index| longest(index) >= part.best.len()),
@@ -80,10 +86,15 @@ pub(super) fn assert_part_report_is_correct<M: Model>(
     match part.verdict {
         Verdict::Ok => assert!(places_all_before(history, part, PENDING), "a full order: {part:?}"),
         Verdict::Illegal => {
-            let bad = part.first_bad.expect("an illegal part names an operation");
+            let bad = part
+                .first_bad
+                .expect("the report on an illegal part must name the first illegal operation");
             assert!(!part.best.contains(&bad), "{bad} is placed in {part:?}");
             let all = places_all_before(history, part, history[bad].ret);
-            assert!(all, "all that returned before {bad} is placed: {part:?}");
+            assert!(
+                all,
+                "the best order must contain every operation that returned before operation {bad}: {part:?}"
+            );
         }
         Verdict::Unknown => {}
     }
@@ -107,7 +118,7 @@ fn assert_order_is_legal<M: Model>(
     for &index in order {
         assert!(
             !placed[index] && may_come_next(history, &placed, index),
-            "{index} comes too early in {order:?}"
+            "operation {index} is repeated, or precedes an operation that returned before its call, in {order:?}"
         );
         let Operation { input, output, .. } = &history[index];
         state = model

@@ -4,6 +4,7 @@ use crate::generate::{Shape, illegal};
 use crate::kv::KvModel;
 use crate::{Annotation, AnnotationKind, Budget, Caption, Operation, check, write_html};
 
+/// Checks a history and writes its page. Returns the page's HTML and its embedded JSON data.
 fn page(
     history: &[super::Kv],
     annotations: &[Annotation],
@@ -12,6 +13,7 @@ fn page(
     captioned(history, annotations, &Caption::titled(title))
 }
 
+/// Like `page`, but takes a whole caption instead of only a title.
 fn captioned(
     history: &[super::Kv],
     annotations: &[Annotation],
@@ -25,12 +27,12 @@ fn captioned(
     let html = std::fs::read_to_string(path).expect("just written");
     let begin = html.find("id=\"data\">").expect("the data") + "id=\"data\">".len();
     let json = &html[begin..begin + html[begin..].find("</script>").expect("an end")];
-    let data = serde_json::from_str(json).expect("the data is JSON to its end");
+    let data = serde_json::from_str(json).expect("the embedded data is complete, valid JSON");
     (html, data)
 }
 
-/// Goal: no string can escape from the data. Method: use strings that look like the end of the data
-/// and like the template's placeholders.
+/// Goal: no string in a history can break out of the page's embedded JSON. Method: use strings that
+/// look like the end of the script element and like the template's placeholders.
 #[test]
 fn texts_are_escaped() {
     let hostile = "</script><b>&\"'/*SCRIPT*//*DATA*/<!--\u{2028}";
@@ -133,8 +135,8 @@ fn long_texts_are_abbreviated() {
     );
 }
 
-/// Goal: the page for 10,000 operations is small enough for a browser, and still shows the fault in
-/// full. Method: use the worst cases, with one key and with ten.
+/// Goal: the page for 10,000 operations is small enough for a browser, but still shows the illegal
+/// operation in full. Method: use the worst cases, with one key and with ten.
 #[test]
 fn the_page_of_a_long_history_stays_small() {
     for keys in [1, 10] {
@@ -151,8 +153,8 @@ fn the_page_of_a_long_history_stays_small() {
     }
 }
 
-/// Goal: every sort of annotation has a colour of its own. Method: the names that the style sheet
-/// gives to colours.
+/// Goal: every kind of annotation has its own colour. Method: check that the style sheet defines a
+/// colour for the name of each kind.
 #[test]
 fn annotations_have_colours() {
     use AnnotationKind::{Crash, Leader, Note, Partition, Restart};

@@ -3,6 +3,8 @@ use super::{Kv, append, get, put};
 use crate::kv::KvModel;
 use crate::{Budget, Model, Verdict, check, explain};
 
+/// Returns the history of published test vector 9, in which key `x` is illegal and key `y` is
+/// legal.
 pub(super) fn history() -> Vec<Kv> {
     vec![
         get("x", "w", 0, 100),
@@ -17,6 +19,7 @@ pub(super) fn history() -> Vec<Kv> {
     ]
 }
 
+/// Returns the key's value after each operation of `order`.
 fn states(history: &[Kv], order: &[usize]) -> Vec<String> {
     let mut state = KvModel.init();
     order
@@ -58,11 +61,11 @@ fn a_legal_part_is_explained_in_full() {
     );
 }
 
-/// Goal: the first order shown explains everything seen before the wrong answer, even if a longer
-/// order exists that leaves something out. Method: add long-running reads that fit only where an
-/// earlier answer does not.
+/// Goal: the first order shown explains every answer before the wrong one, even if a longer order
+/// exists that omits one of those answers. Method: add long-running reads that are legal only in an
+/// order that omits an earlier answer.
 #[test]
-fn the_best_order_explains_all_that_was_seen_before() {
+fn the_best_order_explains_every_earlier_answer() {
     let mut history =
         vec![put("x", "a", 1, 2), put("x", "b", 1, 2), get("x", "a", 3, 4), get("x", "c", 5, 6)];
     history.extend([7, 8, 9].map(|ret| get("x", "b", 3, ret)));

@@ -7,7 +7,8 @@ use crate::kv::KvModel;
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 use crate::{Budget, Model, Operation, Verdict, check};
 
-/// The verdicts within 5,000 states: with the model's rules, and without them.
+/// Returns two verdicts under a limit of 5,000 states: first with the model's pruning rules, and
+/// then without them.
 fn verdicts<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> [Verdict; 2] {
     let budget = Budget { states: 5_000, ..Budget::default() };
     [check(model, history, &budget).verdict, check(&Unaided(model), history, &budget).verdict]
@@ -16,7 +17,7 @@ fn verdicts<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> 
 /// Goal: only one order of equivalent changes is tried. Method: use thirty equal transfers without
 /// an answer, and a read in which money is missing.
 #[test]
-fn equal_changes_need_alike() {
+fn only_one_order_of_equivalent_changes_is_tried() {
     let transfer = BankInput::Transfer { from: 0, to: 1, amount: 1 };
     let mut history: Vec<_> =
         (0..30).map(|call| Operation::pending(0, transfer, None, call)).collect();
@@ -34,7 +35,7 @@ fn equal_changes_need_alike() {
 /// Goal: a pending write is left out if it is overwritten before any read sees it. Method: thirty
 /// different writes without an answer, and a read of another value.
 #[test]
-fn pending_writes_need_forgets() {
+fn overwritten_pending_writes_are_skipped() {
     let write =
         |value| Operation::pending(0, RegisterInput::Write(value), RegisterOutput::Unknown, 1);
     let output = RegisterOutput::Value(Some(-1));
@@ -46,7 +47,7 @@ fn pending_writes_need_forgets() {
 /// Goal: the search abandons a state from which the next read cannot become legal. Method: twenty
 /// concurrent appends, read in reverse; two are equal, so nothing is inferred.
 #[test]
-fn concurrent_appends_need_can_become() {
+fn states_that_contradict_the_next_read_are_abandoned() {
     let values: Vec<String> = (0..20).map(|number| format!("<{}>", number.max(1))).collect();
     let read = get("k", &values.iter().rev().cloned().collect::<String>(), 3, 4);
     let history: Vec<_> =

@@ -14,7 +14,8 @@ pub(super) fn histories(default: u64) -> u64 {
     std::env::var("LAB_HISTORIES").map_or(default, |count| count.parse().expect("a number"))
 }
 
-/// Intervals of up to `operations_max` operations. With ties, many stamps are equal; without, none.
+/// Generates call and return timestamps for up to `operations_max` operations. If `ties` is true,
+/// many timestamps are equal. Otherwise all are distinct.
 fn intervals(random: &mut SmallRng, operations_max: usize, ties: bool) -> Vec<(u64, u64)> {
     let operations = random.random_range(1..=operations_max);
     let mut stamps: Vec<u64> = (1..=2 * operations as u64).collect();
@@ -86,19 +87,19 @@ fn agrees<M: Model>(
         let before = oracle::seen_before(&alone, bad);
         assert!(
             oracle::is_linearizable(model, &before),
-            "seed {seed}: no order before {bad}: {history:#?}"
+            "seed {seed}: the history must be linearizable before the return at {bad}: {history:#?}"
         );
         let after = oracle::seen_before(&alone, bad + 1);
         assert!(
             !oracle::is_linearizable(model, &after),
-            "seed {seed}: {bad} is not to blame: {history:#?}"
+            "seed {seed}: the return at {bad} must make the history illegal: {history:#?}"
         );
     }
     expected
 }
 
-/// Runs `one` for many seeds, with and without ties; both verdicts must be frequent, or the test
-/// would show little.
+/// Runs the check `one` for many seeds, with and without equal timestamps. Asserts that legal and
+/// illegal histories are both frequent, because otherwise the test would show little.
 fn for_many_seeds(one: impl Fn(&mut SmallRng, bool, u64) -> bool) {
     let histories = histories(4_000);
     for ties in [false, true] {
@@ -112,7 +113,8 @@ fn for_many_seeds(one: impl Fn(&mut SmallRng, bool, u64) -> bool) {
     }
 }
 
-/// Goal: verdict, orders and the named operation are right for a register. Method: brute force.
+/// Goal: for a register, the verdict, the reported orders and the first illegal operation are
+/// correct. Method: compare with brute force.
 #[test]
 fn register_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
@@ -144,8 +146,9 @@ fn bank_histories_agree_with_brute_force() {
     }
 }
 
-/// Goal: the checker agrees with brute force for the key/value model with two keys. Method: brute
-/// force key by key is the same as brute force over the whole map (locality), so compare with both.
+/// Goal: the checker agrees with brute force for the key/value model with two keys. Method: run
+/// brute force both key by key and on the whole map. Linearizability is a local property, so all
+/// results must be equal.
 #[test]
 fn kv_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
@@ -161,8 +164,8 @@ fn kv_histories_agree_with_brute_force() {
     });
 }
 
-/// Goal: an operation nobody saw return may take effect late, or never. Method: brute force with
-/// some returns taken away.
+/// Goal: an operation that never returned may take effect late, or never. Method: remove some
+/// returns from the histories, and compare with brute force.
 #[test]
 fn pending_operations_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {

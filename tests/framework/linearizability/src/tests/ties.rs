@@ -3,10 +3,11 @@ use super::{get, put, verdict};
 use crate::kv::KvModel;
 use crate::{Budget, Stamps, check};
 
-/// Goal: operations that touch are concurrent, so a stale read at the very end of a write is
-/// accepted. A clock that does not advance therefore causes no false failure.
+/// Goal: if one operation is called at the timestamp at which another returns, they are concurrent,
+/// so a stale read at the very end of a write is accepted. A clock that does not advance therefore
+/// causes no false failure.
 #[test]
-fn operations_that_touch_are_concurrent() {
+fn operations_that_share_a_timestamp_are_concurrent() {
     for (call, legal) in [(9, true), (10, true), (11, false)] {
         let history = [put("k", "new", 0, 10), get("k", "", call, 20)];
         assert_eq!(

@@ -23,6 +23,7 @@ fn read(value: i64, call: u64, ret: u64) -> Register {
     Operation { client: 1, input: RegisterInput::Read, output, call, ret }
 }
 
+/// Builds a history for the set model in which all operations are concurrent.
 fn set(inputs: &[(SetInput, Option<Vec<i64>>)]) -> Vec<Operation<SetInput, Option<Vec<i64>>>> {
     let concurrent = |(client, (input, output)): (usize, &(SetInput, Option<Vec<i64>>))| {
         Operation { client, input: *input, output: output.clone(), call: 0, ret: 100 }
@@ -47,9 +48,10 @@ fn reads_during_a_write() {
     );
 }
 
-/// Goal: operations that begin and end at the same time. Vectors 3 and 4.
+/// Goal: an operation whose call and return have the same timestamp is checked correctly. Test
+/// vectors 3 and 4.
 #[test]
-fn operations_of_no_length() {
+fn operations_of_zero_duration_are_checked() {
     let legal = [write(100, 0, 100), read(100, 25, 75), read(0, 30, 30), read(0, 30, 30)];
     assert_verdict(&RegisterModel, &legal, true);
     let illegal = [write(200, 0, 100), read(200, 10, 10), read(200, 10, 10), read(0, 40, 90)];
@@ -63,7 +65,7 @@ fn the_empty_history_is_linearizable() {
     assert_eq!((report.verdict, report.parts.len(), report.states_explored), (Verdict::Ok, 0, 0));
 }
 
-/// Goal: a model whose outputs are collections. Vector 7.
+/// Goal: a model whose outputs are collections can be checked. Test vector 7.
 #[test]
 fn sets() {
     use SetInput::{Add, Read};
@@ -82,7 +84,7 @@ fn sets() {
 
 /// Goal: a non-deterministic model can be checked. Test vector 8.
 #[test]
-fn a_model_with_choices() {
+fn a_non_deterministic_model_is_checked() {
     let concurrent = |(client, (input, output)): (usize, (AnyInput, Vec<i64>))| Operation {
         client,
         input,
@@ -106,7 +108,7 @@ fn a_model_with_choices() {
 /// Goal: a write with an unknown outcome may take effect after all other operations, or never, but
 /// not before its call.
 #[test]
-fn a_pending_write() {
+fn a_pending_write_may_take_effect_late_or_never() {
     let unknown = |value, call| {
         Operation::pending(2, RegisterInput::Write(value), RegisterOutput::Unknown, call)
     };

@@ -78,7 +78,8 @@ fn an_uncertain_put_has_taken_effect_if_no_other_put_competes() {
     assert!(!is_legal(&then(Output::NoKey)));
 }
 
-/// This is the history of a clerk that passes on `ErrVersion` after its first reply was lost.
+/// A Put that was reported as refused must not be visible to a read. A clerk produces such a
+/// history if it returns `ErrVersion` for a retry after the reply to its first attempt was lost.
 #[test]
 fn a_refused_put_is_never_read() {
     assert!(!is_legal(&[put("a", 0, Output::WrongVersion, (1, 2)), get(found("a", 1), (3, 4))]));
@@ -99,7 +100,8 @@ fn many_refused_puts_need_few_states() {
     assert_eq!(check(&VersionedModel, &history, &budget).verdict, Verdict::Ok);
 }
 
-/// Thirty overlapping puts for one version are all uncertain, and a later read names the winner.
+/// Thirty overlapping puts for one version all return `ErrMaybe`, and a later read shows which of
+/// them took effect.
 #[test]
 fn many_uncertain_puts_need_few_states() {
     let verdict = |winner: &str| {
@@ -113,6 +115,8 @@ fn many_uncertain_puts_need_few_states() {
 /// The pruning must not change any verdict. This compares it with trying every order.
 #[test]
 fn random_histories_have_the_verdict_of_brute_force() {
+    /// Returns whether the operations in `rest` have a legal order that starts in `state`, by
+    /// trying every order.
     fn has_order(state: &State, rest: &[Call]) -> bool {
         let works_first = |(i, first): (usize, &Call)| {
             let others = [&rest[..i], &rest[i + 1..]].concat();

@@ -23,14 +23,14 @@ pub enum Verb {
     NewDisk,
     /// The server is cut off from all others for this time.
     Cut,
-    /// The test injects one of its own faults into a server or a link. See
-    /// [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
+    /// A fault that the test itself injects into a server or a link, such as a crash, is allowed to
+    /// happen. See [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
     Happens,
     /// The server crashes, and stays down.
     Down,
     /// The server restarts from its storage, whether or not it was down, and is connected.
     Restart,
-    /// The server, or the link, is cut until it is reconnected.
+    /// The server or link is disconnected until a later decision reconnects it.
     Off,
     /// The server or link returns to its state before it was cut.
     Reconnect,
@@ -66,12 +66,13 @@ impl Verb {
         SPELLINGS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
     }
 
+    /// Returns whether a duration follows this verb in a schedule file.
     fn has_time(self) -> bool {
         self.words().ends_with(' ') && self != Verb::Calls
     }
 }
 
-/// One decision that differs from a fault-free run.
+/// One line of a schedule, which describes one way in which a run differs from a fault-free run.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Decision {
     /// The subject of the decision: a message, or a point in a server's execution.
@@ -156,6 +157,7 @@ impl fmt::Display for DecisionError {
 
 impl Error for DecisionError {}
 
+/// Returns an example of the verb's syntax, for an error message.
 fn example(verb: Verb) -> String {
     if verb == Verb::Calls {
         "`calls put x 1`".to_owned()
@@ -166,6 +168,7 @@ fn example(verb: Verb) -> String {
     }
 }
 
+/// Parses a duration such as `40 ms` or `1.5 s`.
 fn time(text: &str) -> Result<Duration, DecisionError> {
     let wrong = || DecisionError::InvalidTime(text.to_owned());
     let text = text.trim();
@@ -173,7 +176,7 @@ fn time(text: &str) -> Result<Duration, DecisionError> {
     let (number, unit) =
         milliseconds.or_else(|| Some((text.strip_suffix('s')?, 1e6))).ok_or_else(wrong)?;
     let micros = number.trim().parse::<f64>().map_err(|_| wrong())? * unit;
-    // No run lasts as long as an hour.
+    // Reject durations above one hour, because no run lasts that long.
     if (0.0..=3.6e9).contains(&micros) {
         Ok(Duration::from_micros(micros.round() as u64))
     } else {
@@ -213,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn a_subject_may_name_a_time() {
+    fn the_time_in_a_decisions_subject_is_parsed() {
         let moment = |about: &str| {
             Decision::new(about, Verb::Down, Duration::ZERO)
                 .moment()

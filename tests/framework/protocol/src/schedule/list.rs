@@ -4,11 +4,13 @@ use std::{collections::HashMap, error::Error, fmt, io, path::Path, time::Duratio
 
 use crate::schedule::{Decision, Verb};
 
-/// With this line in a schedule, the test's own faults happen only if the schedule lists them.
+/// If a schedule contains this line, the crashes and partitions that the test itself injects happen
+/// only if the schedule lists them.
 const ONLY_LISTED: &str = "accidents: as listed";
 /// The prefix of the line that sets the number of servers, for a test that does not fix it.
 const SERVERS: &str = "servers: ";
-/// More servers would not fit in a diagram, and real groups are not that large.
+/// The maximum number of servers in a schedule. More would not fit in a diagram, and real groups
+/// are not that large.
 const SERVERS_MAX: usize = 15;
 
 /// The size limit for a schedule file, in bytes. It is ten times the longest schedule that a run
@@ -50,8 +52,8 @@ impl Schedule {
         schedule
     }
 
-    /// Returns a schedule with other decisions, but the same settings for the number of servers and
-    /// the test's own faults.
+    /// Returns a copy of this schedule with `decisions` instead of its own. The copy keeps the
+    /// number of servers and the setting of [`Schedule::only_listed_faults`].
     #[must_use]
     pub fn with_decisions(&self, decisions: Vec<Decision>) -> Self {
         Schedule { servers: self.servers, ..Schedule::new(decisions) }
@@ -135,7 +137,8 @@ impl Schedule {
     /// Returns the index and the duration of the decision with this subject and verb, if there is
     /// one.
     pub fn find(&self, about: &str, verb: Verb) -> Option<(usize, Duration)> {
-        // An empty schedule is queried as often as a full one, so skip the lookup.
+        // This is called for every message, even if the schedule is empty, so avoid the hash lookup
+        // in that case.
         if self.decisions.is_empty() {
             return None;
         }
@@ -186,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn an_error_has_its_line() {
+    fn a_parse_error_reports_its_line_number() {
         let error = Schedule::read("# fine\nx: lost\nx: eaten").expect_err("nobody eats messages");
         assert_eq!(error.line, 3);
         let why = |text: &str| Schedule::read(text).expect_err("it is wrong").why;

@@ -20,13 +20,14 @@ pub struct Shrinking<T> {
 }
 
 impl<T: Clone> Shrinking<T> {
-    /// Starts with a list that has the desired property.
+    /// Starts to shrink `kept`, which must have the property to preserve, such as reproducing a
+    /// failure.
     pub fn new(kept: Vec<T>) -> Self {
         let size = kept.len().max(1);
         Shrinking { kept, size, at: 0, has_gone: false }
     }
 
-    /// Returns the remaining items, which still have the property.
+    /// Returns the shortest list found so far that has the property to preserve.
     pub fn kept(&self) -> &[T] {
         &self.kept
     }
@@ -38,6 +39,7 @@ impl<T: Clone> Shrinking<T> {
         starts.map(|start| self.without(start)).collect()
     }
 
+    /// Returns a copy of the list without the chunk that begins at `start`.
     fn without(&self, start: usize) -> Vec<T> {
         let end = (start + self.size).min(self.kept.len());
         [&self.kept[..start], &self.kept[end..]].concat()
@@ -59,6 +61,8 @@ impl<T: Clone> Shrinking<T> {
         }
     }
 
+    /// Starts another pass over the list with smaller chunks, unless the last pass tried single
+    /// items and removed none.
     fn next_round(&mut self) {
         let is_over = self.size == 1 && !self.has_gone;
         if is_over {
@@ -104,12 +108,12 @@ mod tests {
 
     #[test]
     fn no_single_item_can_be_removed_from_the_result() {
-        // Any three odd numbers will do.
+        // The property to preserve is that the list has at least three odd numbers.
         let will_do = |list: &[u32]| list.iter().filter(|one| *one % 2 == 1).count() >= 3;
         let (left, _) = shrink(2, will_do);
         assert!(left.len() == 3 && will_do(&left), "{left:?}");
-        // Every third number must stay, and the number after it can be removed only once its own
-        // successor is gone.
+        // Multiples of 3 must stay. A number 3n + 1 can be removed only after 3n + 2 has been
+        // removed, so one pass over the list may not be enough.
         let thirds: Vec<u32> = (0..100).step_by(3).collect();
         let (left, _) = shrink(2, |list| {
             thirds.iter().all(|one| list.contains(one))

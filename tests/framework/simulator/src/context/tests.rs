@@ -6,14 +6,15 @@ use rand::Rng;
 
 use super::{FailureKind, Sim, stream_seed};
 
-/// No two tests or consumers share a stream.
+/// Different tests, and different stream names within one test, get different random seeds.
 #[test]
 fn streams_differ_by_test_and_name() {
     let of = |test, stream| stream_seed(0, test, stream);
     assert_eq!(BTreeSet::from([of("A", "net"), of("B", "net"), of("A", "choices")]).len(), 3);
 }
 
-/// Every bit of the seed affects every stream: the test's, the network's and the task order's.
+/// Every bit of the seed affects every source of randomness: the test's choices, the network and
+/// the order of tasks.
 #[test]
 fn every_bit_of_the_seed_counts() {
     let draws: [fn(&Sim) -> u64; 3] = [
@@ -58,7 +59,8 @@ async fn a_failure_names_the_steps_that_are_under_way() {
     assert_eq!(steps, ["round 1", "wait"]);
 }
 
-/// A hanging run is still ended after the framework has finished lengthy work of its own.
+/// Hang detection is suspended while the framework does lengthy work of its own, and resumes when
+/// all such work has finished.
 #[tokio::test(start_paused = true)]
 async fn hang_detection_is_suspended_only_during_framework_work() {
     let sim = Sim::unwatched(1);
@@ -69,7 +71,8 @@ async fn hang_detection_is_suspended_only_during_framework_work() {
     assert!(!sim.is_excused());
 }
 
-/// A guess may be harmless, so it must not push the failed check out of the first line.
+/// A suggested cause may be unrelated to the failure, so it goes in the second line of the message
+/// and the failed check stays in the first.
 #[tokio::test(start_paused = true)]
 async fn a_possible_cause_is_appended_to_the_failure() {
     let sim = Sim::unwatched(1);

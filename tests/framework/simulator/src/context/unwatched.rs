@@ -9,7 +9,7 @@ use crate::{checks::Checks, scheduler::Scheduler, wire::Wire};
 
 #[doc(hidden)]
 impl Sim {
-    /// Creates a run that has no guard and no parent process.
+    /// Creates a run for a unit test, without a watchdog thread or a parent process.
     pub fn unwatched(seed: u64) -> Sim {
         Sim::unwatched_by(seed, None)
     }
@@ -21,11 +21,13 @@ impl Sim {
         Sim::unwatched_by(1, scheduler)
     }
 
-    /// Takes the name of the invariant that this run's servers violated, if any.
+    /// Returns the name of the invariant that this run's servers violated, if any, and clears the
+    /// violation.
     pub fn broken(&self) -> Option<&'static str> {
         Some(self.shared.checks.take()?.rule)
     }
 
+    /// Like `unwatched`, but with an optional scheduler that decides the run's faults.
     fn unwatched_by(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
         let spec = RunSpec {
             nonce: String::new(),

@@ -45,12 +45,13 @@ pub enum AllowedFaults {
     None,
     /// Messages may be lost, delayed or duplicated, and servers may be cut off.
     Network,
-    /// In addition, servers may crash between two saves. Use this for solutions that persist their
-    /// state (2C).
+    /// All faults of `Network` are allowed, and servers may also crash between two saves. Use this
+    /// for solutions that persist their state (2C).
     All,
 }
 
-/// Makes the decisions for one run.
+/// Decides which faults happen in one run, by following a schedule, by searching, or by recording
+/// random choices.
 #[derive(Debug)]
 pub(crate) struct Scheduler {
     /// How often each kind of message and each kind of fault has occurred.
@@ -58,6 +59,7 @@ pub(crate) struct Scheduler {
     mode: Mode,
 }
 
+/// How a scheduler decides which faults happen.
 #[derive(Debug)]
 enum Mode {
     /// Decisions are random, and every fault is recorded.
@@ -76,6 +78,7 @@ fn latest(decisions: &[Decision]) -> Duration {
     late.map(|decision| decision.time).max().unwrap_or_default()
 }
 
+/// Parses the text of a schedule for a run to follow.
 fn played(text: &str) -> io::Result<Played> {
     let schedule = Schedule::read(text).map_err(|error| io::Error::other(error.to_string()))?;
     Ok(Played::new(schedule))
@@ -109,7 +112,7 @@ impl Scheduler {
         Ok(Some(Arc::new(Scheduler { numbers: Lock::default(), mode })))
     }
 
-    /// Counts an occurrence of `what`, and returns the count including this one.
+    /// Counts an occurrence of `what`, and returns its number, starting at 1.
     fn number(&self, what: String) -> u64 {
         let mut numbers = self.numbers.lock();
         let number = numbers.entry(what).or_default();
@@ -117,8 +120,9 @@ impl Scheduler {
         *number
     }
 
-    /// Returns the placeholder name for all messages once a search has injected all its faults. A
-    /// search spends most of its time in that phase, and naming messages would take a tenth of it.
+    /// Returns a placeholder to use as the name of every message once a search has injected all its
+    /// faults, and `None` otherwise. A search spends most of its time in that phase, and formatting
+    /// real names would take a tenth of that time.
     fn placeholder_name(&self) -> Option<Arc<str>> {
         match &self.mode {
             Mode::Searched(search) if search.is_spent() => Some(search.nameless.clone()),
@@ -131,7 +135,8 @@ impl Scheduler {
         self.steers() && self.placeholder_name().is_none()
     }
 
-    /// Returns whether the run has no faults except those that this scheduler chooses.
+    /// Returns whether this scheduler chooses all of the run's faults, rather than recording random
+    /// ones.
     pub(crate) fn steers(&self) -> bool {
         !matches!(self.mode, Mode::Noted { .. })
     }
@@ -181,7 +186,7 @@ impl Scheduler {
         }
     }
 
-    /// Records that an entry of the timetable happens now.
+    /// Records that one of the schedule's timed actions happens now.
     pub(crate) fn begins(&self, due: &Due) {
         if let Mode::Searched(search) = &self.mode {
             search.changed();
@@ -298,7 +303,8 @@ impl labrpc::Chooser for Scheduler {
                 listed => listed.or(draw.calm),
             },
             Mode::Searched(search) => {
-                // This is the first decision about any message that has a reachable recipient.
+                // Branch only when asked whether the message is lost, because that is the first
+                // decision about every message that has a reachable recipient.
                 if verb == Verb::Lost && search.may_find_new_state(request) {
                     let faults = match is_reply {
                         true => search::REPLY_FAULTS,

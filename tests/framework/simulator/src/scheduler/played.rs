@@ -7,6 +7,7 @@ use tokio::time::Instant;
 
 use crate::lock::Lock;
 
+/// A schedule that a run is following, and which of its decisions have taken effect.
 #[derive(Debug)]
 pub(crate) struct Played {
     pub(super) schedule: Schedule,
@@ -42,7 +43,8 @@ impl Played {
         self.start.elapsed()
     }
 
-    /// Returns whether any line refers to a message or a save, which must then be given names.
+    /// Returns whether messages and saves need names in this run, because a line of the schedule
+    /// may refer to one of them.
     pub(super) fn needs_names(&self) -> bool {
         self.needs_names
     }
@@ -63,6 +65,8 @@ impl Played {
         Some(SLOW_HOP)
     }
 
+    /// Returns the duration of the schedule's decision with this subject and verb, and marks that
+    /// decision as having taken effect. Returns `None` if the schedule has no such decision.
     pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
         let (place, time) = self.schedule.find(about, verb)?;
         self.met.lock()[place] = true;
@@ -74,6 +78,7 @@ impl Played {
         super::latest(self.schedule.decisions())
     }
 
+    /// Returns whether the test may inject its own fault with this name, such as `crash 2 of 0`.
     pub(super) fn may_inject(&self, about: &str) -> bool {
         self.listed(about, Verb::Happens).is_some() || !self.schedule.only_listed_faults()
     }
@@ -90,6 +95,7 @@ impl Played {
         decisions.filter(|(_, met)| !**met).map(|(decision, _)| decision.to_string()).collect()
     }
 
+    /// Prints a note for each decision that never took effect. Called when the run ends.
     pub(super) fn ended(&self) {
         self.unmet().iter().for_each(|decision| {
             println!("note: of the schedule, this never came about: {decision}");

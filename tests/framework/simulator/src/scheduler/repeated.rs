@@ -17,6 +17,7 @@ use std::{
     sync::Arc,
 };
 
+/// Tracks which requests merely repeat an earlier request while no server has changed.
 #[derive(Debug, Default)]
 pub(super) struct Repeated {
     /// The number of events so far that may have changed a server.
@@ -29,7 +30,7 @@ pub(super) struct Repeated {
 }
 
 impl Repeated {
-    /// Records an event other than a message, or a fault that hit a message.
+    /// Records that a server may have changed, because of a fault or an event other than a message.
     pub(super) fn change(&mut self) {
         self.changes += 1;
     }
@@ -64,8 +65,9 @@ fn hash(what: impl Hash) -> u64 {
 mod tests {
     use super::*;
 
-    /// Sends these messages, each written as a receiver and a content, where `-` stands for some
-    /// other change. Returns the indexes of the repetitions.
+    /// Sends these messages, and returns the indexes of those that are repetitions. Each message is
+    /// written as its receiver and its content. `-` stands for a change to a server that is not a
+    /// message.
     fn repeated(messages: &[&str]) -> Vec<usize> {
         let mut repeated = Repeated::default();
         for (place, message) in messages.iter().enumerate() {
@@ -87,8 +89,8 @@ mod tests {
     fn a_message_is_not_a_repeat_after_a_state_change() {
         assert_eq!(repeated(&["1 a", "1 a", "1 a", "-", "1 a", "1 a"]), [1, 2, 5]);
         assert_eq!(repeated(&["1 a", "1 b", "1 a"]), [0; 0]);
-        // The other receiver has heard something new in the meantime, which may affect this
-        // receiver too.
+        // Server 2 receives a new message in the meantime, which may affect server 1 too, so the
+        // last message is not a repetition.
         assert_eq!(repeated(&["1 a", "2 a", "1 a", "2 a", "1 a", "2 b", "1 a"]), [3, 4]);
     }
 }

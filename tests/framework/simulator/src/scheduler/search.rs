@@ -85,6 +85,7 @@ pub(super) const SERVER_FAULTS: Faults = &[
     (Verb::Cut, LONG_OUTAGE),
 ];
 
+/// A search through all schedules with a given number of faults.
 #[derive(Debug)]
 pub(super) struct Search {
     order: SearchOrder,
@@ -107,10 +108,10 @@ struct ProcessState {
     /// Whether servers save to disks. At most one disk is replaced, because a group of three with
     /// two empty disks could not continue.
     have_disks: bool,
-    /// Whether a first fault is possible.
+    /// Whether a run that has had no fault yet may get one now. See [`Search::nothing_new`].
     is_new: bool,
-    /// The number of possible first faults so far. They are divided among the processes that search
-    /// in parallel.
+    /// The number of candidates for a run's first fault so far. The count divides these candidates
+    /// among the processes that search in parallel.
     first: u64,
     repeated: Repeated,
 }
@@ -152,6 +153,7 @@ impl Search {
         self.start().is_some_and(|start| self.base_schedule.now() < start)
     }
 
+    /// Allows these faults from now on.
     pub(super) fn open(&self, allowed: AllowedFaults) {
         let mut here = self.here.lock();
         here.allowed = allowed;
@@ -159,6 +161,7 @@ impl Search {
         here.repeated.change();
     }
 
+    /// Records that servers save to disks, so that the search may replace a disk.
     pub(super) fn have_disks(&self) {
         self.here.lock().have_disks = true;
     }
@@ -177,15 +180,16 @@ impl Search {
         }
     }
 
-    /// Returns whether this request or its reply may find the servers in a different state than
-    /// earlier ones did.
+    /// Returns whether this request or its reply may reach the servers in a new state. Returns
+    /// `false` if it only repeats an earlier request while no server has changed.
     pub(super) fn may_find_new_state(&self, request: &str) -> bool {
         !self.here.lock().repeated.contains(request)
     }
 
-    /// From now on, injects faults only into runs that have already had one. The test repeats
-    /// earlier steps so that those faults can show their effects. A first fault here would only
-    /// repeat an earlier one, in a group with a few more entries.
+    /// From now on, injects faults only into runs that have already had a fault. The rest of the
+    /// test repeats earlier steps so that those faults can show their effects. A first fault here
+    /// would be equivalent to one that was tried earlier, except that the logs have a few more
+    /// entries.
     pub(super) fn nothing_new(&self) {
         self.here.lock().is_new = self.order.unreduced;
     }
@@ -200,6 +204,8 @@ impl Search {
         self.base_schedule.latest().max(super::latest(&self.here.lock().faults))
     }
 
+    /// Returns the duration of the fault with this subject and verb, if this process has injected
+    /// it or the base schedule lists it.
     pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
         let mut here = self.here.lock();
         let fault = here.faults.iter().find(|fault| fault.verb == verb && fault.about == about);
@@ -207,8 +213,8 @@ impl Search {
         time.or_else(|| self.base_schedule.listed(about, verb).inspect(|_| here.repeated.change()))
     }
 
-    /// Branches at a point where one of these faults is possible. Returns once for each fault, each
-    /// time in a new process, and finally once in this process without a fault.
+    /// Forks the run at a point where one of these faults is possible. Returns once for each fault,
+    /// each time in a new process, and finally once in this process without a fault.
     pub(super) fn branch(&self, about: &str, faults: Faults) {
         let mut here = self.here.lock();
         let is_spent = here.left == 0 || !here.is_new && here.faults.is_empty();
@@ -280,6 +286,7 @@ impl Search {
         }
     }
 
+    /// Waits for the child process that tries `fault`, and reports a failure if a signal killed it.
     fn wait(&self, child: libc::pid_t, here: &ProcessState, fault: Decision) {
         match fork::wait(child) {
             Ok(None) => {}
@@ -295,6 +302,8 @@ impl Search {
         }
     }
 
+    /// Ends the search because these faults cause a failure. Only the first process to end the
+    /// search writes its schedule to the report file.
     fn found(&self, faults: Vec<Decision>, failure: Failure) {
         self.board.fail();
         if self.board.end() {
@@ -335,7 +344,7 @@ impl Search {
             let seconds = self.order.seconds;
             record::failure(
                 FailureKind::Machine,
-                format!("{seconds} s are not enough to try all schedules"),
+                format!("the search reached its time limit of {seconds} s before it had tried all schedules"),
             )
         })
     }
@@ -350,13 +359,13 @@ impl Search {
         match found {
             Some((schedule, failure)) => {
                 let message =
-                    format!("{}\nthese faults, and no others:\n{schedule}", failure.message);
+                    format!("{}\nthe failing run had exactly these faults:\n{schedule}", failure.message);
                 Failure { message: message.trim_end().to_owned(), ..failure }
             }
             // The code under test may have removed the file.
             None => record::failure(
                 FailureKind::Check,
-                "a schedule causes a failure, but its file is missing".to_owned(),
+                "the search found a schedule that causes a failure, but the file with that schedule is missing".to_owned(),
             ),
         }
     }

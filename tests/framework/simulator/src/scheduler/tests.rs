@@ -55,7 +55,7 @@ async fn messages_to_and_from_a_slow_server_are_delayed() {
         ["x 1 from 0 to 2", "x 1 from 2 to 0", "x 1 from 0 to 1"].map(|request| {
             let draw = Draw { drawn: Some(9 * MS), calm: Some(MS) };
             let time = scheduler.decide(&request.into(), false, Chance::Takes, draw);
-            time.expect("each way takes its time").as_millis()
+            time.expect("every message has a delay").as_millis()
         })
     };
     assert_eq!(takes(), [1, 1, 1]);
@@ -63,7 +63,11 @@ async fn messages_to_and_from_a_slow_server_are_delayed() {
     assert_eq!(takes(), [20, 20, 1]);
     tokio::time::advance(60 * MS).await;
     assert_eq!(takes(), [1, 1, 1]);
-    assert_eq!(scheduler.played().expect("a schedule").unmet(), [""; 0], "it has come about");
+    assert_eq!(
+        scheduler.played().expect("a schedule").unmet(),
+        [""; 0],
+        "every decision must have taken effect"
+    );
 }
 
 /// A schedule can suppress all of a test's own faults except the listed ones.
@@ -74,9 +78,12 @@ async fn faults_of_the_test_happen_as_listed() {
         let sim = Sim::playing(schedule);
         [(); 3].map(|()| sim.may_inject("crash", "0"))
     };
-    assert_eq!(crashes(listed), [true; 3], "nothing is said of the others");
+    assert_eq!(crashes(listed), [true; 3], "unlisted crashes must be allowed by default");
     assert_eq!(crashes(&format!("accidents: as listed\n{listed}")), [false, true, false]);
-    assert!(Sim::unwatched(1).may_inject("crash", "0"), "nobody decides but the test");
+    assert!(
+        Sim::unwatched(1).may_inject("crash", "0"),
+        "without a schedule, every crash must be allowed"
+    );
 }
 
 /// A schedule is followed only on the virtual clock, where it gives the same run every time.
@@ -98,7 +105,11 @@ fn every_fault_is_recorded() {
     let own = "x 1 from 0 to 1: waits 5 ms\n";
     let scheduler = Scheduler::for_run(&spec, Some(own)).expect("a schedule").expect("it plays");
     assert_eq!((next(&scheduler, Chance::Waits).1, noted().as_str()), (Some(5 * MS), own));
-    assert_eq!(next(&scheduler, Chance::Lost).1, None, "chance does nothing in it");
+    assert_eq!(
+        next(&scheduler, Chance::Lost).1,
+        None,
+        "a run with a schedule must not lose messages at random"
+    );
     let scheduler = Scheduler::for_run(&spec, None).expect("nothing to read").expect("it notes");
     assert!(scheduler.may_inject("crash", "0"));
     let draws = [
@@ -138,12 +149,13 @@ fn search(faults: usize) -> SearchOrder {
 
 /// Returns a search with this base schedule.
 fn searching(order: SearchOrder, schedule: &str) -> Scheduler {
-    let mut search = Search::new(order).expect("the system gives what it needs");
+    let mut search = Search::new(order).expect("shared memory can be allocated");
     search.base_schedule = played(schedule).expect("a schedule");
     Scheduler { numbers: Lock::default(), mode: Mode::Searched(Box::new(search)) }
 }
 
-/// Returns the decision for a request to which `chance` would otherwise happen at random.
+/// Returns the scheduler's decision for a request when the random draw says that `chance`, such as
+/// a loss or a delay, happens.
 fn decided(scheduler: &Scheduler, request: &Arc<str>, chance: Chance) -> Option<Duration> {
     scheduler.decide(request, false, chance, Draw { drawn: Some(9 * MS), calm: None })
 }
@@ -155,8 +167,8 @@ fn next(scheduler: &Scheduler, chance: Chance) -> (Arc<str>, Option<Duration>) {
     (name, time)
 }
 
-/// A search tries an identical message again after anything that may have changed a server. The
-/// test sends three identical messages, with a change before the last.
+/// A search tries faults on a repeated message again after anything that may have changed a server.
+/// The test sends three identical messages, with a change before the last.
 #[tokio::test(start_paused = true)]
 async fn a_server_event_makes_identical_messages_worth_searching() {
     let changes: [fn(&Scheduler); 5] = [
@@ -177,12 +189,17 @@ async fn a_server_event_makes_identical_messages_worth_searching() {
     }
 }
 
-/// A run's base schedule applies until the end of a search, even after the last fault.
+/// A search follows its base schedule until the run ends, even after it has injected its last
+/// fault.
 #[tokio::test(start_paused = true)]
 async fn a_search_keeps_to_the_schedule_of_its_run() {
     let waits = searching(search(0), "x 1 from 0 to 1: waits 7 ms");
     assert_eq!(next(&waits, Chance::Waits).1, Some(7 * MS));
-    assert_eq!(waits.open(AllowedFaults::None), 7 * MS, "a test waits for it");
+    assert_eq!(
+        waits.open(AllowedFaults::None),
+        7 * MS,
+        "the test must wait for the delayed message"
+    );
     assert_eq!(
         next(&searching(search(0), "0 at 0 ms: slow for 1 s"), Chance::Takes).1,
         Some(20 * MS)
@@ -191,7 +208,7 @@ async fn a_search_keeps_to_the_schedule_of_its_run() {
 
 /// A test does not require progress until all delayed messages have arrived.
 #[tokio::test(start_paused = true)]
-async fn a_test_waits_for_the_latest_message() {
+async fn a_test_waits_for_the_longest_delayed_message() {
     for (schedule, late) in [
         ("", 0),
         ("a: waits 40 ms\nb: takes 90 ms\n", 40),
@@ -229,7 +246,7 @@ async fn a_search_reports_its_results() {
         scheduler.open(AllowedFaults::Network);
         assert_eq!(scheduler.fault_at("0 after save 1"), None);
         assert_eq!(scheduler.ended(first).map(|failure| failure.kind), found);
-        let text = fs::read_to_string(&report).expect("it has said something");
+        let text = fs::read_to_string(&report).expect("the search has written its report");
         fs::remove_file(report).expect("it is ours");
         assert!(text.contains(&format!("\"is_whole\":{is_whole}")), "{text}");
     }

@@ -20,7 +20,7 @@ pub struct Due {
     place: usize,
 }
 
-/// An action in a timetable.
+/// What a schedule does at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Act {
     /// A fault of a server or a link.
@@ -52,6 +52,8 @@ impl Played {
     }
 }
 
+/// Converts the decision at index `place` of a schedule to a timed action. Returns `None` if it is
+/// not one.
 fn due(place: usize, decision: &Decision) -> Option<Due> {
     let (subject, at) = decision.moment()?;
     let act = match decision.verb {

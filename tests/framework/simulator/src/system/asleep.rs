@@ -13,8 +13,8 @@ use super::cpu;
 const IDLE_SHARE: u32 = 100;
 /// The amount of CPU work that is timed to see whether a CPU is available.
 const SAMPLE: Duration = Duration::from_millis(5);
-/// No CPU counts as available if the wall time of the [`SAMPLE`] work is this many times its CPU
-/// time.
+/// If the [`SAMPLE`] work takes this many times longer in wall time than in CPU time, all CPUs are
+/// considered busy.
 const CONTENDED_SLOWDOWN: u32 = 10;
 
 /// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time
@@ -33,10 +33,13 @@ pub(crate) fn is_asleep(thread: &Path) -> Option<bool> {
     stat.rsplit_once(") ").map(|(_, state)| state.starts_with('S'))
 }
 
+/// Returns whether `/proc` shows all other threads of this process as asleep, or `None` if it does
+/// not show their states.
 fn reported_by_kernel() -> Option<bool> {
     let threads = fs::read_dir("/proc/self/task").ok()?;
     let awake = threads.flatten().filter(|thread| is_asleep(&thread.path()) == Some(false)).count();
-    // The calling thread is awake. If even that is not reported, the states are unavailable.
+    // The calling thread is awake, so a count of zero means that the threads' states are
+    // unavailable.
     (awake > 0).then_some(awake == 1)
 }
 

@@ -1,6 +1,6 @@
 //! Counters in shared memory, through which the processes of a search communicate.
 
-#![allow(unsafe_code, reason = "memory that outlives a fork can only be had from the system")]
+#![allow(unsafe_code, reason = "memory that forked processes share requires a call of mmap")]
 
 use std::{
     io,
@@ -21,7 +21,7 @@ struct Shared {
 
 // SAFETY: the pointer refers only to atomics, and the memory is never unmapped.
 unsafe impl Send for SharedSearchState {}
-// SAFETY: as above.
+// SAFETY: the pointer refers only to atomics, which threads may share.
 unsafe impl Sync for SharedSearchState {}
 
 impl SharedSearchState {
@@ -42,7 +42,7 @@ impl SharedSearchState {
     }
 
     fn shared(&self) -> &Shared {
-        // SAFETY: written in `new`, and never unmapped.
+        // SAFETY: `new` initialized the memory, and it is never unmapped.
         unsafe { self.0.as_ref() }
     }
 
@@ -51,6 +51,7 @@ impl SharedSearchState {
         self.shared().tried.fetch_add(1, Ordering::Relaxed);
     }
 
+    /// Returns how many schedules all processes of the search have tried so far.
     pub(crate) fn tried(&self) -> u64 {
         self.shared().tried.load(Ordering::Relaxed)
     }

@@ -22,12 +22,13 @@ pub(crate) fn of_others() -> Duration {
     time().saturating_sub(this)
 }
 
+/// Returns the CPU time of all threads of this process.
 fn own() -> Duration {
     read(libc::CLOCK_PROCESS_CPUTIME_ID)
 }
 
 fn read(clock: libc::clockid_t) -> Duration {
-    of(clock).expect("every system reports the processor time of a process, and of its threads")
+    of(clock).expect("every system reports the CPU time of a process and of its threads")
 }
 
 /// Reads a CPU-time clock. Returns `None` if the clock no longer exists.

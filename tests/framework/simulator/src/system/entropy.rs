@@ -7,10 +7,7 @@
 //! getrandom 0.2, which rand 0.8 uses, calls `syscall(2)` instead. `futex.rs` defines that function
 //! and passes such calls on to `fill`.
 
-#![allow(
-    unsafe_code,
-    reason = "a C symbol can only be defined and a system call only be made this way"
-)]
+#![allow(unsafe_code, reason = "defining a C symbol and making a system call require unsafe code")]
 
 use std::{cell::RefCell, ffi::c_void};
 
@@ -80,15 +77,16 @@ pub unsafe extern "C" fn getrandom(
 mod macos {
     use super::{c_void, fill};
 
+    /// Fills the buffer from `/dev/urandom`. Returns 0 on success and -1 on failure.
     fn from_system(buffer: *mut c_void, length: usize) -> i32 {
         use std::io::Read;
-        // SAFETY: as in `fill`.
+        // SAFETY: the caller of the C function guarantees `length` writable bytes at `buffer`.
         let bytes = unsafe { std::slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
         let read = std::fs::File::open("/dev/urandom").and_then(|mut file| file.read_exact(bytes));
         if read.is_ok() { 0 } else { -1 }
     }
 
-    /// `getentropy(2)`.
+    /// Replaces the C library's `getentropy(2)`.
     ///
     /// # Safety
     /// `buffer` must be valid for writes of `length` bytes.
@@ -97,7 +95,7 @@ mod macos {
         if fill(buffer, length) { 0 } else { from_system(buffer, length) }
     }
 
-    /// CommonCrypto's source, which the standard library uses.
+    /// Replaces CommonCrypto's random source, which the standard library uses.
     ///
     /// # Safety
     /// `buffer` must be valid for writes of `length` bytes.
@@ -112,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_symbols_are_ours_on_linux() {
+    fn system_randomness_can_be_seeded_on_linux() {
         assert!(is_seedable());
     }
 
@@ -155,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn other_threads_still_ask_the_kernel() {
+    fn unseeded_threads_get_real_randomness() {
         let draw = || std::thread::spawn(rand::random::<u64>).join().expect("the thread ends well");
         assert_ne!(draw(), draw());
     }

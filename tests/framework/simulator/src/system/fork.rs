@@ -3,7 +3,7 @@
 //! A run on the virtual clock has one thread, and a fork copies that thread with all its state.
 //! Neither its randomness nor its clock is affected.
 
-#![allow(unsafe_code, reason = "the system calls of a fork are made so")]
+#![allow(unsafe_code, reason = "fork and the related system calls require unsafe code")]
 
 use std::{io, ptr, time::Duration};
 
@@ -20,7 +20,8 @@ pub(crate) enum Side {
     Parent(libc::pid_t),
 }
 
-/// Forks this process. The child is killed when its parent exits or when it loops.
+/// Forks this process. The child is killed when its parent exits, or when it exceeds its CPU time,
+/// as it does in an endless loop.
 pub(crate) fn fork() -> io::Result<Side> {
     // SAFETY: the calling thread is the test's thread, and no other thread holds anything that the
     // child will need.
@@ -34,6 +35,8 @@ pub(crate) fn fork() -> io::Result<Side> {
     }
 }
 
+/// Makes the system kill this process when it exceeds its CPU time or, on Linux, when its parent
+/// exits.
 fn limit() {
     let never = libc::timeval { tv_sec: 0, tv_usec: 0 };
     let most = libc::itimerval {
@@ -49,7 +52,7 @@ fn limit() {
 }
 
 /// Starts the limit on wall time. This process will not wait for any more children, so from now on
-/// it blocks only through its own fault.
+/// a long wait means that its run is blocked.
 pub(crate) fn start_wall_time_limit() {
     // SAFETY: the only argument is an integer.
     unsafe { libc::alarm(WALL_TIME_MAX.as_secs() as libc::c_uint) };

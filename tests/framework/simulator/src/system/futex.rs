@@ -7,7 +7,7 @@
 
 #![allow(
     unsafe_code,
-    reason = "a C symbol can only be defined, and a mutex only be locked by its address, this way"
+    reason = "defining a C symbol and locking a mutex by its address require unsafe code"
 )]
 
 use std::{
@@ -42,7 +42,7 @@ pub(crate) fn observe(observer: impl FnMut(Call) + 'static) -> Observing {
     Observing
 }
 
-/// See [`observe`].
+/// The guard that [`observe`] returns. Dropping it removes this thread's observer.
 pub(crate) struct Observing;
 
 impl Drop for Observing {
@@ -56,8 +56,8 @@ impl Drop for Observing {
 pub(crate) struct ForeignMutex(usize);
 
 impl ForeignMutex {
-    /// `address` must come from a [`Call::Wait`] that expected [`CONTENDED`], and the caller must
-    /// keep the mutex's owner alive.
+    /// Creates a handle to the mutex at `address`. The address must come from a [`Call::Wait`] that
+    /// expected [`CONTENDED`], and the caller must keep the mutex's owner alive.
     pub(crate) fn at(address: usize) -> Self {
         Self(address)
     }
@@ -73,6 +73,7 @@ impl ForeignMutex {
         locked.is_ok().then(|| Locked(self))
     }
 
+    /// Returns the atomic integer that holds the mutex's state.
     fn word(&self) -> &AtomicU32 {
         // SAFETY: the standard library has passed an `AtomicU32` at this address to the kernel, and
         // it is kept alive (see `at`).
@@ -150,6 +151,7 @@ mod glibc {
         unsafe { original()(number, a, b, c, d, e, f) }
     }
 
+    /// Passes a futex call to this thread's observer, if it has one.
     fn announce(call: Call) {
         // Take the observer out of its cell while it runs, so that it does not observe itself.
         if let Ok(Some(mut observer)) = OBSERVER.try_with(std::cell::Cell::take) {
@@ -169,7 +171,7 @@ mod glibc {
             assert!(!found.is_null(), "the C library has a function `syscall`");
             ORIGINAL.store(found, Ordering::Relaxed);
         }
-        // SAFETY: that is the type of the C library's function.
+        // SAFETY: `found` points to the C library's `syscall`, whose signature is `Syscall`.
         unsafe { std::mem::transmute::<*mut c_void, Syscall>(found) }
     }
 }

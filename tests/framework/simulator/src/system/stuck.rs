@@ -19,7 +19,10 @@ pub(crate) fn note_this_thread() {
 }
 
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
-#[allow(unsafe_code, reason = "signals and threads of the C library")]
+#[allow(
+    unsafe_code,
+    reason = "calling the C library's signal and thread functions requires unsafe code"
+)]
 mod signal {
     use std::{
         backtrace::Backtrace,
@@ -35,10 +38,11 @@ mod signal {
         time::{Duration, Instant},
     };
 
-    /// A signal that is ignored by default.
+    /// The signal that interrupts the test's thread. It is one that processes ignore by default.
     const SIGNAL: c_int = libc::SIGURG;
-    /// How often the thread is interrupted at most, in an attempt to catch it in our own code. A
-    /// loop may spend nearly all its time in the allocator.
+    /// The maximum number of times that the test's thread is interrupted, in an attempt to catch it
+    /// in this program's own code. Many attempts may be needed, because a loop may spend nearly all
+    /// its time in the allocator.
     const ATTEMPTS_MAX: usize = 20_000;
     /// The time limit for all attempts together.
     const TIMEOUT: Duration = Duration::from_secs(3);
@@ -70,7 +74,8 @@ mod signal {
         let thread_in_proc = PathBuf::from(format!("/proc/self/task/{number}"));
         let (mut seen, start) = (None, Instant::now());
         for arrived in 0..ATTEMPTS_MAX {
-            // Check on every attempt, because on a busy machine the thread may be briefly awake.
+            // Check again on every attempt whether the thread is asleep, because on a busy machine
+            // it may be briefly awake.
             IS_ASLEEP.store(
                 crate::system::asleep::is_asleep(&thread_in_proc) == Some(true),
                 Ordering::Release,
@@ -96,6 +101,7 @@ mod signal {
         seen
     }
 
+    /// Installs the signal handler. Returns `None` if that fails.
     fn listen() -> Option<()> {
         // SAFETY: the structure is plain data, and the handler follows the rules in the module's
         // documentation.
@@ -120,17 +126,21 @@ mod signal {
         ARRIVED.fetch_add(1, Ordering::Release);
     }
 
+    /// Returns whether the instruction's address is in this program's own code, rather than in a
+    /// shared library.
     fn is_ours(instruction: usize) -> bool {
         let start = &raw const __executable_start as usize;
         let end = &raw const etext as usize;
         (start..end).contains(&instruction)
     }
 
+    /// Returns the address of the instruction at which the signal interrupted the thread.
     #[cfg(target_arch = "x86_64")]
     fn instruction(context: &libc::ucontext_t) -> usize {
         context.uc_mcontext.gregs[libc::REG_RIP as usize] as usize
     }
 
+    /// Returns the address of the instruction at which the signal interrupted the thread.
     #[cfg(target_arch = "aarch64")]
     fn instruction(context: &libc::ucontext_t) -> usize {
         context.uc_mcontext.pc as usize
