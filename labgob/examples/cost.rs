@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use serde::{Deserialize, Serialize};
 
-/// About the size of an AppendEntries message with one small command.
+/// A value that is about the size of an AppendEntries message with one small command.
 #[derive(Serialize, Deserialize)]
 struct Sample {
     term: u64,
@@ -17,6 +17,7 @@ struct Sample {
     payload: bytes::Bytes,
 }
 
+/// Times seven batches of `rounds` calls, and prints the time per call of the fastest batch.
 fn time(name: &str, rounds: u32, mut call: impl FnMut()) {
     let round = |_| {
         let start = Instant::now();

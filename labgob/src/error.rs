@@ -48,7 +48,7 @@ pub enum DecodeError {
     },
     /// The value's tag does not match the requested type.
     #[error(
-        "bytes hold another type than {type_name}: \
+        "the bytes hold a type other than {type_name}: \
          tag {found:#010x} at byte {offset}, expected {expected:#010x}"
     )]
     WrongType {

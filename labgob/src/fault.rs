@@ -9,6 +9,7 @@ use bincode::error::DecodeError as BincodeError;
 
 use crate::{DEPTH_MAX, DecodeError, EMPTY_ELEMENTS_MAX};
 
+/// A decoding error that does not have its position and its type's name yet.
 #[derive(Debug)]
 pub(crate) struct Fault(Box<Kind>);
 
@@ -31,10 +32,12 @@ impl Fault {
         Self::new(Kind::Truncated { missing })
     }
 
+    /// Returns the error for a length prefix that is too large for the `remaining` bytes.
     pub(crate) fn length(claimed: u64, remaining: usize) -> Self {
         Self::new(Kind::Length { claimed, remaining })
     }
 
+    /// Returns the error for a value with too many zero-sized elements.
     pub(crate) fn too_many_empty() -> Self {
         Self::new(Kind::TooManyEmpty)
     }
@@ -51,7 +54,7 @@ impl Fault {
     /// types, so the reader must know in advance what to expect.
     pub(crate) fn not_self_describing() -> Self {
         Self::invalid(
-            "the type asks what comes next (untagged, flatten, ...): the bytes cannot tell"
+            "the type needs a self-describing format, for example for `untagged` or `flatten`"
                 .to_owned(),
         )
     }
@@ -81,10 +84,10 @@ impl From<BincodeError> for Fault {
                 Self::invalid(format!("{byte} is neither false (0) nor true (1)"))
             }
             BincodeError::InvalidIntegerType { expected, found } => {
-                Self::invalid(format!("an integer marked {found:?} where {expected:?} is wanted"))
+                Self::invalid(format!("expected a {expected:?} integer, but found a {found:?}"))
             }
             BincodeError::InvalidCharEncoding(bytes) => {
-                Self::invalid(format!("{bytes:02x?} does not start with a character in UTF-8"))
+                Self::invalid(format!("{bytes:02x?} does not start with a valid UTF-8 character"))
             }
             other => Self::invalid(other.to_string()),
         }

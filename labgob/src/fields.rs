@@ -63,11 +63,13 @@ struct Part<'r> {
 struct Parts<'r>(&'r mut dyn Reader);
 
 impl<'r> Part<'r> {
+    /// Passes this field to the reader as a primitive value.
     fn value(self, value: Value<'_>) -> Result<(), fmt::Error> {
         self.reader.value(self.name, value);
         Ok(())
     }
 
+    /// Starts this field as a compound field, and returns the serializer for its parts.
     fn parts(self, is_list: bool) -> Result<Parts<'r>, fmt::Error> {
         self.reader.begin(self.name, is_list);
         Ok(Parts(self.reader))
@@ -80,6 +82,7 @@ impl<'r> Part<'r> {
 }
 
 impl Parts<'_> {
+    /// Passes one part of the compound field to the reader.
     fn part<T: Serialize + ?Sized>(
         &mut self,
         name: &'static str,
@@ -88,7 +91,8 @@ impl Parts<'_> {
         value.serialize(Part { reader: &mut *self.0, name })
     }
 
-    fn all(self) -> Result<(), fmt::Error> {
+    /// Tells the reader that the compound field has no more parts.
+    fn finish(self) -> Result<(), fmt::Error> {
         self.0.end();
         Ok(())
     }
@@ -222,6 +226,7 @@ impl<'r> Serializer for Part<'r> {
     }
 }
 
+/// Converts a signed integer to `Value::Number`, or to `Value::Negative` if it is below zero.
 fn signed(number: i64) -> Value<'static> {
     u64::try_from(number).map_or(Value::Negative(number), Value::Number)
 }
@@ -237,7 +242,7 @@ macro_rules! lists {
             }
 
             fn end(self) -> Result<(), fmt::Error> {
-                self.all()
+                self.finish()
             }
         })*
     };
@@ -263,7 +268,7 @@ impl SerializeMap for Parts<'_> {
     }
 
     fn end(self) -> Result<(), fmt::Error> {
-        self.all()
+        self.finish()
     }
 }
 
@@ -278,7 +283,7 @@ macro_rules! structs {
             }
 
             fn end(self) -> Result<(), fmt::Error> {
-                self.all()
+                self.finish()
             }
         })*
     };

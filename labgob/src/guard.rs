@@ -197,11 +197,13 @@ struct Elements<'a, 'de> {
     left: usize,
     /// How many of the `left` elements are covered by the size hint.
     promised: usize,
-    /// The value of `remaining` before the key of the current map entry.
+    /// The number of unread bytes just before the key of the current map entry was read.
     entry_start: usize,
 }
 
 impl<'de> Elements<'_, 'de> {
+    /// Reads the length of a sequence or map, and lets `visit` decode its elements. Fails if
+    /// `visit` leaves any element unread.
     #[inline]
     fn read<T>(
         reader: &mut Reader<'de>,
@@ -209,15 +211,15 @@ impl<'de> Elements<'_, 'de> {
     ) -> Result<T, Fault> {
         let len = reader.sequence_len()?;
         reader.nested(|reader| {
-            let promised = reader.promise(len);
+            let promised = reader.reserve_elements(len);
             let mut elements = Elements { reader, left: len, promised, entry_start: 0 };
             let value = visit(&mut elements)?;
             let (left, promised) = (elements.left, elements.promised);
-            reader.keep_promise(promised);
+            reader.release_elements(promised);
             if left == 0 {
                 Ok(value)
             } else {
-                Err(Fault::invalid(format!("{left} element(s) not wanted")))
+                Err(Fault::invalid(format!("the type left {left} element(s) unread")))
             }
         })
     }
@@ -231,13 +233,15 @@ impl<'de> Elements<'_, 'de> {
         self.left -= 1;
         if self.promised > 0 {
             self.promised -= 1;
-            self.reader.keep_promise(1);
+            self.reader.release_elements(1);
         }
         true
     }
 
+    /// Counts the last element against the limit on zero-sized elements if it consumed no input.
+    /// `before` is the number of bytes that were unread before that element.
     #[inline]
-    fn check_not_empty(&mut self, before: usize) -> Result<(), Fault> {
+    fn count_if_zero_sized(&mut self, before: usize) -> Result<(), Fault> {
         if self.reader.remaining() == before { self.reader.count_empty() } else { Ok(()) }
     }
 }
@@ -255,7 +259,7 @@ impl<'de> SeqAccess<'de> for &mut Elements<'_, 'de> {
         }
         let before = self.reader.remaining();
         let element = seed.deserialize(&mut *self.reader)?;
-        self.check_not_empty(before)?;
+        self.count_if_zero_sized(before)?;
         Ok(Some(element))
     }
 
@@ -283,7 +287,7 @@ impl<'de> MapAccess<'de> for &mut Elements<'_, 'de> {
     #[inline]
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Fault> {
         let value = seed.deserialize(&mut *self.reader)?;
-        self.check_not_empty(self.entry_start)?;
+        self.count_if_zero_sized(self.entry_start)?;
         Ok(value)
     }
 

@@ -14,6 +14,7 @@ use serde::de::{
     MapAccess, SeqAccess, VariantAccess, Visitor,
 };
 
+/// The names of a struct's fields, or of an enum's variants.
 type Names = &'static [&'static str];
 
 /// Lists the parts of `T` in the order in which they are encoded, one per line. Use it in tests: if
@@ -46,12 +47,14 @@ pub fn layout<T: DeserializeOwned>() -> String {
 #[derive(Default, PartialEq)]
 struct Part {
     name: &'static str,
-    /// The kind of this part. Empty until the type has asked for it.
+    /// The kind of this part, such as `list` or `option`. Empty until the type's `Deserialize`
+    /// implementation has requested this part.
     what: String,
     parts: Vec<Part>,
 }
 
 impl Part {
+    /// Returns whether the kinds of this part and of all parts inside it have been recorded.
     fn is_known(&self) -> bool {
         !self.what.is_empty() && self.parts.iter().all(Part::is_known)
     }
@@ -59,7 +62,7 @@ impl Part {
     fn write(&self, depth: usize, lines: &mut String) {
         let between = if self.name.is_empty() { "" } else { ": " };
         writeln!(lines, "{:1$}{2}{between}{3}", "", 2 * depth, self.name, self.what)
-            .expect("memory");
+            .expect("writing to a string cannot fail");
         // Print one line for all the elements of an array.
         let is_array = self.parts.windows(2).all(|pair| pair[0] == pair[1]);
         let parts = if is_array { self.parts.get(..1).unwrap_or_default() } else { &self.parts };
@@ -67,7 +70,8 @@ impl Part {
     }
 }
 
-/// A deserializer that records what the type asks for in `part`.
+/// A deserializer that records, in `part`, which kind of data a type's `Deserialize` implementation
+/// requests.
 struct Question<'a> {
     part: &'a mut Part,
     inside: Option<&'a Inside<'a>>,
@@ -81,21 +85,21 @@ struct Inside<'a> {
 
 impl Question<'_> {
     /// Records the kind of this part, and how many parts it contains.
-    fn is(&mut self, what: &str, count: usize) {
+    fn record(&mut self, what: &str, count: usize) {
         if self.part.what.is_empty() {
             self.part.what = what.into();
             self.part.parts.resize_with(count, Part::default);
         }
     }
 
-    /// Like `is`, for a part with named fields or variants. The name of the type itself is not
+    /// Like `record`, for a part with named fields or variants. The name of the type itself is not
     /// recorded, because it does not affect the layout.
-    fn has(&mut self, what: &str, names: Names) -> Result<(), Error> {
+    fn record_named(&mut self, what: &str, names: Names) -> Result<(), Error> {
         let mut types = std::iter::successors(self.inside, |inside| inside.outer);
         if !names.is_empty() && types.any(|inside| std::ptr::eq(inside.names, names)) {
             return Err(Error::custom("it contains itself"));
         }
-        self.is(what, names.len());
+        self.record(what, names.len());
         self.part.parts.iter_mut().zip(names).for_each(|(part, name)| part.name = name);
         Ok(())
     }
@@ -111,7 +115,7 @@ impl<'a> Question<'a> {
 macro_rules! plain {
     ($($ask:ident, $give:ident($value:expr), $what:literal;)*) => {
         $(fn $ask<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-            self.is($what, 0);
+            self.record($what, 0);
             visitor.$give($value)
         })*
     };
@@ -154,7 +158,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
     }
 
     fn deserialize_unit<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.is("nothing", 0);
+        self.record("nothing", 0);
         visitor.visit_unit()
     }
 
@@ -175,17 +179,17 @@ impl<'de> Deserializer<'de> for Question<'_> {
     }
 
     fn deserialize_option<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.is("option", 1);
+        self.record("option", 1);
         visitor.visit_some(Question { part: &mut self.part.parts[0], inside: self.inside })
     }
 
     fn deserialize_seq<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.is("list", 1);
+        self.record("list", 1);
         visitor.visit_seq(self.parts())
     }
 
     fn deserialize_map<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
-        self.is("map", 2);
+        self.record("map", 2);
         visitor.visit_map(self.parts())
     }
 
@@ -194,7 +198,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
         len: usize,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.is(&format!("{len} parts"), len);
+        self.record(&format!("{len} parts"), len);
         visitor.visit_seq(self.parts())
     }
 
@@ -213,7 +217,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
         names: Names,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.has("fields", names)?;
+        self.record_named("fields", names)?;
         let inside = Inside { names, outer: self.inside };
         visitor.visit_seq(Parts { left: self.part.parts.iter_mut(), inside: Some(&inside) })
     }
@@ -224,7 +228,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
         names: Names,
         visitor: V,
     ) -> Result<V::Value, Error> {
-        self.has("one of", names)?;
+        self.record_named("one of", names)?;
         let inside = Inside { names, outer: self.inside };
         let number = self.part.parts.iter().position(|part| !part.is_known()).unwrap_or_default();
         visitor.visit_enum(Variant {
@@ -291,7 +295,7 @@ impl<'de> VariantAccess<'de> for Question<'_> {
     type Error = Error;
 
     fn unit_variant(mut self) -> Result<(), Error> {
-        self.is("nothing", 0);
+        self.record("nothing", 0);
         Ok(())
     }
 

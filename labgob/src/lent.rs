@@ -27,7 +27,8 @@ thread_local! {
 /// The size of each buffer that encoded values share.
 const ROOM_BYTES: usize = 16 << 10;
 
-/// Payloads of shorter messages are copied, because sharing a buffer also has a cost.
+/// The payloads of a message that is shorter than this many bytes are copied, because sharing a
+/// buffer also has a cost.
 const SHARED_FROM: usize = 1024;
 
 /// Decodes one `T` that takes up all of `message`, like [`decode`](crate::decode). Unless the
@@ -75,7 +76,8 @@ pub(crate) fn copy(bytes: &[u8]) -> Bytes {
     })
 }
 
-/// Serializes a payload. The bytes are the same as without the attribute.
+/// Serializes a payload for `#[serde(with = "labgob::lent")]`. That attribute does not change the
+/// encoded bytes.
 ///
 /// # Errors
 /// Returns the serializer's errors.
@@ -92,6 +94,7 @@ pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, 
     deserializer.deserialize_byte_buf(Payload)
 }
 
+/// The serde visitor that deserializes a payload.
 struct Payload;
 
 impl<'de> Visitor<'de> for Payload {
@@ -123,7 +126,7 @@ mod tests {
         for (text, bytes) in texts.iter().zip(&encoded) {
             assert_eq!(bytes, &crate::encode(text).expect("a text can be encoded"));
         }
-        let behind_each_other = |pair: &[Bytes]| pair[0].as_ptr_range().end == pair[1].as_ptr();
-        assert!(encoded.windows(2).any(behind_each_other), "no two values share a buffer");
+        let are_adjacent = |pair: &[Bytes]| pair[0].as_ptr_range().end == pair[1].as_ptr();
+        assert!(encoded.windows(2).any(are_adjacent), "expected some values to share a buffer");
     }
 }

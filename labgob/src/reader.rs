@@ -91,20 +91,20 @@ impl<'de> Reader<'de> {
         }
     }
 
-    /// Returns how many of `len` elements a collection may allocate in advance. All open sequences
-    /// together get no more elements than there are bytes left. [`Reader::keep_promise`] releases
-    /// them.
+    /// Reserves up to `len` elements that a collection may allocate in advance, and returns how
+    /// many were reserved. All open sequences together get no more elements than there are bytes
+    /// left. [`Reader::release_elements`] releases them.
     #[inline]
-    pub(crate) fn promise(&mut self, len: usize) -> usize {
+    pub(crate) fn reserve_elements(&mut self, len: usize) -> usize {
         let granted = len.min(self.rest.len().saturating_sub(self.promised));
         self.promised += granted;
         granted
     }
 
-    /// Releases `count` elements that `promise` has reserved, because they have now been read or
-    /// never will be.
+    /// Releases `count` elements that `reserve_elements` has reserved, because they have now been
+    /// read or never will be.
     #[inline]
-    pub(crate) fn keep_promise(&mut self, count: usize) {
+    pub(crate) fn release_elements(&mut self, count: usize) {
         self.promised -= count;
     }
 

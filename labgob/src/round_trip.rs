@@ -42,6 +42,7 @@ where
     false
 }
 
+/// Encodes `value` and decodes it again. Returns the decoded value, or the error's message.
 fn after_round_trip<T: Serialize + DeserializeOwned>(value: &T) -> Result<T, String> {
     let bytes = crate::encode(value).map_err(|error| error.to_string())?;
     crate::decode(&bytes).map_err(|error| error.to_string())

@@ -131,6 +131,7 @@ impl<'a> Decoder<'a> {
         Ok(body)
     }
 
+    /// Converts `fault` into the public error, adding the type's name and the reader's position.
     #[cold]
     fn locate(&self, fault: Fault, reader: &Reader<'_>, type_name: &'static str) -> DecodeError {
         fault.locate(type_name, self.bytes.len() - reader.remaining_at_item())

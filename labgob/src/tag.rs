@@ -17,7 +17,9 @@ use crate::{DecodeError, Decoder, ENCODED_BYTES_MAX, EncodeError, lent, writer};
 /// The size of a tag in bytes.
 pub(crate) const TAG_BYTES: usize = 4;
 
+/// The start of the compiler's name for any `Vec<T>`.
 const VEC: &[u8] = b"alloc::vec::Vec<";
+/// The compiler's name for `String`.
 const STRING: &[u8] = b"alloc::string::String";
 
 /// Two arbitrary odd constants: the fractional parts of pi and of the golden ratio.
@@ -224,6 +226,7 @@ fn hash(seed: u64, mut bytes: &[u8]) -> u32 {
     (state ^ (state >> 32)) as u32
 }
 
+/// Mixes the bits of `word`, by multiplying it and folding the high half into the low half.
 #[inline]
 fn fold(word: u64) -> u64 {
     let product = word.wrapping_mul(MULTIPLIER);

@@ -46,13 +46,16 @@ fn write<T: Serialize + ?Sized>(
         .map_err(|error| translate(error, type_name::<T>()))
 }
 
+/// Converts a bincode error into this crate's error.
 #[cold]
 fn translate(error: BincodeError, type_name: &'static str) -> EncodeError {
     let reason = match error {
         BincodeError::UnexpectedEnd => {
             return EncodeError::TooLarge { type_name, bytes_max: ENCODED_BYTES_MAX };
         }
-        BincodeError::Serde(_) => "a sequence or map without a known length (flatten?)".to_owned(),
+        BincodeError::Serde(_) => {
+            "the length of a sequence or map is unknown, perhaps because of `flatten`".to_owned()
+        }
         BincodeError::OtherString(reason) => reason,
         other => other.to_string(),
     };
@@ -62,6 +65,7 @@ fn translate(error: BincodeError, type_name: &'static str) -> EncodeError {
 /// A payload of at least this size is assumed to make up most of its message.
 const LONG_BYTES: usize = 64 << 10;
 
+/// A writer that appends to `out`, and fails if `out` would grow beyond `len_max` bytes.
 struct Appending<'a> {
     out: &'a mut Vec<u8>,
     len_max: usize,
@@ -85,6 +89,7 @@ impl Writer for Appending<'_> {
     }
 }
 
+/// A writer that only counts the bytes.
 struct Counting {
     bytes: usize,
 }

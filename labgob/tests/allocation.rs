@@ -22,8 +22,10 @@ thread_local! {
     static PEAK: Cell<isize> = const { Cell::new(0) };
 }
 
+/// An allocator that tracks the current and the peak number of allocated bytes.
 struct Counting;
 
+/// Adds `bytes`, which is negative for freed memory, to this thread's total, and updates the peak.
 fn count(bytes: isize) {
     let live = LIVE.get() + bytes;
     LIVE.set(live);
@@ -78,11 +80,12 @@ fn check<T: Serialize + DeserializeOwned + Default>(element: usize, body: &[u8])
     let name = std::any::type_name::<T>();
     assert!(
         peak <= allowed,
-        "{name}: {peak} bytes allocated for {} of input: {bytes:02x?}",
+        "{name}: {peak} bytes allocated for {} bytes of input: {bytes:02x?}",
         bytes.len()
     );
 }
 
+/// Decodes `body` as each of many types, and checks the peak allocation every time.
 fn check_all(body: &[u8]) {
     check::<String>(1, body);
     check::<bytes::Bytes>(1, body);
@@ -138,19 +141,22 @@ fn nested_false_lengths_cause_no_large_allocation() {
 fn valid_input_is_allocated_in_full() {
     let text = "x".repeat(100_000);
     let (peak_text, decoded) = peak::<String>(&encode(&text).unwrap());
-    assert!(decoded && (100_000..100_100).contains(&peak_text), "exactly the text: {peak_text}");
+    assert!(
+        decoded && (100_000..100_100).contains(&peak_text),
+        "expected only the text to be allocated, but the peak was {peak_text} bytes"
+    );
     let numbers = vec![7_u64; 100_000];
     let (peak_numbers, decoded) = peak::<Vec<u64>>(&encode(&numbers).unwrap());
     assert!(
         decoded && (800_000..800_100).contains(&peak_numbers),
-        "expected one allocation: {peak_numbers}"
+        "expected one allocation, but the peak was {peak_numbers} bytes"
     );
     let lists = vec![vec![7_u64; 100]; 1000];
     let (peak_lists, decoded) = peak::<Vec<Vec<u64>>>(&encode(&lists).unwrap());
     let needed = 1000 * (size_of::<Vec<u64>>() + 100 * size_of::<u64>());
     assert!(
         decoded && (needed..needed + 100).contains(&peak_lists),
-        "expected one allocation per list: {peak_lists}"
+        "expected one allocation per list, but the peak was {peak_lists} bytes"
     );
 }
 
@@ -172,7 +178,7 @@ fn empty_elements_are_bounded() {
     }
 }
 
-/// No buffer may keep the size of one large message after it has been dropped.
+/// After a large message has been dropped, no reused buffer may stay as large as that message.
 #[test]
 fn no_large_buffer_outlives_its_message() {
     let message = bytes::Bytes::from(vec![7; 1 << 20]);
@@ -185,6 +191,6 @@ fn no_large_buffer_outlives_its_message() {
         let before = LIVE.get();
         use_it(&message);
         let kept = LIVE.get() - before;
-        assert!(kept < 200_000, "{kept} bytes are kept after use {number}");
+        assert!(kept < 200_000, "case {number}: {kept} bytes are still allocated afterwards");
     }
 }

@@ -37,6 +37,7 @@ struct Chain {
     next: Option<Box<Chain>>,
 }
 
+/// Returns an encoded example of a `Vote`.
 fn vote() -> Vec<u8> {
     encode(&Vote { term: 1000, name: "server".to_owned(), granted: true }).unwrap()
 }
@@ -46,6 +47,7 @@ fn tagged<T: Serialize>(any: &T, body: &[u8]) -> Vec<u8> {
     [&encode(any).unwrap()[..4], body].concat()
 }
 
+/// Decodes `bytes` as `T`, which must fail, and returns the error's message.
 fn message<T: DeserializeOwned + std::fmt::Debug>(bytes: &[u8]) -> String {
     decode::<T>(bytes).unwrap_err().to_string()
 }
@@ -158,7 +160,7 @@ fn decoding_as_another_type_fails() {
     assert_eq!(
         error.to_string(),
         format!(
-            "bytes hold another type than errors::Lease: tag {found:#010x} at byte 0, expected {expected:#010x}"
+            "the bytes hold a type other than errors::Lease: tag {found:#010x} at byte 0, expected {expected:#010x}"
         )
     );
     assert!(matches!(decode::<u32>(&encode(&1_u64).unwrap()), Err(DecodeError::WrongType { .. })));
@@ -181,7 +183,7 @@ fn a_failed_decode_does_not_consume_the_value() {
     let bytes = tagged(&(0_u8, true), &[0, 7]);
     let mut decoder = Decoder::new(&bytes);
     let error = decoder.get::<(u8, bool)>().unwrap_err();
-    assert_eq!(decoder.remaining(), bytes.len(), "a partly decoded value is not consumed");
+    assert_eq!(decoder.remaining(), bytes.len(), "a partly decoded value must not be consumed");
     assert_eq!(decoder.get::<(u8, bool)>(), Err(error));
 }
 
@@ -206,11 +208,11 @@ fn invalid_bytes() {
     );
     assert_eq!(
         message::<u16>(&tagged(&0_u16, &HUGE)),
-        "decoding u16 at byte 4: an integer marked U64 where U16 is wanted"
+        "decoding u16 at byte 4: expected a U16 integer, but found a U64"
     );
     assert_eq!(
         message::<char>(&tagged(&' ', &[0xFF, 0, 0, 0])),
-        "decoding char at byte 4: [ff, 00, 00, 00] does not start with a character in UTF-8"
+        "decoding char at byte 4: [ff, 00, 00, 00] does not start with a valid UTF-8 character"
     );
     assert_eq!(
         message::<std::num::NonZeroU8>(&tagged(&std::num::NonZeroU8::MIN, &[0])),
@@ -234,7 +236,7 @@ fn nesting_is_bounded() {
     assert!(matches!(decode::<Chain>(&chain(10_000_000)), Err(DecodeError::TooDeep { .. })));
 }
 
-/// Types such as `serde_json::Value` need a self-describing format, which this is not.
+/// Types such as `serde_json::Value` need a self-describing format, so labgob cannot decode them.
 #[test]
 fn types_that_need_a_self_describing_format() {
     #[derive(Debug, Serialize, Deserialize)]
@@ -247,7 +249,7 @@ fn types_that_need_a_self_describing_format() {
     assert_eq!(
         message::<Untagged>(&bytes),
         "decoding errors::types_that_need_a_self_describing_format::Untagged at byte 4: \
-         the type asks what comes next (untagged, flatten, ...): the bytes cannot tell"
+         the type needs a self-describing format, for example for `untagged` or `flatten`"
     );
 }
 
@@ -271,7 +273,7 @@ fn values_over_the_limit() {
     let mut out = b"before".to_vec();
     let error = encode_into(&Blob(ENCODED_BYTES_MAX - 8), &mut out).unwrap_err();
     assert_eq!(error.to_string(), "encoding errors::Blob: needs more than 1073741824 bytes");
-    assert_eq!(out, b"before", "what was written of the value is taken back");
+    assert_eq!(out, b"before", "a failed encoding must leave the buffer unchanged");
 
     let encoder = Encoder::new().put(&0_u8).unwrap();
     assert_eq!(
@@ -303,7 +305,7 @@ fn values_that_cannot_be_serialized() {
     }
     assert_eq!(
         encode(&Unsized).unwrap_err().to_string(),
-        "encoding errors::values_that_cannot_be_serialized::Unsized: a sequence or map without a known length (flatten?)"
+        "encoding errors::values_that_cannot_be_serialized::Unsized: the length of a sequence or map is unknown, perhaps because of `flatten`"
     );
     assert_eq!(
         encode(&FailsToSerialize).unwrap_err().to_string(),

@@ -25,6 +25,7 @@ impl Random {
         self.0
     }
 
+    /// Returns a random number below `bound`, or 0 if `bound` is 0.
     fn below(&mut self, bound: usize) -> usize {
         (self.next() % bound.max(1) as u64) as usize
     }
@@ -51,12 +52,14 @@ enum Outcome {
     Refused(DecodeError),
 }
 
+/// Creates the target for the type `T`, with `value` as its valid example.
 fn target<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) -> Target {
     let bytes = encode(value).unwrap();
     let (tag, body) = bytes.split_first_chunk().unwrap();
     Target { tag: *tag, body: body.to_vec(), attempt: attempt::<T> }
 }
 
+/// Tries to decode `bytes` as `T`. If that succeeds, checks that the value survives a round trip.
 fn attempt<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) -> Outcome {
     match decode::<T>(bytes) {
         Ok(value) => {
@@ -128,6 +131,7 @@ fn damage(bytes: &mut Vec<u8>, random: &mut Random) {
     }
 }
 
+/// Returns an input without a tag: random bytes, or a valid encoding with up to three corruptions.
 fn input(targets: &[Target], random: &mut Random) -> Vec<u8> {
     if random.below(8) == 0 {
         return random.bytes(64);
@@ -164,16 +168,16 @@ impl Tally {
                 DecodeError::TooDeep { offset, .. } | DecodeError::TooManyEmpty { offset, .. } => {
                     (&mut self.others, offset)
                 }
-                other => panic!("not expected of short inputs: {other}"),
+                other => panic!("a short input caused an unexpected kind of error: {other}"),
             },
         };
         *counter += 1;
-        assert!(offset <= len, "byte {offset} of {len}");
+        assert!(offset <= len, "the error is at byte {offset}, but the input has only {len} bytes");
     }
 }
 
 #[test]
-fn a_million_inputs() {
+fn a_million_random_inputs_cause_no_panic() {
     let targets = targets();
     let mut random = Random(SEED);
     let mut tally = Tally::default();
@@ -190,6 +194,9 @@ fn a_million_inputs() {
     println!("{tally:?}");
     let Tally { decoded, wrong_type, truncated, length, invalid, trailing, .. } = tally;
     for count in [decoded, wrong_type, truncated, length, invalid, trailing] {
-        assert!(count > INPUTS / 100, "every outcome must be met often: {tally:?}");
+        assert!(
+            count > INPUTS / 100,
+            "each outcome must occur often, but the counts are {tally:?}"
+        );
     }
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use labgob::{Decoder, decode, encode, encode_into_as, encoded_len};
 use serde::{Deserialize, Serialize};
 
+/// Returns the encoding of `value` without its tag.
 fn body<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     encode(value).unwrap().split_off(4)
 }
@@ -21,7 +22,7 @@ fn unsigned_integers() {
     assert_eq!(body(&u64::MAX), [253, 255, 255, 255, 255, 255, 255, 255, 255]);
     assert_eq!(body(&u128::MAX)[..3], [254, 255, 255]);
     assert_eq!(body(&255_u8), [255], "a u8 always takes one byte");
-    assert_eq!(body(&7_usize), body(&7_u16), "the width of the type does not show");
+    assert_eq!(body(&7_usize), body(&7_u16), "the encoding must not depend on the integer's width");
 }
 
 /// Zigzag encoding maps 0, -1, 1, -2 to 0, 1, 2, 3, so that small negative numbers stay short.
@@ -35,7 +36,7 @@ fn signed_integers() {
 }
 
 #[test]
-fn other_items() {
+fn other_primitive_values() {
     assert_eq!(body(&(false, true)), [0, 1]);
     assert_eq!(body(&1.5_f64), [0, 0, 0, 0, 0, 0, 0xF8, 0x3F]);
     assert_eq!(body(&'ö'), [0xC3, 0xB6]);
@@ -61,7 +62,7 @@ enum Command {
 }
 
 #[test]
-fn a_struct_is_its_fields_and_nothing_else() {
+fn a_struct_is_encoded_as_only_its_fields() {
     let state = State {
         term: 1000,
         voted_for: Some(2),

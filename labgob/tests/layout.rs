@@ -14,6 +14,7 @@ enum Command {
     Move { shard: u32, to: Option<Place> },
 }
 
+/// An example of a tuple struct, with an array and a map.
 #[derive(Deserialize)]
 #[expect(dead_code, reason = "only the type's layout is used")]
 struct Place([u8; 2], BTreeMap<i64, bool>);

@@ -32,13 +32,13 @@ fn plain_decode_copies_payloads() {
 }
 
 #[test]
-fn the_bytes_are_the_same_as_without_the_attribute() {
+fn the_lent_attribute_does_not_change_the_encoding() {
     let letter = Letter { number: 7, text: Bytes::from_static(b"text") };
     assert_eq!(labgob::encode(&letter).expect("encodes")[4..], *b"\x07\x04text");
 }
 
 #[test]
-fn empty_payloads_are_empty() {
+fn empty_payloads_survive_a_round_trip() {
     let message = labgob::encode(&(letters(b""), vec![7_u64; 2000])).expect("encodes");
     let (decoded, _): (Vec<Letter>, Vec<u64>) = labgob::lent::decode(message).expect("decodes");
     assert_eq!(decoded, letters(b""));

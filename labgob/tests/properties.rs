@@ -77,19 +77,27 @@ fn tree() -> impl Strategy<Value = Tree> {
 /// Checks the properties that must hold for every value.
 fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let bytes = encode(value).unwrap();
-    assert_eq!(encoded_len(value), Ok(bytes.len()), "the length is known beforehand");
-    assert_eq!(decode::<T>(&bytes).as_ref(), Ok(value), "the value comes back");
+    assert_eq!(
+        encoded_len(value),
+        Ok(bytes.len()),
+        "`encoded_len` must match the size of the encoding"
+    );
+    assert_eq!(decode::<T>(&bytes).as_ref(), Ok(value), "decoding must return the original value");
 
     let mut appended = b"before".to_vec();
     encode_into(value, &mut appended).unwrap();
-    assert_eq!(appended, [b"before", &bytes[..]].concat(), "appending leaves the rest alone");
+    assert_eq!(
+        appended,
+        [b"before", &bytes[..]].concat(),
+        "appending must not change the earlier bytes"
+    );
 
     for cut in [0, bytes.len() / 2, bytes.len() - 1] {
-        assert!(decode::<T>(&bytes[..cut]).is_err(), "no value without its last byte");
+        assert!(decode::<T>(&bytes[..cut]).is_err(), "truncated input must be rejected");
     }
     appended.clone_from(&bytes);
     appended.push(0);
-    assert!(decode::<T>(&appended).is_err(), "no value with a byte too many");
+    assert!(decode::<T>(&appended).is_err(), "input with a trailing byte must be rejected");
 }
 
 proptest! {
@@ -114,7 +122,7 @@ proptest! {
     }
 
     #[test]
-    fn streams_are_read_in_order_and_used_up(
+    fn streams_are_read_completely_and_in_order(
         a in scalars(), b in append(), text in any::<String>(), c in snapshot(), d in tree(),
     ) {
         let encoder = Encoder::new().put(&a).unwrap().put(&b).unwrap().put(text.as_str()).unwrap();

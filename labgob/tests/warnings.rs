@@ -5,6 +5,7 @@
 use labgob::{Decoder, Encoder, check_round_trip, decode, encode, warnings};
 use serde::{Deserialize, Deserializer, Serialize};
 
+/// A type that survives a round trip unchanged.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 struct Healthy {
     term: u64,
@@ -30,17 +31,20 @@ struct SkipsFieldWhenEncoding {
 fn each_type_is_reported_once() {
     let healthy = Healthy { term: 1, name: "s0".to_owned() };
     assert!(check_round_trip(&healthy));
-    assert_eq!(warnings(), 0, "no warning without a reason");
+    assert_eq!(warnings(), 0, "a correct type must not cause a warning");
 
     let forgetful = SkipsField { term: 1, voted_for: Some(2) };
     assert!(!check_round_trip(&forgetful));
     assert_eq!(warnings(), 1);
-    assert!(!check_round_trip(&forgetful), "still wrong");
+    assert!(!check_round_trip(&forgetful), "a second check must fail too");
     assert!(!check_round_trip(&SkipsField { term: 9, voted_for: Some(0) }));
     assert_eq!(warnings(), 1, "the warning is not repeated");
-    assert!(check_round_trip(&SkipsField { term: 1, voted_for: None }), "nothing lost this time");
+    assert!(
+        check_round_trip(&SkipsField { term: 1, voted_for: None }),
+        "a skipped field that has its default value loses nothing"
+    );
 
-    assert!(!check_round_trip(&vec![forgetful]), "found inside another type");
+    assert!(!check_round_trip(&vec![forgetful]), "a loss inside another type must be found");
     assert_eq!(warnings(), 2, "the outer type gets its own warning");
 
     assert!(
@@ -48,7 +52,7 @@ fn each_type_is_reported_once() {
         "a decoding error fails the round trip"
     );
     assert_eq!(warnings(), 3);
-    assert!(!check_round_trip(&f64::NAN), "what does not equal itself looks like a loss");
+    assert!(!check_round_trip(&f64::NAN), "NaN must fail the check, as it does not equal itself");
     assert_eq!(warnings(), 4);
 }
 
@@ -69,7 +73,7 @@ fn decoding_keeps_nothing_of_the_old_value() {
     assert_eq!(list, [1, 2, 3]);
     list.push(4);
     list = decoder.get().unwrap();
-    assert_eq!(list, [], "neither old elements nor pushed ones");
+    assert_eq!(list, [], "the decoded list must contain no elements of the old list");
     let mut number = 99;
     assert_eq!(number, 99);
     number = decoder.get().unwrap();

@@ -40,7 +40,7 @@ fn virtual_clock() -> Runtime {
         .expect("a runtime can be built")
 }
 
-/// A reliable network with one server and one end.
+/// Returns the client of a reliable network that has one server and one client end.
 fn client() -> Client {
     let net = Network::new(1, Latency::Jitter);
     let service = Service::new("Echo", |ctx, request| EchoServer.serve().serve(ctx, request));
@@ -51,6 +51,7 @@ fn client() -> Client {
     end.client().into()
 }
 
+/// Makes `count` calls, one after another.
 async fn calls(client: Client, count: u64) {
     let payload = Bytes::from_static(&PAYLOAD);
     for _ in 0..count {

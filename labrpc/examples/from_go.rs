@@ -65,6 +65,7 @@ impl Peer {
     }
 }
 
+/// Starts peer number `me` in a group of `servers` peers.
 fn start(net: &Network, me: usize, servers: usize) -> Peer {
     let end = |to: usize| {
         let name = format!("{me} to {to}");

@@ -17,7 +17,8 @@ use crate::{
 pub(crate) struct Call {
     /// Identifies this call in the network's events.
     pub(crate) id: u64,
-    /// The request's name, if a [`Chooser`](crate::Chooser) decides what happens to it.
+    /// The name that the [`Chooser`](crate::Chooser) gave this request, if the network has a
+    /// chooser.
     pub(crate) name: Option<Arc<str>>,
     pub(crate) end: usize,
     pub(crate) service: Arc<str>,
@@ -53,8 +54,8 @@ impl Call {
         tasks::watched_handler(handler, name)
     }
 
-    /// Returns a duplicate of this request that has no caller. The duplicate has no name, because
-    /// its fate was decided together with the original's.
+    /// Returns a duplicate of this request that has no caller. The duplicate's `name` is `None`,
+    /// because the chooser has already decided about it together with the original.
     pub(crate) fn copy(&self) -> Call {
         Call {
             name: None,

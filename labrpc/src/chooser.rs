@@ -4,7 +4,8 @@
 
 use std::{fmt::Debug, sync::Arc, time::Duration};
 
-/// A question about a message. Each answer is a duration, or `None` if the event does not happen.
+/// A question that the network asks a chooser about a message. Each answer is a duration, or `None`
+/// if the event does not happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Chance {
     /// Whether the message is lost. The duration is ignored.
@@ -20,7 +21,7 @@ pub enum Chance {
     Fails,
 }
 
-/// Two possible answers to a question, from which a chooser may pick.
+/// Two possible answers to a [`Chance`] question about a message, from which a chooser may pick.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Draw {
     /// The random answer, according to the network's seed and modes.

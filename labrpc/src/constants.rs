@@ -13,18 +13,19 @@ pub const UNRELIABLE_DELAY_MS: RangeInclusive<u64> = 0..=26;
 /// An unreliable network loses this many out of [`LOSS_OF`] requests, and the same share of
 /// replies.
 pub const LOSS: u32 = 100;
-/// See [`LOSS`].
+/// The denominator of the probability that a message is lost. [`LOSS`] is the numerator.
 pub const LOSS_OF: u32 = 1000;
 /// Long reordering delays this many out of [`REORDER_OF`] replies.
 pub const REORDER: u32 = 600;
-/// See [`REORDER`].
+/// The denominator of the probability that a reply is delayed. [`REORDER`] is the numerator.
 pub const REORDER_OF: u32 = 900;
 /// The minimum delay in milliseconds of a reply that long reordering delays.
 pub const REORDER_DELAY_MIN_MS: u64 = 200;
 /// Long reordering picks a random number from this range, and then adds a random delay between 0
 /// and that many milliseconds to the minimum.
 pub const REORDER_DELAY_MS: RangeInclusive<u64> = 0..=1999;
-/// While a handler runs, the network checks this often that its server and its end are still up.
+/// While a handler runs, the network checks this often that the handler's server still exists and
+/// the caller's end is still enabled.
 pub const LIVENESS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// With [late requests](crate::Network::late_requests), a "lost" request arrives after this many
@@ -35,5 +36,6 @@ pub const LATE_REQUEST_DELAY_MS: RangeInclusive<u64> = 27..=999;
 /// of the course's model.
 pub const FAULTY_DELAY: Duration = Duration::from_millis(20);
 
+/// An alias of `FAULTY_DELAY`.
 #[doc(hidden)]
 pub const ROUGH_DELAY: Duration = FAULTY_DELAY;

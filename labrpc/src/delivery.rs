@@ -68,7 +68,7 @@ pub(crate) fn send(
 ///
 /// Keep this future small. Allocations above a kilobyte are slower, and a thousand such calls no
 /// longer fit into the CPU cache.
-#[expect(clippy::manual_async_fn, reason = "an async fn keeps room for its arguments twice")]
+#[expect(clippy::manual_async_fn, reason = "an async fn would store its arguments twice")]
 fn deliver(
     shared: Arc<Shared>,
     mut call: Call,
@@ -108,7 +108,8 @@ fn deliver(
             return reply;
         }
         // As in the course's labrpc, a delayed request still goes to the server that was chosen
-        // before the delay. With `Faults`, it goes to the server that has the name now.
+        // before the delay. With `Faults`, it goes to the server that is now registered under the
+        // destination's name.
         let server =
             if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
         let Some(server) = server else { return no_reply(call.id, "undeliverable") };
@@ -146,8 +147,9 @@ struct Route {
 
 /// Reads all the network state that affects this call, once and under one lock.
 ///
-/// Returns `Err` with a delay and a reason if the request cannot be delivered. The caller's call
-/// fails only after that delay, or a caller that retries would loop forever without time advancing.
+/// Returns `Err` with a delay and a reason if the request cannot be delivered. The call fails only
+/// after that delay, because otherwise a caller that retries would loop forever without time
+/// advancing.
 fn take(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)> {
     let mut state = shared.state();
     let modes = state.modes;
@@ -164,8 +166,8 @@ fn take(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)>
 }
 
 /// Delivers a duplicate or late request, and drops its reply. The request goes to the server that
-/// has the name when it arrives. If `only_to` is set, it is delivered only if that is still the
-/// same server and the end is enabled.
+/// is registered in `slot` when it arrives. If `only_to` is set, the request is delivered only if
+/// that server is still registered there and the end is enabled.
 ///
 /// The report of a hang shows the handler, but not the task that carries the request, because that
 /// task belongs to no server.
@@ -194,8 +196,8 @@ pub(crate) async fn deliver_unanswered(
 }
 
 /// Returns once a liveness check finds that the call's end is disabled or its server is gone.
-/// Checks happen every 100 ms. Only a change that the test makes to the network can cause this, so
-/// no timer is set before such a change.
+/// Checks happen every 100 ms. A check can fail only after the test has changed the network, so no
+/// timer is set before such a change.
 async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
     let start = Instant::now();
     loop {
@@ -203,8 +205,8 @@ async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
         if is_dead() {
             let looks = start.elapsed().as_nanos() / LIVENESS_INTERVAL.as_nanos();
             Box::pin(sleep_until(start + LIVENESS_INTERVAL * (looks as u32 + 1))).await;
-            // If the call is alive again by the time of the check, it continues as if nothing
-            // happened.
+            // If the end and the server are available again by the time of the check, the call
+            // continues as if nothing had happened.
             if is_dead() {
                 return;
             }
@@ -350,7 +352,7 @@ pub(crate) type Reply = Option<Vec<u8>>;
 /// job, because a request is not cancelled when its caller goes away.
 pub(crate) struct PendingCall(Driver);
 
-/// What is polling the call.
+/// The party that polls a call: its caller, a separate task, or nobody once it has finished.
 enum Driver {
     Caller(BoxFuture<'static, Reply>),
     Task(JoinHandle<Reply>),

@@ -35,8 +35,8 @@ pub(crate) enum Transport {
     Real(crate::tcp::Transport),
 }
 
-/// Passes calls from a process without a network to the process that has it, which sends them with
-/// [`End::forward`].
+/// Passes calls from a process that has no simulated network to the process that runs the network.
+/// That process sends them with [`End::forward`].
 pub trait Carrier: Send + Sync {
     /// Sends an encoded request through the end with this number. `method` is the full name,
     /// `Service.method`. If the call fails, the sender of the returned channel is dropped.
@@ -110,9 +110,10 @@ impl End {
 /// Cloning is cheap, and clones share the same end.
 pub struct ClientEnd<Req, Resp> {
     end: End,
-    /// The name of the service. It is taken from the first request, because it is the same for all.
+    /// The name of the service. It is taken from the first request, because all requests of this
+    /// end go to the same service.
     service: Arc<OnceLock<Arc<str>>>,
-    /// See [`ClientEnd::attended`].
+    /// Whether each call runs in its caller's task. See [`ClientEnd::attended`].
     is_attended: bool,
     types: PhantomData<fn(Req) -> Resp>,
 }
@@ -165,7 +166,7 @@ where
     type Req = Req;
     type Resp = Resp;
 
-    /// See [`ClientEnd::ask`].
+    /// Sends one request and waits for its reply. See [`ClientEnd::ask`].
     fn call(&self, context: Context, request: Req) -> impl Future<Output = Result<Resp, RpcError>> {
         self.ask(context, request)
     }

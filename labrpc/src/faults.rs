@@ -18,7 +18,7 @@ pub struct Faults {
     pub late_up_to: Duration,
 }
 
-/// The network's current modes. A call uses the modes that were set when the network took its
+/// The network's current modes. A call uses the modes that were set when the network accepted its
 /// request.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Modes {

@@ -89,14 +89,15 @@ impl Network {
         self.shared.state().modes.long_reordering = yes;
     }
 
-    /// Sets whether a request that an unreliable network loses arrives after all, up to a second
-    /// after its call has failed. This is not part of the course's model, but real networks do it,
-    /// and the extra tests use it.
+    /// Sets whether the requests that an unreliable network "loses" still arrive, up to a second
+    /// after their calls have failed. This is not part of the course's model, but real networks do
+    /// it, and the extra tests use it.
     pub fn late_requests(&self, yes: bool) {
         self.shared.state().modes.late_requests = yes;
     }
 
-    /// Returns the number of requests that the server which now has this name has received.
+    /// Returns how many requests the server that is currently registered under this name has
+    /// received.
     pub fn count(&self, server: impl Display) -> u64 {
         let name = server.to_string();
         let server = self.shared.state().server(name.clone()).clone();
@@ -137,13 +138,14 @@ impl Network {
     /// Applies these faults to all later messages, instead of [`Network::reliable`] and
     /// [`Network::long_reordering`]. `None` switches back to those modes.
     ///
-    /// With faults, a request goes to the server that has the name when the request arrives.
-    /// Crashes, restarts and disconnections in the meantime do not stop it. Keeping requests works
-    /// as usual.
+    /// With faults, a request goes to whichever server is registered under the destination's name
+    /// when the request arrives. Crashes, restarts and disconnections in the meantime do not stop
+    /// it. [`Network::keep_requests`] works as usual.
     pub fn faults(&self, faults: Option<Faults>) {
         self.shared.state().modes.faults = faults;
     }
 
+    /// An alias of `Network::faults`.
     #[doc(hidden)]
     pub fn rough(&self, faults: Option<Faults>) {
         self.faults(faults);
@@ -161,8 +163,9 @@ impl Network {
 /// There are two ways to do it. The caller of a *held* message keeps waiting. The caller of a
 /// *kept* request gets an error, and the request can still be delivered later.
 impl Network {
-    /// Lets the next `passing` requests of this end through, and keeps all later ones until
-    /// [`Network::deliver_kept`]. Their calls fail after the same delay as undeliverable ones.
+    /// Lets the next `passing` requests of this end through, and keeps all later ones back until
+    /// [`Network::deliver_kept`] is called. Their calls fail after the same delay as calls whose
+    /// requests are undeliverable.
     pub fn keep_requests(&self, end: impl Display, mut passing: u64) {
         self.keep_if(end, move |_| {
             let is_kept = passing == 0;
@@ -171,23 +174,26 @@ impl Network {
         });
     }
 
-    /// Keeps all later requests of this end that have at least `bytes` bytes of payload. The
-    /// network cannot see what a request means, but a test can select snapshots by making them
-    /// larger than all other messages.
+    /// Keeps back all later requests of this end that have at least `bytes` bytes of payload, until
+    /// [`Network::deliver_kept`] is called. The network cannot see what a request means, but a test
+    /// can select snapshots by making them larger than all other messages.
     pub fn keep_requests_from(&self, end: impl Display, bytes: usize) {
         self.keep_if(end, move |size| size >= bytes);
     }
 
-    /// Keeps all later requests of this end that have fewer than `bytes` bytes of payload.
+    /// Keeps back all later requests of this end that have fewer than `bytes` bytes of payload,
+    /// until [`Network::deliver_kept`] is called.
     pub fn keep_requests_below(&self, end: impl Display, bytes: usize) {
         self.keep_if(end, move |size| size < bytes);
     }
 
-    /// Stops keeping the requests of this end. Those that are already kept stay kept.
+    /// Stops keeping back new requests of this end. Requests that were kept back earlier still wait
+    /// for [`Network::deliver_kept`].
     pub fn keep_no_requests(&self, end: impl Display) {
         self.with_held(end, |held| held.keeps = None);
     }
 
+    /// Keeps back each later request of this end for whose payload size `keeps` returns true.
     fn keep_if(&self, end: impl Display, keeps: impl FnMut(usize) -> bool + Send + 'static) {
         self.with_held(end, |held| held.keeps = Some(Box::new(keeps)));
     }
@@ -197,15 +203,17 @@ impl Network {
         self.kept_bytes(end).len()
     }
 
-    /// Returns the payload size of each kept request of this end, oldest first.
+    /// Returns the payload size of each request of this end that is kept back for later delivery,
+    /// oldest first.
     pub fn kept_bytes(&self, end: impl Display) -> Vec<usize> {
         self.with_held(end, |held| {
             held.kept.iter().map(|request| request.call.bytes.len()).collect()
         })
     }
 
-    /// Delivers up to `count` kept requests of this end, oldest first, and drops their replies. A
-    /// request is lost if its end is disabled, or if its server has been replaced.
+    /// Delivers up to `count` of the requests of this end that were kept back, oldest first, and
+    /// drops their replies. A request is lost if its end is disabled, or if its server has been
+    /// replaced.
     pub fn deliver_kept(&self, end: impl Display, count: usize) {
         for Kept { call, slot, server } in self.take_kept(end, count) {
             tokio::spawn(delivery::deliver_unanswered(
@@ -218,9 +226,9 @@ impl Network {
         }
     }
 
-    /// Like [`Network::deliver_kept`], but each request goes to the server that has the name now,
-    /// even if the end is disabled or the server has been replaced. A request can thus outlive both
-    /// its sender and its original receiver.
+    /// Like [`Network::deliver_kept`], but each request goes to the server that is now registered
+    /// under the destination's name, even if the end is disabled or the server has been replaced. A
+    /// request can thus outlive both its sender and its original receiver.
     pub fn deliver_kept_all_the_same(&self, end: impl Display, count: usize) {
         for Kept { call, slot, .. } in self.take_kept(end, count) {
             let delay = Some(Duration::ZERO);
@@ -234,20 +242,23 @@ impl Network {
         }
     }
 
+    /// Removes and returns up to `count` of the oldest requests of this end that were kept back.
     fn take_kept(&self, end: impl Display, count: usize) -> Vec<Kept> {
         self.with_held(end, |held| held.kept.drain(..count.min(held.kept.len())).collect())
     }
 
-    /// Holds all later requests of this end until [`Network::release`]. Each then goes to the
-    /// server that has the name at that time, if the end is enabled.
+    /// Holds back all later requests of this end until [`Network::release`] is called, while their
+    /// callers wait. If the end is then enabled, each request goes to the server that is registered
+    /// under the destination's name at that time.
     pub fn hold_requests(&self, end: impl Display) {
         self.with_held(end, |held| {
             held.requests.get_or_insert_default();
         });
     }
 
-    /// Holds all later replies to this end until [`Network::release`]. A held reply is delivered
-    /// even if the end is disabled or the server is deleted in the meantime.
+    /// Holds back all later replies to this end until [`Network::release`] is called, while their
+    /// callers wait. Such a reply is delivered even if the end is disabled or the server is deleted
+    /// in the meantime.
     pub fn hold_replies(&self, end: impl Display) {
         self.with_held(end, |held| {
             held.replies.get_or_insert_default();
@@ -269,6 +280,7 @@ impl Network {
         self.with_held(end, |held| (held.requests, held.replies) = (None, None));
     }
 
+    /// Calls `f` with the messages of this end that the test has delayed, under the network's lock.
     fn with_held<T>(&self, end: impl Display, f: impl FnOnce(&mut Held) -> T) -> T {
         f(&mut self.shared.state().port(&end.to_string()).held)
     }

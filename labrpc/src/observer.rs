@@ -35,6 +35,7 @@ pub struct Message<'a> {
     pub is_reply: bool,
 }
 
+/// A callback that receives each message that arrives in a traced run.
 pub(crate) type Reader = Arc<dyn Fn(Message<'_>) + Send + Sync>;
 
 /// Returns whether the run's messages are being traced.

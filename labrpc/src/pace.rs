@@ -7,8 +7,8 @@ use tokio::time::Instant;
 /// The limit on requests per millisecond of the run's clock. It is many times more than any test of
 /// the labs needs.
 pub(crate) const REQUESTS_MAX: u32 = 20_000;
-/// Above this number, requests are also counted by sender and method. That is too expensive to do
-/// all the time.
+/// Above this many requests in one millisecond, requests are also counted by sender and method.
+/// That is too expensive to do all the time.
 const REQUESTS_MANY: u32 = REQUESTS_MAX / 2;
 
 /// Counts the requests that a network has accepted in the current millisecond.

@@ -82,14 +82,17 @@ impl Random {
         self.milliseconds(LATE_REQUEST_DELAY_MS)
     }
 
+    /// Returns a random duration whose number of milliseconds is in `range`.
     fn milliseconds(&mut self, range: std::ops::RangeInclusive<u64>) -> Duration {
         Duration::from_millis(self.0.random_range(range))
     }
 
+    /// Returns true with a probability of `percent` percent.
     fn happens(&mut self, percent: u8) -> bool {
         self.0.random_ratio(percent.into(), 100)
     }
 
+    /// Returns a random delay for one message under these faults.
     fn delay(&mut self, faults: &Faults) -> Duration {
         let longest = if self.happens(faults.late) { faults.late_up_to } else { FAULTY_DELAY };
         self.milliseconds(0..=longest.as_millis() as u64)
@@ -113,7 +116,7 @@ mod tests {
 
     /// Checks that every bit of the seed affects the network, by flipping each bit in turn.
     #[test]
-    fn every_bit_of_the_seed_counts() {
+    fn every_bit_of_the_seed_affects_the_network() {
         let drawn = |seed| {
             let mut random = Random::new(seed);
             (0..20).map(|_| random.milliseconds(DEAD_DELAY_MS)).collect::<Vec<_>>()
@@ -123,8 +126,8 @@ mod tests {
         assert_eq!(all.len(), 65);
     }
 
-    /// Checks the distribution of each latency, by counting how many of 8000 hops take at least a
-    /// millisecond.
+    /// Checks the distribution of each latency, by counting how many of 8000 messages take at least
+    /// a millisecond.
     #[test]
     fn each_latency_has_the_expected_distribution() {
         let mut random = Random::new(1);
@@ -133,11 +136,17 @@ mod tests {
         let [usual, quick, slow] = [Latency::Jitter, Latency::Quick, Latency::Slow].map(&mut share);
         assert!(
             (38..42).contains(&usual) && (58..62).contains(&quick),
-            "{usual} and {quick} of 80"
+            "of every 80 messages, {usual} (Jitter) and {quick} (Quick) took 1 ms; expected 40 and 60"
         );
-        // One slow hop in seven is drawn like an ordinary hop.
-        assert!((72..77).contains(&slow), "{slow} of 80");
+        // With `Latency::Slow`, one message in seven gets its latency as with `Latency::Jitter`.
+        assert!(
+            (72..77).contains(&slow),
+            "of every 80 messages, {slow} took 1 ms or more; expected 74"
+        );
         let longest = (0..1000).filter(|_| random.hop(Latency::Slow).as_millis() == 6).count();
-        assert!((100..190).contains(&longest), "{longest} of 1000 take the longest time");
+        assert!(
+            (100..190).contains(&longest),
+            "{longest} of 1000 messages took 6 ms; expected about 143"
+        );
     }
 }

@@ -127,6 +127,7 @@ impl Server {
         self.count.load(Ordering::Relaxed)
     }
 
+    /// Returns the service with this name, or else the catch-all service if there is one.
     fn find(&self, service: &str) -> Option<&Service> {
         let named = |name: &str| self.services.iter().find(|one| *one.name == *name);
         named(service).or_else(|| named(ANY))

@@ -23,8 +23,9 @@ use crate::{
     server::Server,
 };
 
-/// The time that a message takes without faults: normally, and with [`Latency::Slow`].
+/// The time that a message normally takes if there are no faults.
 const USUAL_HOP: Duration = Duration::from_millis(1);
+/// The time that a message takes with [`Latency::Slow`] if there are no faults.
 const USUAL_SLOW_HOP: Duration = Duration::from_millis(3);
 /// How long an undeliverable request takes to fail. This must not be zero, or a caller that retries
 /// would loop forever without time advancing.
@@ -53,8 +54,8 @@ pub(crate) struct State {
     pub(crate) pace: Pace,
     pub(crate) ends: Vec<Port>,
     end_ids: HashMap<String, usize>,
-    /// Each server name, with the server that currently has it. A name that an end is connected to
-    /// has a slot even if there is no such server.
+    /// Each server name, with the server that is currently registered under it. A name that an end
+    /// is connected to has a slot even if there is no such server.
     slots: Vec<(Arc<str>, Option<Arc<Server>>)>,
     slot_ids: HashMap<String, usize>,
 }
@@ -78,7 +79,7 @@ pub(crate) struct Held {
     /// the message.
     pub(crate) requests: Option<Vec<oneshot::Sender<()>>>,
     pub(crate) replies: Option<Vec<oneshot::Sender<()>>>,
-    /// Decides from a request's size in bytes whether to keep it.
+    /// Decides from a request's size in bytes whether to keep it back for later delivery.
     pub(crate) keeps: Option<Box<dyn FnMut(usize) -> bool + Send>>,
     pub(crate) kept: VecDeque<Kept>,
 }
@@ -138,6 +139,7 @@ impl State {
         &mut self.ends[id]
     }
 
+    /// Returns the index of the slot for this server name, and creates the slot if necessary.
     fn slot_id(&mut self, name: String) -> usize {
         *self.slot_ids.entry(name).or_insert_with_key(|name| {
             self.slots.push((name.as_str().into(), None));
@@ -239,7 +241,7 @@ impl State {
         Passage { lost, delay, copy: self.decide(request, leg, Chance::Again, drawn.copy, None) }
     }
 
-    /// Returns the delay after which a "lost" request arrives after all, if it does.
+    /// Returns the delay after which a "lost" request still arrives, or `None` if it never arrives.
     pub(crate) fn late_request(
         &mut self,
         request: &Option<Arc<str>>,
@@ -259,8 +261,8 @@ impl State {
         Some(chooser.name(from, to, method, &call.bytes))
     }
 
-    /// Answers a question about a request or its reply. `calm` is the answer if there are no
-    /// faults.
+    /// Returns the chooser's decision about a request or its reply, or the random answer `drawn` if
+    /// there is no chooser or the request has no name. `calm` is the answer if there are no faults.
     fn decide(
         &self,
         request: &Option<Arc<str>>,

@@ -18,6 +18,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
+/// A test service with one method that replies after a delay, and one that panics.
 #[tarpc::service]
 trait Bell {
     /// Waits for `after` milliseconds, and returns the number of calls completed so far.
@@ -37,7 +38,7 @@ impl Bell for BellServer {
     }
 
     async fn crash(self, _: context::Context) {
-        panic!("the bell is cracked, as it should be in this test");
+        panic!("this handler panics on purpose");
     }
 }
 
@@ -64,9 +65,9 @@ async fn a_dropped_call_still_runs_its_handler() {
 
 #[tokio::test(start_paused = true)]
 async fn an_answer_wakes_its_caller_once() {
-    let (_net, _tower, client) = bell_server();
+    let (_net, _server, client) = bell_server();
     let mut work = pin!(async {
-        client.ring(context::current(), 5).await.expect("the tower answers");
+        client.ring(context::current(), 5).await.expect("the server replies");
         sleep(Duration::from_millis(50)).await;
     });
     let mut polls = 0;
@@ -75,14 +76,17 @@ async fn an_answer_wakes_its_caller_once() {
         work.as_mut().poll(cx)
     })
     .await;
-    assert_eq!(polls, 3, "the beginning, the answer, and the end of the sleep after it");
+    assert_eq!(
+        polls, 3,
+        "expected one poll at the start, one for the reply, and one after the sleep"
+    );
 }
 
 #[tokio::test]
 async fn a_handler_that_panics_ends_its_call_only() {
-    let (_net, _tower, client) = bell_server();
+    let (_net, _server, client) = bell_server();
     client.crash(context::current()).await.expect_err("there is no answer");
-    assert_eq!(client.ring(context::current(), 0).await.expect("the next one is answered"), 1);
+    assert_eq!(client.ring(context::current(), 0).await.expect("the next call succeeds"), 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -98,7 +102,7 @@ async fn a_deleted_server_is_noticed_at_the_next_liveness_check() {
         let call = tokio::spawn(async move { client.ring(context::current(), 300).await });
         sleep(Duration::from_millis(130)).await;
         goes(&net);
-        call.await.expect("the caller goes on").expect_err("there is no answer");
+        call.await.expect("the caller does not panic").expect_err("there is no answer");
         assert_eq!(start.elapsed().as_millis(), 200);
         // The handler still runs to completion, although its reply is dropped.
         sleep(Duration::from_millis(150)).await;
@@ -111,14 +115,14 @@ async fn a_deleted_server_is_noticed_at_the_next_liveness_check() {
 #[tokio::test(start_paused = true)]
 async fn a_reply_is_delivered_only_if_the_end_is_enabled() {
     for (after, comes_back) in [(170, false), (250, true)] {
-        let (net, _tower, client) = bell_server();
+        let (net, _server, client) = bell_server();
         let start = Instant::now();
         let call = tokio::spawn(async move { client.ring(context::current(), after).await });
         sleep(Duration::from_millis(130)).await;
         net.enable("end", false);
         sleep(Duration::from_millis(20)).await;
         net.enable("end", comes_back);
-        let is_answered = call.await.expect("the caller goes on").is_ok();
+        let is_answered = call.await.expect("the caller does not panic").is_ok();
         assert_eq!((is_answered, start.elapsed().as_millis()), (comes_back, after.into()));
     }
 }
@@ -131,7 +135,7 @@ async fn reordering_delays_replies_and_cleanup_fails_calls() {
     let mut held = 0;
     for _ in 0..20 {
         let start = Instant::now();
-        client.ring(context::current(), 0).await.expect("it is only late");
+        client.ring(context::current(), 0).await.expect("a delayed reply still arrives");
         held += usize::from(start.elapsed() >= Duration::from_millis(200));
     }
     assert!((5..20).contains(&held), "of 20 replies, {held} were held back");
@@ -159,7 +163,7 @@ impl Carrier for Forwarder {
 /// Forwarded calls must have the same outcomes as direct ones, including on an unconnected end.
 #[tokio::test(start_paused = true)]
 async fn a_carrier_forwards_calls() {
-    let (net, _tower, _) = bell_server();
+    let (net, _server, _) = bell_server();
     let [nowhere, end] = ["nowhere", "another"].map(|name| net.make_end(name));
     net.connect("another", "tower");
     net.enable("another", true);

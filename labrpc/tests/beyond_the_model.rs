@@ -14,7 +14,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-/// Longer than any request takes unless it is held or kept.
+/// A time within which every request arrives, unless the test holds or keeps it back.
 const SOON: Duration = Duration::from_millis(200);
 
 /// A request that has arrived: the server's name, the request, and the time.
@@ -25,6 +25,7 @@ type Arrival = (&'static str, Vec<u8>, Instant);
 struct Arrivals(Arc<Mutex<Vec<Arrival>>>);
 
 impl Arrivals {
+    /// Returns a server that records its requests in this list, and replies with `name`.
     fn server(&self, name: &'static str) -> Server {
         let arrivals = self.clone();
         Server::new().with(Service::elsewhere(move |_, request| {
@@ -57,11 +58,12 @@ fn network(latency: Latency) -> (Network, End, Arrivals) {
 /// Starts a call, which returns the name of the server that replied, if any.
 fn ask(end: &End, request: &[u8]) -> JoinHandle<Option<String>> {
     let reply = end.forward("Any.thing", request.to_vec());
-    tokio::spawn(
-        async move { reply.await.map(|name| String::from_utf8(name).expect("it is a name")) },
-    )
+    tokio::spawn(async move {
+        reply.await.map(|name| String::from_utf8(name).expect("the reply is UTF-8"))
+    })
 }
 
+/// Waits for a call, and returns the name of the server that replied, or `None` if it failed.
 async fn answer(call: JoinHandle<Option<String>>) -> Option<String> {
     timeout(Duration::from_secs(60), call).await.expect("every call ends").expect("no call panics")
 }
@@ -131,7 +133,7 @@ async fn held_messages_can_be_dropped() {
         hold(&net, "end");
         let call = ask(&end, &[1]);
         sleep(SOON).await;
-        // Holding an end twice has no further effect.
+        // Holding back the messages of an end a second time has no further effect.
         hold(&net, "end");
         net.lose_held("end");
         assert_eq!(answer(call).await, None);
@@ -155,8 +157,8 @@ async fn requests_are_kept_by_their_size() {
     assert_eq!(arrivals.texts(), ["old 0 0", "old 0 0 0", "old 0 0 0 0"]);
 }
 
-/// Keeps three requests, then disables the end and replaces the server. Only
-/// `deliver_kept_all_the_same` can still deliver one.
+/// Keeps back three requests, then disables the end and replaces the server. After that, only
+/// `deliver_kept_all_the_same` can still deliver one of the requests.
 #[tokio::test(start_paused = true)]
 async fn a_kept_request_can_outlive_its_end_and_server() {
     let (net, end, arrivals) = network(Latency::Jitter);
@@ -201,11 +203,15 @@ async fn a_network_with_faults_loses_doubles_and_delays() {
         "of {arrivals} answers, {answered} have arrived"
     );
     let (arrivals, answered, _) = send_hundred(Faults { doubled: 100, ..NO_FAULTS }).await;
-    assert_eq!((arrivals, answered), (200, 100), "each arrives twice, and is answered once");
+    assert_eq!(
+        (arrivals, answered),
+        (200, 100),
+        "each request must arrive twice, but be answered once"
+    );
     let late = Faults { late: 100, late_up_to: Duration::from_secs(4), ..NO_FAULTS };
     let (arrivals, answered, took) = send_hundred(late).await;
     assert_eq!((arrivals, answered), (100, 100));
-    assert!((4..=8).contains(&took.as_secs()), "there and back, the latest has taken {took:?}");
+    assert!((4..=8).contains(&took.as_secs()), "the slowest call took {took:?}, expected 4 to 8 s");
 }
 
 #[tokio::test(start_paused = true)]
@@ -244,8 +250,8 @@ impl Chooser for ScriptedChooser {
     }
 }
 
-/// Returns the times in milliseconds at which the request arrives, and at which the reply does, if
-/// any.
+/// Makes one call with the faults in `decided`. Returns the times in milliseconds at which the
+/// request arrives, and the time at which the reply arrives, if it does.
 async fn call_with_chooser(
     latency: Latency,
     decided: &'static [(bool, Chance, u64)],

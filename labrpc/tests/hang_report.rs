@@ -5,6 +5,7 @@ use labrpc::{ClientEnd, Latency, Network, Server, Service, tasks};
 use tarpc::{context, server::Serve};
 use tokio::sync::{Notify, oneshot};
 
+/// A test service whose only handler never returns.
 #[tarpc::service]
 trait Bell {
     async fn hang();

@@ -8,16 +8,19 @@ use std::{
 use labrpc::{ClientEnd, Latency, Network, Server, Service};
 use tarpc::{context, server::Serve};
 
+/// The service that the test's server offers.
 #[tarpc::service]
 trait Spoken {
     async fn hello() -> String;
 }
 
+/// A service that the test's server does not offer.
 #[tarpc::service]
 trait Written {
     async fn hello() -> String;
 }
 
+/// The implementation of the `Spoken` service.
 #[derive(Clone)]
 struct Polite;
 
@@ -27,6 +30,7 @@ impl Spoken for Polite {
     }
 }
 
+/// Returns the `Spoken` service, registered under `name`.
 fn spoken(name: &str) -> Service {
     Service::new(name, |ctx, request| Polite.serve().serve(ctx, request))
 }
@@ -47,8 +51,8 @@ fn connected_end<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
 
 /// Returns the message of the panic that `mistake` causes.
 fn message(mistake: impl FnOnce()) -> String {
-    let panic =
-        panic::catch_unwind(panic::AssertUnwindSafe(mistake)).expect_err("this is a mistake");
+    let panic = panic::catch_unwind(panic::AssertUnwindSafe(mistake))
+        .expect_err("the mistake must cause a panic");
     *panic.downcast().expect("the panic has a formatted message")
 }
 
@@ -75,7 +79,7 @@ async fn an_unknown_service_is_named_together_with_the_known_ones() {
     assert_eq!(
         *heard,
         [r#"labrpc: unknown service Written; this server offers ["Spoken", "Sung"]"#],
-        "one message, with the service asked for and those there are"
+        "expected one panic that names the requested service and the available services"
     );
 }
 

@@ -65,7 +65,7 @@ fn serve(listener: Listener, counter: &Counter) -> JoinHandle<()> {
 }
 
 async fn listen(address: &str) -> (Listener, String) {
-    let listener = party("server").listen(address).await.expect("it is free");
+    let listener = party("server").listen(address).await.expect("the address is free");
     let address = listener.address().to_string();
     (listener, address)
 }
@@ -123,7 +123,7 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
     serve(listener, &counter);
     let proxy = TcpListener::bind("127.0.0.1:0").await.expect("any port");
     let client =
-        party("client").end(&proxy.local_addr().expect("it is bound").to_string()).client();
+        party("client").end(&proxy.local_addr().expect("the socket is bound").to_string()).client();
     let (client, calls) = (CountClient::from(client), counter.calls.clone());
     tokio::spawn(async move {
         for connection in 0.. {
@@ -143,12 +143,15 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
             }
         }
     });
-    client.count(context::current(), true).await.expect_err("its connection has broken");
+    client
+        .count(context::current(), true)
+        .await
+        .expect_err("the call must fail when its connection breaks");
     counter.may_reply.notify_one();
     assert_eq!(
         client.count(context::current(), false).await.ok(),
         Some(2),
-        "the first was sent again"
+        "this must be the server's second request, unless the first request was sent twice"
     );
 }
 
@@ -156,13 +159,13 @@ async fn a_request_is_not_sent_again_when_its_connection_breaks() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_call_to_a_silent_or_misnamed_server_fails() {
     let silent = TcpListener::bind("127.0.0.1:0").await.expect("any port");
-    let address = silent.local_addr().expect("it is bound").to_string();
+    let address = silent.local_addr().expect("the socket is bound").to_string();
     let client = CountClient::from(party("client").end(&address).client());
     let answer = tokio::time::timeout(
         CALL_MAX + Duration::from_secs(1),
         client.count(context::current(), false),
     );
-    answer.await.expect("it ends").expect_err("nobody answers");
+    answer.await.expect("the call ends").expect_err("nobody answers");
     let counter = Counter::default();
     let (listener, address) = listen("127.0.0.1:0").await;
     serve(listener, &counter);
@@ -207,7 +210,7 @@ async fn a_peer_that_has_greeted_is_not_evicted() {
                 .push(TcpStream::connect(&address).await.expect("the server is listening"));
         }
         // The oldest idle connection receives the server's greeting, and is then closed.
-        idle_connections[0].read_to_end(&mut Vec::new()).await.expect("it ends");
+        idle_connections[0].read_to_end(&mut Vec::new()).await.expect("the connection is closed");
         counter.may_reply.notify_one();
         idle_connections
     });
@@ -224,7 +227,7 @@ async fn a_peer_that_cannot_be_understood_is_dropped() {
         let mut stream =
             BufReader::new(TcpStream::connect(&address).await.expect("the server is listening"));
         let mut greeting = String::new();
-        stream.read_line(&mut greeting).await.expect("it greets");
+        stream.read_line(&mut greeting).await.expect("the server sends a greeting");
         stream
             .write_all(&[greeting.as_bytes(), garbage].concat())
             .await

@@ -17,6 +17,7 @@ const ELEMENTS_MAX: usize = 6;
 /// The maximum number of characters of a string to show.
 const CHARACTERS_MAX: usize = 40;
 
+/// A reader that formats the fields that it receives as one line of text.
 #[derive(Default)]
 struct Words {
     text: String,

@@ -30,7 +30,7 @@ impl PartialEq for Bits {
 
 impl Eq for Bits {}
 
-/// Every kind of variant.
+/// An enum with every kind of variant.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(crate) enum Command {
     #[default]

@@ -66,7 +66,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(2);
 #[derive(Clone)]
 pub(super) struct Connection {
     channel: Channel<Packet, Bytes>,
-    /// When the first call since the latest reply was started, if there has been one.
+    /// The start time of the first call after the latest reply, or `None` if no call has started
+    /// since that reply.
     silent_since: Arc<std::sync::Mutex<Option<Instant>>>,
     progress: LastProgress,
     /// Held while a large request is being sent, so that the pieces of two requests do not
@@ -75,6 +76,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
+    /// Creates a connection that sends its calls over `wire`.
     pub(super) fn over(wire: Box<dyn Wire>) -> Connection {
         let progress = LastProgress::default();
         let client = client::new(
@@ -90,10 +92,14 @@ impl Connection {
         }
     }
 
+    /// Locks and returns `silent_since`, the time since which this connection has waited for a
+    /// reply.
     fn silence(&self) -> MutexGuard<'_, Option<Instant>> {
         self.silent_since.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns whether a call has had no reply, and no large message has made progress, for longer
+    /// than `SILENCE_MAX`.
     pub(super) fn is_dead(&self) -> bool {
         let last_activity_after =
             |since: Instant| self.progress.last().map_or(since, |progress| progress.max(since));
@@ -212,7 +218,7 @@ mod tests {
         assert!(connection.is_dead(), "the connection has been silent for 10 s");
     }
 
-    /// An idle connection that has answered its last call is kept.
+    /// A connection that is idle after its last call was answered must not count as dead.
     #[tokio::test(start_paused = true)]
     async fn an_answer_ends_the_silence() {
         let (ours, theirs) = duplex(1 << 16);
@@ -228,7 +234,7 @@ mod tests {
         let mut buffer = vec![0; 16 << 10];
         while let Ok(length @ 1..) = from.read(&mut buffer).await {
             tokio::time::sleep(SECOND * length as u32 / (1 << 20)).await;
-            to.write_all(&buffer[..length]).await.expect("it is read");
+            to.write_all(&buffer[..length]).await.expect("the other side is reading");
         }
     }
 

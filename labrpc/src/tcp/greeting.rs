@@ -39,6 +39,7 @@ impl fmt::Display for BadName {
 
 impl std::error::Error for BadName {}
 
+/// Returns `name` if it is allowed in a greeting, and an error otherwise.
 pub(super) fn checked(name: &str) -> Result<&str, BadName> {
     let is_name =
         (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic());
@@ -57,7 +58,7 @@ pub(super) async fn exchange(wire: &mut Box<dyn Wire>, us: &Party) -> io::Result
         wire.flush().await?;
         read_line(wire).await
     };
-    let silent = |_| io::Error::new(ErrorKind::TimedOut, "it sent no greeting in time");
+    let silent = |_| io::Error::new(ErrorKind::TimedOut, "the peer sent no greeting in time");
     let line = tokio::time::timeout(GREETING_MAX, both).await.map_err(silent)??;
     parse_greeting(&line, us)
 }
@@ -86,12 +87,12 @@ fn describe_other_protocol(line: &[u8]) -> &'static str {
     match line {
         // A TLS alert or handshake record.
         [0x15 | 0x16, ..] => {
-            "it speaks TLS, but this side does not; use certificates on both sides or on neither"
+            "the peer speaks TLS, but this side does not; use certificates on both sides or on neither"
         }
         [b'-' | b'+' | b'*', ..] => {
-            "it speaks Redis's protocol, which servers offer on a different port"
+            "the peer speaks Redis's protocol, which servers offer on a different port"
         }
-        _ => "it speaks another protocol",
+        _ => "the peer speaks another protocol",
     }
 }
 
@@ -100,7 +101,7 @@ fn parse_greeting(line: &str, us: &Party) -> io::Result<String> {
     let invalid = |problem: String| io::Error::new(ErrorKind::InvalidData, problem);
     let words: Vec<&str> = line.strip_prefix(PREFIX).unwrap_or_default().split(' ').collect();
     let [protocols, cluster, name] = words[..] else {
-        return Err(invalid("its greeting is incomplete".into()));
+        return Err(invalid("the peer's greeting is incomplete".into()));
     };
     if !protocols.split(',').any(|protocol| protocol == PROTOCOL.to_string()) {
         return Err(invalid(format!(

@@ -167,7 +167,10 @@ mod tests {
             failures,
             "a connection was attempted during the backoff"
         );
-        assert!(start.elapsed() >= BACK_OFF_MIN, "a caller that retries would spin");
+        assert!(
+            start.elapsed() >= BACK_OFF_MIN,
+            "the call failed too quickly, so a caller that retries would spin"
+        );
     }
 
     /// Connects to an invalid address repeatedly, and checks that the delay grows.
@@ -179,8 +182,10 @@ mod tests {
             assert!(link.connected(&link.small).await.is_none());
             let lane = link.small.lock().await;
             assert_eq!(lane.failures, failures);
-            let pause =
-                lane.not_before.expect("it has failed").saturating_duration_since(Instant::now());
+            let pause = lane
+                .not_before
+                .expect("a failed attempt sets the time of the next one")
+                .saturating_duration_since(Instant::now());
             let least = (BACK_OFF_MIN * 2_u32.pow(failures - 1)).min(BACK_OFF_MAX) / 2;
             assert!(pause >= least, "only {pause:?} after {failures} failures");
             drop(lane);
@@ -205,17 +210,17 @@ mod tests {
     #[tokio::test]
     async fn a_silent_connection_is_not_used_again() {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
-        let address = listener.local_addr().expect("it is bound").to_string();
+        let address = listener.local_addr().expect("the socket is bound").to_string();
         drop(listener);
         let link =
             Link::new(Party::new("test", "us").expect("the names are valid"), &address, None);
         let connection = Connection::over(Box::new(duplex(1).0));
         link.small.lock().await.connection = Some(connection.clone());
-        assert!(link.connected(&link.small).await.is_some(), "nothing is wrong with it");
+        assert!(link.connected(&link.small).await.is_some(), "a healthy connection must be reused");
         connection.fall_silent();
         assert!(
             link.connected(&link.small).await.is_none(),
-            "the connection has been silent for too long"
+            "a connection that has been silent for too long must not be reused"
         );
     }
 

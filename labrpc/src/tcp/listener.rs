@@ -107,7 +107,7 @@ async fn serve_connection(
         io::Result::Ok((wire, name))
     });
     let (wire, name) = greeted.await.unwrap_or_else(|| {
-        Err(io::Error::other("it sent no greeting, and many newer connections have arrived"))
+        Err(io::Error::other("the peer sent no greeting, and many newer connections have arrived"))
     })?;
     tracing::debug!("{name} has connected");
     serve_requests(wire, &name, &server).await

@@ -212,7 +212,7 @@ impl Party {
         greeted.await.map_err(|error| match error.get_ref() {
             Some(cause) if cause.is::<rustls::Error>() => {
                 let message =
-                    format!("it has no certificate, or one side does not trust the other's certificate: {error}");
+                    format!("the peer has no certificate, or one side does not trust the other's certificate: {error}");
                 io::Error::new(ErrorKind::InvalidData, message)
             }
             _ => error,
@@ -257,19 +257,19 @@ mod tests {
     async fn connections_disable_nagles_algorithm() {
         let party = Party::new("test", "us").expect("the names are valid");
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("any port");
-        let address = listener.local_addr().expect("it is bound").to_string();
+        let address = listener.local_addr().expect("the socket is bound").to_string();
         assert!(
             connect_tcp(&address)
                 .await
                 .expect("the server is listening")
                 .nodelay()
-                .expect("an option")
+                .expect("the socket option can be read")
         );
         let (stream, _) = listener.accept().await.expect("the client has connected");
         let same = std::net::TcpStream::from(
             stream.as_fd().try_clone_to_owned().expect("a free file descriptor"),
         );
-        let _wire = party.accept(stream).await.expect("it needs no certificate");
-        assert!(same.nodelay().expect("an option"));
+        let _wire = party.accept(stream).await.expect("no certificate is needed without TLS");
+        assert!(same.nodelay().expect("the socket option can be read"));
     }
 }

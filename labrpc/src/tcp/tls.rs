@@ -105,6 +105,7 @@ fn certificates(path: &PathBuf) -> io::Result<Vec<CertificateDer<'static>>> {
     read.map_err(|error| unreadable(path, &error))
 }
 
+/// Returns the error for a file that cannot be read, with the file's path in the message.
 fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> io::Error {
     io::Error::other(format!("{}: {error}", path.display()))
 }

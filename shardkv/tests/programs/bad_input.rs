@@ -52,9 +52,9 @@ fn kvctl_explains_why_a_server_does_not_answer() {
         &["--cluster", "other"],
         "kv-0 belongs to cluster lab, but this process belongs to other",
     );
-    ask(&plain.redis(0), &[], "it speaks Redis's protocol");
-    ask(&plain.addresses(), &["--tls", &ours], "it has no certificate");
-    ask(&secure.addresses(), &[], "it speaks TLS");
+    ask(&plain.redis(0), &[], "the peer speaks Redis's protocol");
+    ask(&plain.addresses(), &["--tls", &ours], "the peer has no certificate");
+    ask(&secure.addresses(), &[], "the peer speaks TLS");
     ask(&secure.addresses(), &["--tls", &theirs], "does not trust");
     let apart = plain.addresses().replace(',', " , ");
     assert_eq!(kvctl_output(&["put", "k", "v", "--servers", &apart]), "");

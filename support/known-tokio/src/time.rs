@@ -32,10 +32,12 @@ fn extension(now: Instant) -> Duration {
     if earlier < ZERO_LENGTH_TIMERS_MAX { Duration::ZERO } else { Duration::from_millis(1) }
 }
 
+/// Returns `duration`, extended if it is zero and too many such timers were set at this instant.
 fn adjusted_duration(duration: Duration) -> Duration {
     if duration.is_zero() { extension(Instant::now()) } else { duration }
 }
 
+/// Returns `deadline`, postponed if it is now and too many such timers were set at this instant.
 fn adjusted_deadline(deadline: Instant) -> Instant {
     if deadline == Instant::now() { deadline + extension(deadline) } else { deadline }
 }

@@ -50,7 +50,7 @@ pub fn describe_binary_format(first: &[u8]) -> Option<&'static str> {
             "an archive or an office document; unpack it, or save it as text"
         }
         [b'%', b'P', b'D', b'F', b'-', ..] => {
-            "a PDF document; take the text out first, with pdftotext"
+            "a PDF document; extract the text first, with pdftotext"
         }
         [0x89, b'P', b'N', b'G', ..] | [0xFF, 0xD8, 0xFF, ..] | [b'G', b'I', b'F', b'8', ..] => {
             "a picture"
@@ -104,6 +104,7 @@ pub fn decode_part(encoding: Encoding, bytes: &[u8]) -> Result<Cow<'_, str>, Not
     }
 }
 
+/// Decodes `bytes` as UTF-8. Also fails if they look like UTF-16 without a byte order mark.
 fn utf8(bytes: &[u8]) -> Result<&str, NotText> {
     let is_wide =
         || bytes.iter().take(100).filter(|byte| **byte == 0).count() * 3 > bytes.len().min(100);
@@ -121,6 +122,7 @@ fn utf8(bytes: &[u8]) -> Result<&str, NotText> {
     Ok(text)
 }
 
+/// Decodes `bytes` as UTF-16. `unit` converts two bytes to a code unit in the file's byte order.
 fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     let mut text = String::with_capacity(pairs.len());
@@ -129,8 +131,10 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
         match character {
             Ok(character) => text.push(character),
             Err(half) => {
-                let why =
-                    format!("0x{:04X} is half a character of UTF-16", half.unpaired_surrogate());
+                let why = format!(
+                    "0x{:04X} is half a character (an unpaired UTF-16 surrogate)",
+                    half.unpaired_surrogate()
+                );
                 return Err(NotText { line: line(&text), why });
             }
         }
@@ -183,18 +187,20 @@ pub fn read_from(source: impl Read, bytes_max: u64) -> io::Result<String> {
     text(bytes_from(source, bytes_max)?)
 }
 
+/// Reads `source` to its end, and fails if it has more than `bytes_max` bytes.
 fn bytes_from(source: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > bytes_max { Err(too_large(bytes_max)) } else { Ok(bytes) }
 }
 
-/// Returns whether all lines end with CR alone, as some spreadsheets save them. Other programs see
-/// a single line, so a comment at its start would hide the rest.
+/// Returns whether all lines end with CR alone, as some spreadsheets save them. Without conversion
+/// such a file looks like a single line, so a comment at its start would hide the rest.
 fn has_only_cr(bytes: &[u8]) -> bool {
     !bytes.contains(&b'\n') && bytes.contains(&b'\r')
 }
 
+/// Decodes the bytes of a whole file. If all lines end with CR alone, converts the endings to LF.
 fn text(bytes: Vec<u8>) -> io::Result<String> {
     match decode(&bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))? {
         text if has_only_cr(text.as_bytes()) => Ok(text.replace('\r', "\n")),
@@ -221,6 +227,7 @@ mod tests {
 
     const TEXT: &str = "eins, zwei\r\n世界 🦀\n";
 
+    /// Encodes `text` as UTF-16 with a byte order mark. `bytes` selects the byte order.
     fn wide(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
         "\u{FEFF}".encode_utf16().chain(text.encode_utf16()).flat_map(bytes).collect()
     }

@@ -1,4 +1,5 @@
-//! The apply channel: a rendezvous. A send completes only when the receiver takes the message.
+//! The apply channel, which has no buffer: a send completes only when the receiver takes the
+//! message.
 //!
 //! A buffered channel would hide two mistakes: a delivery that deadlocks with `snapshot`, and
 //! commands that are queued after a snapshot that already covers them. [`ApplySender::offer`] hands
@@ -126,7 +127,10 @@ impl ApplySender {
             if state.closed {
                 return Err(Closed);
             }
-            debug_assert!(state.offered.is_empty(), "the apply channel has one sender");
+            debug_assert!(
+                state.offered.is_empty(),
+                "messages were offered on the apply channel before the earlier ones had been taken"
+            );
             state.offered.extend(messages);
             state.turns += 1;
         }

@@ -47,6 +47,7 @@ pub struct RaftState {
     pub records: VecDeque<Bytes>,
 }
 
+/// The in-memory contents of a persister, which its clones share.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Stored {
     pub(crate) state: RaftState,
@@ -103,8 +104,8 @@ impl Persister {
         Self::next_incarnation()
     }
 
-    /// Returns a new number for each start of a server. Traces need it because the tasks of a
-    /// crashed server may still write to them.
+    /// Returns a new number for each start of a server. Traces use the number to tell a restarted
+    /// server from its crashed predecessor, whose tasks may still write to the trace.
     pub fn next_incarnation() -> u64 {
         INCARNATIONS.fetch_add(1, Ordering::Relaxed) + 1
     }
@@ -324,6 +325,7 @@ impl Persister {
 }
 
 impl Stored {
+    /// Returns the size of the Raft state in bytes: the head and all records.
     pub(crate) fn log_bytes(&self) -> usize {
         self.state.head.len() + self.record_bytes
     }
@@ -338,6 +340,8 @@ impl Stored {
         }
     }
 
+    /// Drops all records whose numbers are outside `keep`. Panics if `keep` includes a record that
+    /// is not stored.
     fn keep(&mut self, keep: &Range<u64>) {
         let end = self.state.first + self.state.records.len() as u64;
         assert!(

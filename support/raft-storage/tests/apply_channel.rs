@@ -64,7 +64,7 @@ fn a_message_is_received_once() {
 
 /// `ready` reports a message without taking it, so the sender keeps waiting.
 #[test]
-fn ready_takes_nothing() {
+fn ready_does_not_take_the_message() {
     let (sender, receiver) = apply_channel();
     assert_eq!(at_once(receiver.ready()), None);
     let mut send = pin!(sender.send(command(1)));
@@ -225,7 +225,7 @@ async fn send_each(sender: &ApplySender, messages: impl Iterator<Item = ApplyMsg
 async fn with_timeout<T>(future: impl Future<Output = T>) -> T {
     tokio::time::timeout(Duration::from_secs(20), future)
         .await
-        .expect("nobody wakes the other side up")
+        .expect("the future hung, so a wake-up was probably lost")
 }
 
 /// A send succeeds if its message was taken before the channel was closed.
@@ -274,8 +274,8 @@ async fn messages_arrive_in_order_across_threads() {
     .await;
 }
 
-/// Closing wakes a waiting sender. Every successful send was taken, and the last failed one may
-/// have been.
+/// Closing wakes a waiting sender. The message of every successful send was taken, and the message
+/// of the final, failed send may have been taken too.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn closing_from_elsewhere_wakes_the_sender() {
     for taken in 0..50 {
@@ -302,7 +302,7 @@ fn a_proxy_sees_each_change_of_the_offer() {
     let (sender, receiver) = apply_channel();
     let seen = || (receiver.turns(), receiver.offered());
     assert_eq!(seen(), (0, Some(vec![])));
-    sender.offer((1..=2).map(command)).expect("it is open");
+    sender.offer((1..=2).map(command)).expect("the channel is open");
     assert_eq!(seen(), (1, Some(vec![command(1), command(2)])));
     assert_eq!(receiver.try_take(), Some(command(1)));
     assert_eq!(seen(), (1, Some(vec![command(2)])));

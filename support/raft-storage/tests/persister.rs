@@ -154,7 +154,7 @@ fn a_gap_before_the_first_record_panics() {
     persister.save(Change { keep: 1..6, ..Change::default() });
 }
 
-/// Appending records that would end before the first stored one is a bug too.
+/// A save panics if the records that it appends would end before the first stored record.
 #[test]
 #[should_panic(expected = "missing in storage")]
 fn appending_before_the_first_record_panics() {
@@ -223,7 +223,7 @@ fn storage_can_be_rebuilt_from_its_contents() {
     assert_eq!(
         (found.raft_state_size(), found.saves()),
         (14, 0),
-        "nobody has saved anything there"
+        "rebuilt storage must have the same size, and a save count of 0"
     );
 }
 
@@ -325,6 +325,7 @@ impl Model {
         }
     }
 
+    /// Asserts that `persister` has the same contents and sizes as this model.
     fn agrees_with(&self, persister: &Persister) {
         let state = persister.raft_state();
         assert_eq!(state.head, self.head);
@@ -334,7 +335,7 @@ impl Model {
         assert_eq!(
             state.first + state.records.len() as u64,
             self.next,
-            "where the next record goes"
+            "the number of the next record differs from the model's"
         );
         let whole =
             [self.head.clone(), self.records.values().flatten().copied().collect()].concat();

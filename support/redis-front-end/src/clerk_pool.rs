@@ -34,7 +34,7 @@ pub(crate) const NOT_DONE: &str =
 /// majority, each no-op is retried indefinitely.
 const SETTLING_MAX: usize = 16;
 
-/// The idle clerks, and the number of timed-out writes whose outcome is still open.
+/// The idle clerks, and the number of timed-out writes that may still be executed.
 pub(crate) struct ClerkPool<C> {
     /// Idle clerks that have never had a reply from another server, and so try this server first.
     local: Mutex<Vec<C>>,
@@ -56,13 +56,14 @@ impl<C> Default for ClerkPool<C> {
 }
 
 impl<C: Send + 'static> ClerkPool<C> {
+    /// Locks and returns a list of idle clerks: the `local` list if `is_local`, or else `remote`.
     fn idle(&self, is_local: bool) -> std::sync::MutexGuard<'_, Vec<C>> {
         let idle = if is_local { &self.local } else { &self.remote };
         idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns true if no timed-out write can still be executed. A command then starts on its
-    /// future's first poll.
+    /// Returns true if no timed-out write can still be executed. In that case a new command does
+    /// not have to wait, and starts as soon as its future is first polled.
     pub(crate) fn are_settled(&self) -> bool {
         self.unsettled.borrow().is_empty()
     }
@@ -122,6 +123,8 @@ impl<C: Send + 'static> ClerkPool<C> {
         Ok(block_if_large(output.len(), || iter::from_fn(|| Frame::read(&mut rest)).collect()))
     }
 
+    /// Submits `no_op` through the clerk of a timed-out write, after which that write can no longer
+    /// be executed. Then returns the clerk to the pool, and stops counting the write for `shard`.
     async fn settle<S: Store<Clerk = C>>(
         self: Arc<Self>,
         shard: usize,
@@ -234,7 +237,7 @@ mod tests {
         assert_eq!(execute_write(0, "k").await, Err(NOT_DONE.into()));
         assert_eq!(execute_write(1, "k").await, Ok(1));
         store.release.notify_one();
-        assert_eq!(execute_write(0, "k").await, Ok(0), "the clerk is idle again");
+        assert_eq!(execute_write(0, "k").await, Ok(0), "clerk 0 must be reused after its no-op");
         let no_op = Batch::no_op("wait");
         assert_eq!(
             *store.executed.lock().expect("not poisoned"),
@@ -263,7 +266,11 @@ mod tests {
         // The term has ended by the time the reply arrives.
         store.term.store(2, Ordering::Relaxed);
         assert_eq!(execute_write(Some(1)).await, Ok(0));
-        assert_eq!(execute_write(Some(2)).await, Ok(1), "clerk 0 may try another server first");
+        assert_eq!(
+            execute_write(Some(2)).await,
+            Ok(1),
+            "clerk 0 must not be used, because it may try another server first"
+        );
         for _ in 0..2 {
             assert_eq!(
                 execute_write(None).await,

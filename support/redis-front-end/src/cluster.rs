@@ -134,6 +134,7 @@ pub(crate) fn info(groups: &[Group]) -> Frame {
     ))
 }
 
+/// Returns a server's entry in `CLUSTER SHARDS`, or `None` if it has no valid Redis address.
 fn describe(server: &Node, is_master: bool) -> Option<Frame> {
     let (host, port) = redis_address(server)?;
     let role = if is_master { "master" } else { "replica" };

@@ -39,6 +39,7 @@ enum Access {
 use Access::{Other, Read, Write};
 use Keys::{All, None as No, One, Pairs};
 
+/// Creates one row of the table of commands.
 const fn spec(
     (name, arity): (&'static str, i64),
     (keys, access): (Keys, Access),
@@ -171,6 +172,7 @@ pub(crate) fn reply(args: &[Bytes]) -> Result<Frame, ErrorReply> {
     })
 }
 
+/// Answers `COMMAND GETKEYS`, which lists the keys among the arguments of a command.
 fn keys(spec: Option<&CommandSpec>, args: &[Bytes]) -> Result<Frame, ErrorReply> {
     let spec = spec.ok_or("ERR Invalid command specified")?;
     if !spec.takes(args.len()) {

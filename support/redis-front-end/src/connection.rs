@@ -24,7 +24,7 @@ use crate::{
     retry_order::RetryOrder,
 };
 
-/// The most commands of one client that are in flight at a time.
+/// The maximum number of commands that one client may have in flight at a time.
 const IN_FLIGHT_MAX: usize = 1024;
 /// How long to keep reading after a protocol error, so that the client can finish sending and then
 /// read the error.
@@ -136,6 +136,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         Ok(())
     }
 
+    /// Waits until all replies are ready, and keeps reading the client's input meanwhile.
     async fn wait(&mut self, reader: &mut CommandReader<ReadHalf<W>>) {
         reader
             .read_during(
@@ -151,8 +152,8 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         for (mut reply, version, retry) in mem::take(&mut self.replies) {
             let is_postponed =
                 Pin::new(&mut reply).output_mut().is_some_and(|answer| answer.is_postponed());
-            // A later read is repeated too, so that it does not return an older value than the
-            // retry.
+            // Retry a postponed command. Once a command has been retried, repeat each later read
+            // too, so that it does not return an older value than the retried command did.
             if let Some(retry) = retry.filter(|retry| is_postponed || has_retried && retry.is_read)
             {
                 has_retried = true;

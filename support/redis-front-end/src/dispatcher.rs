@@ -66,9 +66,9 @@ struct Route {
     leader_term: Option<Term>,
 }
 
-/// If this server executes a command itself: the term, and whether the command is a read (which may
-/// bypass the log). Two commands for one slot keep their order only if their `LocalOrder` values
-/// are equal.
+/// How a command is ordered on this server. If this server executes the command itself, this holds
+/// the term and whether the command is a read (which may bypass the log). Two commands for one slot
+/// keep their order only if their `LocalOrder` values are equal and not `None`.
 pub(crate) type LocalOrder = Option<(Term, bool)>;
 
 /// A command that is executed when this future is polled.

@@ -3,6 +3,7 @@
 
 use std::fmt::{self, Write};
 
+/// The text that marks the result of a postponed batch. See `Frame::postponed`.
 const POSTPONED: &str = "POSTPONED";
 
 /// A reply, or a part of one. Its strings hold bytes as described in [`text`](crate::text).

@@ -281,12 +281,13 @@ mod tests {
         )
     }
 
+    /// Returns a deadline one second from now.
     fn soon() -> Instant {
         Instant::now() + std::time::Duration::from_secs(1)
     }
 
-    /// A scan visits each shard once and then ends. Its pattern applies to the clients' names for
-    /// the keys.
+    /// A scan visits each shard once and then ends. Its pattern is matched against the keys as
+    /// clients name them, not as they are stored.
     #[tokio::test(start_paused = true)]
     async fn a_scan_visits_all_shards() {
         let (dispatcher, mut cursor) = (dispatcher(0), 0);
@@ -295,13 +296,13 @@ mod tests {
                 .global_command(GlobalCommand::Scan(cursor, "k*".into()), Instant::now())
                 .await
             else {
-                panic!("a list")
+                panic!("expected an array")
             };
             assert_eq!(answer[1], Frame::Array(keys));
             let Frame::Bulk(next) = &answer[0] else { panic!("expected a cursor") };
             cursor = next.parse().expect("a number");
         }
-        assert_eq!(cursor, 0, "the scan has not ended");
+        assert_eq!(cursor, 0, "the scan must end with cursor 0");
         // This cursor points into a shard that another group owns.
         dispatcher
             .global_command(GlobalCommand::Scan((1 << SLOT_BITS) + 7, "*".into()), Instant::now())

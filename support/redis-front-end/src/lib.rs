@@ -55,8 +55,8 @@ use tokio::{
 /// The reply to a client that exceeds the connection limit.
 pub const TOO_MANY_CLIENTS: &str = "-ERR max number of clients reached\r\n";
 
-/// Calls `work`, which processes `bytes` bytes. If that many take a long time, the runtime first
-/// moves this thread's other tasks to another thread.
+/// Calls `work`, which processes `bytes` bytes. If that is enough data to keep the thread busy for
+/// a while, the runtime first moves this thread's other tasks to another thread.
 pub fn block_if_large<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
     if bytes < limits::LARGE_BYTES
         || Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread

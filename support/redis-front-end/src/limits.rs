@@ -1,9 +1,10 @@
 //! The size limits of commands, values and replies. They count bytes as a Redis client sees them.
 
-/// The largest command or transaction. It becomes one log entry, of which a server holds several
-/// copies.
+/// The maximum size of a command or transaction. Each becomes one log entry, of which a server
+/// holds several copies.
 pub const COMMAND_BYTES_MAX: usize = 32 << 20;
-/// The most arguments in a command or transaction. Even an empty one takes memory.
+/// The maximum number of arguments in a command or transaction. Even an empty argument takes
+/// memory.
 pub const ARGUMENTS_MAX: usize = 1 << 20;
 
 /// Data of at least this size can keep a thread or a connection busy for a while.
@@ -12,9 +13,9 @@ pub const LARGE_BYTES: usize = 256 << 10;
 // The state machine enforces the next three limits. Changing one would make it replay old logs
 // differently, so such a change needs a new kind of step.
 
-/// The largest value.
+/// The maximum size of a stored value.
 pub const VALUE_BYTES_MAX: usize = 32 << 20;
-/// The most bytes of keys and values in one reply.
+/// The maximum total size of the keys and values in one reply.
 pub const REPLY_BYTES_MAX: usize = 32 << 20;
 /// The largest reply that is held in memory together with those of other pipelined commands.
 pub const PIPELINED_REPLY_BYTES_MAX: usize = 64 << 10;

@@ -30,9 +30,9 @@ pub trait Store: Send + Sync + 'static {
     /// encoded by [`Frame::write`](crate::Frame::write).
     fn submit(clerk: &mut Self::Clerk, batch: Batch) -> impl Future<Output = String> + Send;
 
-    /// Like [`Store::submit`], for a command in a pipeline. If [`Store::TRIES_LOCAL_FIRST`] is set,
-    /// the clerk must wait for `turn` before it tries another server, so that retries keep their
-    /// order.
+    /// Like [`Store::submit`], for a command in a pipeline. The future `turn` completes once the
+    /// client's earlier commands have completed. If [`Store::TRIES_LOCAL_FIRST`] is set, the clerk
+    /// must wait for `turn` before it tries another server, so that retries keep their order.
     fn submit_in_turn(
         clerk: &mut Self::Clerk,
         batch: Batch,

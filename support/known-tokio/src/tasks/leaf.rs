@@ -18,19 +18,19 @@ pub(super) const STACKS_MAX: usize = 8;
 
 static VTABLE: RawWakerVTable = RawWakerVTable::new(clone, wake, wake_by_ref, drop_waker);
 
-/// The state that such a waker and its clones share.
+/// The state that a waker which records backtraces shares with its clones.
 pub(super) struct Leaf {
     real: Waker,
     stacks: Mutex<Vec<Backtrace>>,
 }
 
 impl Leaf {
-    /// Creates a leaf that forwards wake-ups to `real`.
+    /// Creates the state of a waker that forwards wake-ups to `real`.
     pub(super) fn new(real: Waker) -> Arc<Self> {
         Arc::new(Self { real, stacks: Mutex::default() })
     }
 
-    /// Returns a waker for this leaf.
+    /// Returns a waker that records a backtrace in this `Leaf` whenever it is cloned.
     pub(super) fn waker(self: &Arc<Self>) -> Waker {
         // SAFETY: the pointer comes from an `Arc<Leaf>` whose reference count the new waker owns,
         // as all functions of the vtable expect. `Leaf` is `Send` and `Sync`.

@@ -28,7 +28,8 @@ use std::{
 use leaf::Leaf;
 use pin_project_lite::pin_project;
 
-/// The maximum number of tasks that are queried. More would only repeat the same locations.
+/// The maximum number of tasks that are asked where they wait. Asking more would only repeat the
+/// same locations.
 const QUERIED_TASKS_MAX: usize = 500;
 /// The maximum number of times that `waits` yields while it waits for the woken tasks to be polled.
 const ROUNDS_MAX: usize = 10_000;
@@ -43,19 +44,23 @@ thread_local! {
     static OWNER: RefCell<Owner> = const { RefCell::new(None) };
     /// Whether a tracked task is being polled.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
-    /// Whether the task that is being polled may learn its owner from a call that it makes.
+    /// Whether the task that is being polled, if its owner is unknown, takes the owner of the
+    /// client end through which it makes an RPC.
     static MAY_LEARN_OWNER: Cell<bool> = const { Cell::new(false) };
     /// The backtrace of the sender of the request that is being delivered.
     static SENT_AT: RefCell<Option<Arc<Backtrace>>> = const { RefCell::new(None) };
 }
 
+/// The name of the server or client that a task works for, or `None` if it is unknown.
 type Owner = Option<Arc<str>>;
 
+/// All tracked futures that have had to wait, each under its own key.
 struct Register {
     next: u64,
     entries: BTreeMap<u64, Entry>,
 }
 
+/// One tracked future in the register.
 struct Entry {
     owner: Owner,
     nested: bool,
@@ -63,6 +68,7 @@ struct Entry {
     stacks: Option<Vec<Backtrace>>,
 }
 
+/// Locks and returns the global register of tracked futures.
 fn register() -> MutexGuard<'static, Register> {
     REGISTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -97,7 +103,8 @@ pub fn current() -> Option<Arc<str>> {
     owner()
 }
 
-/// Runs `act` outside the current task and without an owner, although it runs on the same thread.
+/// Runs `act` on this thread, but tracks it as if it were outside the current task and belonged to
+/// no server or client.
 pub fn apart<T>(act: impl FnOnce() -> T) -> T {
     if !IS_TRACKING.load(Ordering::Relaxed) {
         return act();
@@ -113,8 +120,8 @@ pub fn watched<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: false, key: None }
 }
 
-/// Tracks a spawned task. If its owner is unknown, the first call that it makes determines the
-/// owner.
+/// Tracks a spawned task. If the server or client that owns the task is unknown, the task takes the
+/// owner of the client end through which it makes its first RPC.
 pub(crate) fn started<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: true, key: None }
 }
@@ -138,6 +145,8 @@ fn owner() -> Owner {
     OWNER.with_borrow(Clone::clone)
 }
 
+/// Returns this thread's owner, or else the result of `end_owner`. A task that may learn its owner
+/// keeps that result.
 fn owner_or(end_owner: impl FnOnce() -> Owner) -> Owner {
     owner().or_else(|| {
         let end_owner = end_owner();
@@ -155,7 +164,7 @@ pin_project! {
         #[pin]
         future: F,
         owner: Owner,
-        // Whether a call inside the future may determine its owner.
+        // Whether an RPC inside the future may determine which server or client owns the future.
         learns: bool,
         // The future's key in the register, which it gets when it first has to wait.
         key: Option<u64>,
@@ -164,7 +173,8 @@ pin_project! {
     impl<F> PinnedDrop for Watched<F> {
         fn drop(this: Pin<&mut Self>) {
             let entry = this.key.and_then(|key| register().entries.remove(&key));
-            // Drop it outside the lock, because dropping a task's last waker may drop the task.
+            // Drop the entry outside the lock, because dropping a task's last waker may drop the
+            // task.
             drop(entry);
         }
     }
@@ -329,7 +339,7 @@ mod tests {
     use super::*;
     use crate::spawn;
 
-    fn is_of_this_file(stack: &Backtrace) -> bool {
+    fn mentions_this_file(stack: &Backtrace) -> bool {
         stack.to_string().contains("src/tasks/mod.rs:")
     }
 
@@ -354,7 +364,7 @@ mod tests {
             found.iter().filter(|waiting| waiting.owner.as_deref() == Some("7")).collect();
         assert_eq!(found.len(), 1, "{found:?}");
         assert!(
-            !found[0].stacks.is_empty() && found[0].stacks.iter().all(is_of_this_file),
+            !found[0].stacks.is_empty() && found[0].stacks.iter().all(mentions_this_file),
             "{found:?}"
         );
         // After the spurious wake-up, the task still wakes for the real event.

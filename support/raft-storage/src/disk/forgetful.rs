@@ -48,6 +48,7 @@ pub(super) struct ForgetfulFolder {
 pub(super) struct Power(Arc<AtomicU64>);
 
 impl Power {
+    /// Returns a power supply that fails after `calls` disk operations.
     pub(super) fn lasting(calls: u64) -> Power {
         Power(Arc::new(AtomicU64::new(calls)))
     }
@@ -160,6 +161,7 @@ impl ForgetfulFile {
         Ok(())
     }
 
+    /// Returns whether the file named `fault` selects this fault, which is `full` or `sync`.
     fn has_fault(&self, fault: &str) -> bool {
         fs::read_to_string(&self.fault).is_ok_and(|text| text.trim() == fault)
     }

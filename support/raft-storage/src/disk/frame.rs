@@ -38,7 +38,9 @@ const fn magic(version: u8) -> [u8; 12] {
 }
 
 const MAGIC: [u8; 12] = magic(FORMAT);
+/// The size of the magic bytes and the salt at the start of a log file.
 const HEAD_BYTES: usize = MAGIC.len() + 8;
+/// The size of a frame's header: the salt, the length and the checksum.
 const FRAME_BYTES: usize = 8 + 4 + 4;
 
 /// Returns whether this file has a newer format version than ours.
@@ -99,7 +101,7 @@ pub(super) fn put_label(out: &mut Vec<u8>, salt: u64, label: &Label) {
     });
 }
 
-/// Encodes the absence of a snapshot. File numbers start at 1.
+/// The value that the label stores if there is no snapshot. Real file numbers start at 1.
 const NO_SNAPSHOT: SnapshotFile = SnapshotFile { number: 0, bytes: 0, crc: 0 };
 
 /// Appends one frame with all these changes. A frame without changes marks the end of the head.
@@ -121,14 +123,14 @@ fn put_frame(out: &mut Vec<u8>, salt: u64, put_content: impl FnOnce(&mut Vec<u8>
     out.put_u64_le(0);
     put_content(out);
     let content = &out[start + FRAME_BYTES..];
-    let length = u32::try_from(content.len()).expect("a write of less than 4 GB");
+    let length = u32::try_from(content.len()).expect("one write must be smaller than 4 GB");
     let crc = crc32fast::hash(content);
     out[start + 8..start + 12].copy_from_slice(&length.to_le_bytes());
     out[start + 12..start + 16].copy_from_slice(&crc.to_le_bytes());
 }
 
 fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
-    out.put_u32_le(u32::try_from(bytes.len()).expect("a record of less than 4 GB"));
+    out.put_u32_le(u32::try_from(bytes.len()).expect("one record must be smaller than 4 GB"));
     out.put_slice(bytes);
 }
 

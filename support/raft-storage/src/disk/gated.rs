@@ -27,6 +27,7 @@ pub struct Gate {
 }
 
 impl Gate {
+    /// Blocks the calling sync until the test lets it pass.
     fn pass(&self) {
         let mut state = self.state.lock().expect("the lock is not poisoned");
         state.1 += 1;

@@ -32,13 +32,16 @@ const STEP_BYTES: u64 = 32 << 10;
 /// [`POSITION_MAGIC`], a [`Position`], and the note. In data format 2 the note follows the checksum
 /// directly.
 const NOTE: &str = "note";
+/// The bytes that precede the log's position in the note's file.
 const POSITION_MAGIC: &[u8] = b"log position\n";
 
-/// How far the log was durable when the note was written: the log file's number and its length.
-/// The log alone cannot show that it has lost its end, because a crash also leaves a torn write.
+/// How far the log was durable when the note was written: the log file's number and its length. It
+/// reveals a log that was truncated later. The log alone cannot show that, because a crash can also
+/// leave an incomplete write at its end.
 type Position = (u64, u64);
 
-/// A position that no log reaches. It marks a shortened log until the next note is written.
+/// A position that no log reaches. It is saved with the note when the log is found to be truncated,
+/// so that the log still counts as truncated until the next note is written.
 const UNREACHABLE: Position = (u64::MAX, u64::MAX);
 
 /// The suffix of a file that is still being written.
@@ -175,8 +178,8 @@ impl Journal {
             sliced,
         };
         if is_shortened {
-            // The new log would hide the loss of entries if the server crashed before recording
-            // that loss in its note.
+            // Mark the log as truncated on disk first. Otherwise the new log would hide the loss of
+            // entries if the server crashed before recording that loss in its note.
             journal.write_note_at(UNREACHABLE, &note)?;
         }
         journal.start_new_log(state, None)?;
@@ -209,6 +212,7 @@ impl Journal {
         self.write_note_at((self.log_number, self.length), note)
     }
 
+    /// Durably replaces the note's file with `note` and the given position of the log.
     fn write_note_at(&mut self, (number, length): Position, note: &[u8]) -> io::Result<()> {
         let content = [POSITION_MAGIC, &number.to_le_bytes(), &length.to_le_bytes(), note].concat();
         let new = unfinished(NOTE);
@@ -298,6 +302,7 @@ impl Journal {
         Ok(file)
     }
 
+    /// Appends the buffer to the log file without syncing it, and clears the buffer.
     fn write(&mut self) -> io::Result<()> {
         self.log.write(&self.buffer)?;
         self.length += self.buffer.len() as u64;
@@ -347,7 +352,7 @@ fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
             next += 1;
         }
         let append = records.range(start..next).cloned().collect();
-        // A state without records still needs one change, for its head.
+        // A state without records still needs one change, which stores the state's `head`.
         next = next.max(1);
         Some(Change {
             head: state.head.clone(),

@@ -18,7 +18,7 @@ pub(crate) struct Note {
     pub(super) bytes: Bytes,
     is_replaceable: bool,
     accepts_loss: bool,
-    /// The directory was restored from a copy, or its log has lost its end.
+    /// Whether the directory was restored from a copy, or its log was truncated.
     pub(super) may_have_forgotten: bool,
 }
 
@@ -98,7 +98,8 @@ impl Persister {
     }
 }
 
-/// Waits until a note is durable, which is at once without a disk and never if the disk has failed.
+/// Waits until a note is durable. Returns immediately if there is no disk, and never returns if the
+/// disk has failed.
 async fn durable(written: Option<oneshot::Receiver<()>>) {
     if let Some(written) = written
         && written.await.is_err()

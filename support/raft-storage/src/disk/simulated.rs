@@ -23,9 +23,9 @@ use super::{
 /// The owner's name is always the same, because simulated disks are never shared.
 const OWNER: &str = "a simulated server";
 
-/// The duration of a normal sync in microseconds, and of a slow sync. One sync in a hundred is
-/// slow.
+/// The duration of a normal sync, in microseconds.
 const SYNC_MICROS: std::ops::Range<u64> = 100..1_000;
+/// The duration of a slow sync, in microseconds. One sync in a hundred is slow.
 const SLOW_SYNC_MICROS: u64 = 20_000;
 /// The simulated time that another thread needs to encode a snapshot, in microseconds.
 const ENCODING_MICROS: std::ops::Range<u64> = 0..20_000;
@@ -127,6 +127,7 @@ impl SimulatedDisk {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Adds `operation` to the pending operations, which the disk has not completed yet.
     fn begin(&self, operation: Operation) {
         self.lock().pending.push(operation);
     }
@@ -156,6 +157,7 @@ impl SimulatedDisk {
         Duration::from_micros((0..syncs).map(|_| one()).sum())
     }
 
+    /// Returns a random simulated duration for encoding a snapshot on another thread.
     pub(super) fn encoding_time(&self) -> Duration {
         Duration::from_micros(self.lock().rng.random_range(ENCODING_MICROS))
     }
@@ -179,6 +181,7 @@ struct SimulatedFolder {
 }
 
 impl SimulatedFolder {
+    /// Returns the number that identifies the file with this name.
     fn number(&self, name: &str) -> io::Result<u64> {
         self.names.get(name).copied().ok_or_else(|| io::ErrorKind::NotFound.into())
     }

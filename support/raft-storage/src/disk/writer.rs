@@ -39,13 +39,13 @@ struct Queue {
 #[derive(Debug, Default)]
 struct QueueState {
     changes: Vec<Change>,
-    /// The number of saves so far, and the number of those that are durable.
+    /// The number of saves so far. The next field, `durable`, counts those that are durable.
     saves: u64,
     durable: u64,
     /// The newest snapshot that waits to be written, and the channel that reports its completion.
     snapshot: Option<(Bytes, oneshot::Sender<Bytes>)>,
-    /// The newest unwritten note, and the channels of all callers that wait for it or for an
-    /// earlier note.
+    /// The newest unwritten note. The next field, `note_done`, has the channels of all callers that
+    /// wait for this note or for an earlier one.
     note: Option<Bytes>,
     note_done: Vec<oneshot::Sender<()>>,
     closed: bool,
@@ -307,6 +307,7 @@ impl Writer {
         }
     }
 
+    /// Returns whether the writer has nothing to write and the queue is still open.
     fn is_idle(&self, waiting: &QueueState) -> bool {
         let has_snapshot = self.snapshot_done.is_some() || waiting.snapshot.is_some();
         waiting.changes.is_empty() && waiting.note.is_none() && !waiting.closed && !has_snapshot

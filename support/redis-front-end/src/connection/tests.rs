@@ -19,8 +19,8 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(4);
 #[derive(Clone, Default)]
 struct SlowStore<const SHARDED: bool> {
     times: Arc<Mutex<VecDeque<Duration>>>,
-    /// The completed commands. Each is identified by the length of `times` after the command took
-    /// its duration.
+    /// The completed commands. Each is identified by how many durations were left in `times` after
+    /// it had removed its own.
     done: Arc<Mutex<Vec<usize>>>,
     term: Option<Term>,
     /// Whether every command fails locally and has to be retried at another server.
@@ -50,7 +50,7 @@ impl<const SHARDED: bool> Store for SlowStore<SHARDED> {
     ) -> String {
         let (number, time) = {
             let mut times = times.lock().expect("not poisoned");
-            let time = times.pop_front().expect("no more commands than times");
+            let time = times.pop_front().expect("`times` has a duration for every command");
             (times.len(), time)
         };
         tokio::time::sleep(time).await;
@@ -137,7 +137,7 @@ async fn commands_for_one_key_keep_their_order() {
     assert_eq!(
         order(Some(1), &["MSET j v k v", get], &[1, 0]).await,
         [0, 1],
-        "the second of two keys"
+        "a GET must wait for an MSET whose second key it reads"
     );
     assert_eq!(order(Some(1), &[set, "DBSIZE", set], &[2, 1, 0]).await, [0, 1, 2], "all keys");
 }
@@ -185,7 +185,7 @@ async fn a_client_can_read_a_protocol_error_after_it_has_finished_sending() {
     client.write_all(&[0; 1 << 20]).await.expect("the server keeps reading");
     let (mut answer, start) = (String::new(), Instant::now());
     let result = tokio::time::timeout(2 * DRAIN_TIMEOUT, client.read_to_string(&mut answer)).await;
-    result.expect("the server hangs up").expect("it is text");
+    result.expect("the server hangs up").expect("the reply is text");
     assert!(answer.starts_with("-ERR Protocol error"), "{answer}");
     assert!(start.elapsed() <= DRAIN_TIMEOUT);
     connection.await.expect("not poisoned").expect_err("the connection ends with a protocol error");
@@ -248,11 +248,15 @@ async fn a_client_may_send_everything_before_it_reads() {
 async fn the_number_of_commands_in_flight_is_limited() {
     let times = Arc::new(Mutex::new(vec![SECOND; 2 * IN_FLIGHT_MAX + 1].into()));
     let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
-    // Writes to one key run concurrently. The first batch contains only the input of the first
-    // read.
+    // Writes to one key run concurrently. The first group of concurrent commands contains only
+    // those that arrived in the first read from the connection.
     let (commands, start) = (["SET a 1"; 2 * IN_FLIGHT_MAX + 1], Instant::now());
     assert_eq!(answers(store, &commands).await.len(), commands.len() + 1);
-    assert_eq!(start.elapsed().as_secs(), 3, "the last one waits for the others");
+    assert_eq!(
+        start.elapsed().as_secs(),
+        3,
+        "commands beyond the limit must wait for earlier ones"
+    );
 }
 
 /// A transaction is atomic, so it is rejected if one command spans two slots, or if two commands
@@ -326,7 +330,7 @@ async fn a_shutdown_waits_for_replies_and_blocks_new_commands() {
     tokio::time::sleep(SECOND).await;
     assert!(
         dispatcher.shutdown_lock.try_write().is_err(),
-        "half of the reply has not been sent yet"
+        "a shutdown must wait while part of a reply is unsent"
     );
     client.read_exact(&mut [0; "$100\r\n\r\n".len() + 100]).await.expect("an answer");
     let shutdown = dispatcher.shutdown_lock.write().await;

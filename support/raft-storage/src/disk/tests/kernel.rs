@@ -44,7 +44,7 @@ extern "C" fn fdatasync(file: c_int) -> c_int {
 #[unsafe(no_mangle)]
 extern "C" fn fsync(file: c_int) -> c_int {
     record_sync(file);
-    // SAFETY: as above.
+    // SAFETY: the call takes no pointers, and an invalid descriptor only returns an error.
     unsafe { libc::syscall(libc::SYS_fsync, file) as c_int }
 }
 
@@ -54,7 +54,10 @@ fn syncs(folder: &Path) -> Vec<(String, u64)> {
     let mut syncs = SYNCS.lock().unwrap_or_else(PoisonError::into_inner);
     let here = syncs.extract_if(.., |(path, _)| path.starts_with(&folder));
     let name = |path: &Path| {
-        path.strip_prefix(&folder).expect("it is inside").to_string_lossy().into_owned()
+        path.strip_prefix(&folder)
+            .expect("the path is in the directory")
+            .to_string_lossy()
+            .into_owned()
     };
     here.map(|(path, length)| (name(&path), length)).collect()
 }

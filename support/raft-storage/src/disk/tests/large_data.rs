@@ -23,13 +23,17 @@ fn a_long_file_is_read_to_its_end() {
     let length = 2 * 64 * MB + 5;
     let mut file = fs::File::create(folder.path().join("log")).expect("a file");
     for (place, mark) in [(0, "begin"), (64 * MB - 2, "middle"), (length - 3, "end")] {
-        file.seek(SeekFrom::Start(place as u64)).expect("a place");
+        file.seek(SeekFrom::Start(place as u64)).expect("the seek succeeds");
         file.write_all(mark.as_bytes()).expect("the write succeeds");
     }
     let bytes = RealFolder::new(folder.path()).read("log").expect("the file exists");
-    assert_eq!(bytes.len(), length, "the file is not read to its end");
+    assert_eq!(bytes.len(), length, "the whole file must be read");
     assert!(bytes.starts_with(b"begin") && bytes.ends_with(b"end"));
-    assert_eq!(&bytes[64 * MB - 2..][..6], b"middle", "the parts do not follow each other");
+    assert_eq!(
+        &bytes[64 * MB - 2..][..6],
+        b"middle",
+        "the bytes around the boundary between two parts are wrong"
+    );
 }
 
 /// A nearly full disk accepts part of a write and reports the error only on the next one. A
@@ -37,9 +41,9 @@ fn a_long_file_is_read_to_its_end() {
 #[test]
 fn a_partial_write_is_an_error() {
     let (ours, _theirs) = UnixStream::pair().expect("two sockets");
-    ours.set_nonblocking(true).expect("an option");
+    ours.set_nonblocking(true).expect("the socket can be made non-blocking");
     let mut file = fs::File::from(OwnedFd::from(ours));
-    File::write(&mut file, &vec![0; 64 * MB]).expect_err("there is no room for all of it");
+    File::write(&mut file, &vec![0; 64 * MB]).expect_err("a write that does not fit must fail");
 }
 
 /// A state is written in pieces of 1 MB, and a snapshot in slices of 2 MB. The data is random, so
@@ -63,7 +67,7 @@ fn a_state_of_many_pieces_is_stored_whole() {
         // `assert_eq` would print megabytes of data.
         assert!(
             now == last,
-            "incarnation {incarnation}: {:?} bytes instead of {lengths:?}",
+            "reopening {incarnation} changed the state: record sizes {:?}, expected {lengths:?}",
             now.1.values().map(Bytes::len)
         );
     }
@@ -80,7 +84,7 @@ fn a_long_log_is_rewritten() {
         let mut saves = 0;
         while log_of(folder.path()) == begun {
             saves += 1;
-            assert!(saves < 12, "the log grows for ever");
+            assert!(saves < 12, "the log was not rewritten within 11 saves");
             let append = vec![record.clone(), saves.to_string().into()];
             persister.save(Change { head: "head".into(), keep: 1..1, append, snapshot: None });
         }
@@ -89,10 +93,13 @@ fn a_long_log_is_rewritten() {
     persister.save(change("last", 2..3, &["more"]));
     let last = state_of(&persister);
     drop(persister);
-    assert!(state_of(&open(folder.path())) == last, "the new log does not continue the old one");
+    assert!(
+        state_of(&open(folder.path())) == last,
+        "the state was different after reopening the new log"
+    );
 }
 
-/// The state is rewritten only after at least as many bytes have been appended.
+/// The state is rewritten only after the log has grown by at least the size of that state.
 #[test]
 fn a_large_state_is_not_written_again_with_each_save() {
     let first = 1000 * MB as u64;
@@ -100,7 +107,8 @@ fn a_large_state_is_not_written_again_with_each_save() {
     assert!(!is_long(first) && is_long(first + 65 * MB as u64));
 }
 
-/// Deleting old files after a new log must spare a snapshot that is still being written.
+/// When a new log is started and old files are deleted, a snapshot that is still being written must
+/// not be deleted.
 #[test]
 fn an_unfinished_snapshot_survives_a_new_log() {
     let folder = folder();

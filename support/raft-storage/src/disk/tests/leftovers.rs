@@ -11,7 +11,8 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
     entries.map(|entry| (name(&entry), fs::read(entry.path()).expect("a file"))).collect()
 }
 
-/// A second process that is started by mistake must not touch what the first one is writing to.
+/// A second process that is started by mistake must not change the files that the first process is
+/// writing to.
 #[test]
 fn a_folder_that_is_refused_stays_as_it_was() {
     let folder = folder();
@@ -19,7 +20,11 @@ fn a_folder_that_is_refused_stays_as_it_was() {
     persister.save(change("head", 1..1, &["a"]));
     let before = files(folder.path());
     assert!(matches!(open_error(folder.path()), Reason::InUse));
-    assert_eq!(files(folder.path()), before, "its log has been replaced while it is in use");
+    assert_eq!(
+        files(folder.path()),
+        before,
+        "a refused open must not change files that are in use"
+    );
     drop(persister);
     let before = files(folder.path());
     Persister::open(folder.path(), "server 2")
@@ -91,5 +96,5 @@ fn a_snapshot_is_freed_by_another_thread() {
     }
     let (sender, dropped_by) = std::sync::mpsc::channel();
     drop(crate::disk::files::DroppedInBackground(Some(DropReporter(sender))));
-    assert_ne!(dropped_by.recv().expect("it is dropped"), std::thread::current().id());
+    assert_ne!(dropped_by.recv().expect("the value is dropped"), std::thread::current().id());
 }

@@ -59,7 +59,7 @@ fn open_without_syncs(folder: &Path) -> Result<Persister, Reason> {
 }
 
 fn open_error(folder: &Path) -> Reason {
-    Persister::open(folder, "server 1").expect_err("it should be refused").reason
+    Persister::open(folder, "server 1").expect_err("the directory must be refused").reason
 }
 
 /// Returns the path of the newest log.
@@ -176,14 +176,18 @@ fn a_corrupt_log_is_refused() {
             Err(Reason::Damaged { file, offset, .. }) => {
                 assert!(
                     log.ends_with(file) && offset <= place as u64,
-                    "byte {place} is reported as {offset}"
+                    "byte {place} was corrupted, but the error names another file or a later offset ({offset})"
                 );
                 assert_eq!(torn, 0, "byte {place}");
             }
             Err(error) => panic!("byte {place}: {error}"),
         }
     }
-    assert_eq!(torn, 16 + 4 + 1 + 8 + 8 + 4, "the last save is a frame with one change");
+    assert_eq!(
+        torn,
+        16 + 4 + 1 + 8 + 8 + 4,
+        "only corruption in the last save's frame may count as an incomplete write"
+    );
 }
 
 #[test]
@@ -220,7 +224,7 @@ fn unfinished_files_are_removed_on_opening() {
     let folder = folder();
     save_examples(folder.path());
     let left = ["log-00000001.new", "snapshot-00000009.new"].map(|name| folder.path().join(name));
-    left.iter().for_each(|file| fs::write(file, "half").expect("it is written"));
+    left.iter().for_each(|file| fs::write(file, "half").expect("the write succeeds"));
     open(folder.path());
     assert!(!left.iter().any(|file| file.exists()));
 }
@@ -232,7 +236,7 @@ fn a_newer_log_format_is_reported_as_such() {
     save_examples(folder.path());
     for version in [u32::from(frame::FORMAT) + 1, 10, 1000] {
         fs::write(log_of(folder.path()), format!("raft log v{version}\nSALTSALT"))
-            .expect("it is written");
+            .expect("the write succeeds");
         let open_error = open_error(folder.path()).to_string();
         assert!(
             open_error.contains("a newer version of this program"),
@@ -241,7 +245,8 @@ fn a_newer_log_format_is_reported_as_such() {
     }
 }
 
-/// Starting as a new server would forget the server's vote.
+/// A directory without its log must be refused, because starting as a new server would forget the
+/// server's vote.
 #[test]
 fn a_folder_that_has_lost_its_log_is_refused() {
     let folder = folder();
@@ -264,8 +269,8 @@ fn a_folder_has_one_owner_and_one_process() {
     open(folder.path());
 }
 
-/// The bytes of version 3. Versions 1 and 2 differ only in the first line. If this fails, give the
-/// format a new version, and keep reading the older ones.
+/// Checks the exact bytes of format version 3. Versions 1 and 2 differ only in the first line. If
+/// this test fails, give the format a new version, and keep reading the older ones.
 #[test]
 fn the_format_is_that_of_version_3() {
     let salt = u64::from_le_bytes(*b"SALTSALT");
@@ -300,6 +305,8 @@ struct Forgetful {
     writer: Writer,
 }
 
+/// Opens storage on a disk that loses unsynced writes, and whose power fails after `calls`
+/// operations.
 fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, Reason> {
     let folder = ForgetfulFolder::open(path, rng.random(), Power::lasting(calls))
         .expect("the directory can be read");
@@ -366,7 +373,7 @@ async fn a_durable_snapshot_is_mapped_from_its_file() {
     let made = Bytes::from(vec![b'x'; 10_000]);
     let durable = persister.prepared(made.clone()).await.expect("no newer snapshot replaces it");
     assert!(durable == made && durable.as_ptr() != made.as_ptr());
-    let written = name().expect("it has a file");
+    let written = name().expect("the snapshot has a file");
     persister.save(Change { snapshot: Some(durable), ..change("head", 1..1, &[]) });
     assert_eq!(name().as_deref(), written.strip_suffix(".new"));
     drop(persister);
@@ -420,7 +427,7 @@ fn durable_saves_survive_power_failures() {
             let now = state_of(&persister);
             let Some(at) = states[durable..].iter().rposition(|state| *state == now) else {
                 panic!(
-                    "seed {seed}, incarnation {incarnation}: {now:?} is none of {:?}",
+                    "seed {seed}, incarnation {incarnation}: recovered {now:?}, expected one of {:?}",
                     &states[durable..]
                 );
             };

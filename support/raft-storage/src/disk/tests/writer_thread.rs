@@ -37,7 +37,7 @@ fn queued_saves_are_written_after_drop() {
     let Forgetful { persister, mut writer } = open_forgetful(folder.path());
     persister.save_later(change("last", 0..0, &[]));
     drop(persister);
-    assert!(matches!(writer.write_next(), Some(Ok(1))), "the last save is forgotten");
+    assert!(matches!(writer.write_next(), Some(Ok(1))), "the queued save must still be written");
     assert!(writer.write_next().is_none());
     assert_eq!(
         open_without_syncs(folder.path()).expect("the data is valid").raft_state().head,
@@ -65,7 +65,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
     assert!(matches!(open_error(folder.path()), Reason::InUse));
     gate.set_open(true);
     ends.join().expect("no panic");
-    assert_eq!(Arc::strong_count(&stored), 1, "the writer thread is still running");
+    assert_eq!(Arc::strong_count(&stored), 1, "the writer thread must have ended");
 }
 
 /// If two snapshots are queued, only the newer one is written. The other's caller gets `None`.
@@ -78,7 +78,7 @@ fn a_newer_snapshot_replaces_a_queued_one() {
     assert_eq!((poll_once(&mut older), poll_once(&mut newer)), (None, None));
     assert_eq!(poll_once(&mut older), Some(None), "the newer snapshot replaces the older one");
     let written = loop {
-        writer.write_next().expect("it has work").expect("the write succeeds");
+        writer.write_next().expect("the writer has work").expect("the write succeeds");
         report_snapshot(writer.write_slice().expect("the write succeeds"));
         if let Some(written) = poll_once(&mut newer) {
             break written;
@@ -128,7 +128,7 @@ fn a_save_is_durable_after_its_own_sync() {
     assert_eq!((persister.saves(), persister.durable_saves()), (2, 0));
     gate.let_one_pass();
     assert_eq!((persister.saves(), persister.durable_saves()), (2, 1));
-    assert!(poll_once(&mut flushed).is_some(), "flushed waits for a later save");
+    assert!(poll_once(&mut flushed).is_some(), "`flushed` must not wait for a later save");
     gate.set_open(true);
     persister.save(change("third", 0..0, &[]));
     assert_eq!((persister.saves(), persister.durable_saves()), (3, 3));
@@ -151,7 +151,7 @@ fn a_save_returns_after_its_own_sync() {
         opener.set_open(true);
     });
     persister.disk.as_ref().expect("a disk").wait();
-    assert!(is_open.load(Ordering::Acquire), "nothing has been synced yet");
+    assert!(is_open.load(Ordering::Acquire), "`wait` returned before the save was synced");
 }
 
 /// One sync can complete many saves, and must wake all their callers.

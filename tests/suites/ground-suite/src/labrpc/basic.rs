@@ -64,7 +64,7 @@ async fn disconnect(sim: Sim) {
     let reply = client.handler2(context::current(), 111).await.ok();
     let took = start.elapsed();
     sim.check(reply.is_none(), format!("unexpected reply {reply:?} from a disconnected server"));
-    // The specification requires this call to fail within 99 ms, but the original test does not
+    // In the course's network model, this call fails within 99 ms, but the original test does not
     // check this. Enforce the limit on the virtual clock, with 1 ms more for the request's travel
     // time.
     let in_time = took <= Duration::from_millis(99 + 1) || sim.clock() == Clock::Real;

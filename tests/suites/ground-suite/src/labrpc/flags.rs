@@ -39,10 +39,9 @@ fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
 }
 
-/// Specification, section 3, step 4. A request that was undeliverable when the network accepted it
-/// stays lost, even if it becomes deliverable before the call fails. TestRegression1 does not cover
-/// this case, because with the usual delays it enables the endpoint only after all calls have
-/// failed.
+/// A request that was undeliverable when the network accepted it stays lost, even if it becomes
+/// deliverable before the call fails. TestRegression1 does not cover this case, because with the
+/// usual delays it enables the endpoint only after all calls have failed.
 async fn an_undeliverable_request_stays_lost(sim: &Sim) {
     let _step = sim.step("an undeliverable request stays lost");
     let setup = Setup::make(sim.network(), 200);
@@ -61,8 +60,8 @@ async fn an_undeliverable_request_stays_lost(sim: &Sim) {
     );
 }
 
-/// Specification, step 5.3. A request that is already in flight reaches its handler even if the
-/// endpoint is disabled meanwhile.
+/// A request that is already in flight reaches its handler even if the endpoint is disabled
+/// meanwhile.
 async fn a_request_in_flight_is_still_delivered(sim: &Sim) {
     let _step = sim.step("a request in flight is still delivered");
     // Try up to 50 times. On the virtual clock, about a hundred requests are in flight when the
@@ -98,9 +97,9 @@ async fn start_blocked_calls(setup: &Setup) -> Vec<JoinHandle<Ended>> {
     calls
 }
 
-/// Specification, step 3. Whether a reply can be lost depends on whether the network was reliable
-/// when it accepted the request. About 270 requests arrive in unreliable mode, and the chance that
-/// none of their replies is lost is one in 10^12.
+/// Whether a reply can be lost depends on whether the network was reliable when it accepted the
+/// request. About 270 requests arrive in unreliable mode, and the chance that none of their replies
+/// is lost is one in 10^12.
 async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
     let _step = sim.step("the mode at the time of a request decides whether its reply can be lost");
     for reliable in [false, true] {
@@ -118,8 +117,8 @@ async fn losses_follow_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Specification, step 3. Whether a reply can be delayed depends on whether `long_reordering` was
-/// on when the network accepted the request.
+/// Whether a reply can be delayed depends on whether `long_reordering` was on when the network
+/// accepted the request.
 async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     let _step =
         sim.step("the mode at the time of a request decides whether its reply can be delayed");
@@ -139,8 +138,8 @@ async fn reordering_follows_the_mode_at_the_start(sim: &Sim) {
     }
 }
 
-/// Specification, step 5.7. A delayed reply arrives even if the endpoint is disabled and the server
-/// is deleted.
+/// A reply that `long_reordering` has delayed arrives even if the endpoint is disabled and the
+/// server is deleted during the delay.
 async fn a_delayed_reply_survives_a_disconnection(sim: &Sim) {
     let _step = sim.step("a delayed reply survives a disconnection");
     let setup = Setup::make(sim.network(), 200);
@@ -185,8 +184,8 @@ fn check_failed_at(sim: &Sim, outcome: (bool, Duration), expected: Duration) {
     sim.check(in_time, format!("an interrupted call failed after {at:?}, expected {expected:?}"));
 }
 
-/// Specification, step 5.4. The network checks the endpoint every 100 ms during a call. Disabling
-/// it and enabling it again between two checks does not affect the call.
+/// The network checks the endpoint every 100 ms while a handler runs. Disabling the endpoint and
+/// enabling it again between two checks does not affect the call.
 async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
     let _step = sim.step("a disconnection between checks is harmless");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 250).await;
@@ -197,8 +196,8 @@ async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
     sim.check(answered, "a disconnection between two checks made the call fail");
 }
 
-/// Specification, step 5.4. If the endpoint is disabled when the network checks it, the call fails,
-/// even if the endpoint is enabled again before the handler returns.
+/// If the endpoint is disabled at one of the checks that the network makes every 100 ms, the call
+/// fails, even if the endpoint is enabled again before the handler returns.
 async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
     let _step = sim.step("a disconnection is noticed at the next check");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
@@ -208,8 +207,8 @@ async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
     check_failed_at(sim, outcome(call, start).await, ms(200));
 }
 
-/// Specification, step 5.4. A call fails if its server is replaced by a new server with the same
-/// name, and the new server does not receive the request.
+/// A call fails if its server is replaced by a new server with the same name while the handler
+/// runs. The new server does not receive the request.
 async fn replacing_the_server_fails_the_call(sim: &Sim) {
     let _step = sim.step("replacing the server fails the call");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
@@ -219,7 +218,7 @@ async fn replacing_the_server_fails_the_call(sim: &Sim) {
     sim.check(count == 0, format!("the new server handled {count} requests, expected 0"));
 }
 
-/// Specification, step 5.4. A call to a deleted server fails, but its handler runs to completion.
+/// If a server is deleted while a handler runs, the call fails, but the handler runs to completion.
 async fn a_handler_outlives_its_server(sim: &Sim) {
     let _step = sim.step("a handler outlives its server");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
@@ -234,8 +233,9 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
     );
 }
 
-/// Specification, step 5.5. If the server is deleted and the handler returns before the network's
-/// next check, the reply is dropped. The call fails as soon as the handler returns.
+/// The network checks the endpoint and the server once more when a handler returns. If the endpoint
+/// was disabled or the server was deleted since the last periodic check, the reply is dropped, and
+/// the call fails as soon as the handler returns.
 async fn a_crashed_server_cannot_acknowledge(sim: &Sim) {
     let _step = sim.step("a crashed server cannot acknowledge");
     for cut in ["the end", "the server"] {

@@ -1,5 +1,5 @@
-//! TestSampledModes: every mode of the network, sampled and compared with the specification's
-//! numbers.
+//! TestSampledModes: samples every mode of the network, and compares the results with the
+//! probabilities and delays of the course's network model.
 //!
 //! # What "within 1 %" means
 //!
@@ -96,7 +96,7 @@ fn millis(duration: Duration) -> u64 {
     duration.as_millis() as u64
 }
 
-/// Goal: delays, losses and reorderings match the specification.
+/// Goal: delays, losses and reorderings match the course's network model.
 /// Method: each mode of the network is sampled with at least 100,000 calls, and rates and means
 /// must be within 1 % of the expected values.
 async fn sampled_modes(sim: Sim) {
