@@ -9,13 +9,13 @@ use serde::{Deserialize, Serialize};
 
 const SERVERS: usize = 3;
 
-/// The last number that was handed out.
+/// The state of the service, which is the last ticket number that was handed out.
 #[derive(Default)]
 struct Tickets {
     last: u64,
 }
 
-/// The only command, which takes the next number.
+/// The service's only command, which requests the next ticket number.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 struct Take;
 

@@ -13,7 +13,8 @@ use crate::{
     waiting::AnswerReceiver,
 };
 
-/// A function that appends a command to the log, and registers its caller for the result.
+/// A function that appends a command to the log, and registers the caller to receive the command's
+/// result.
 pub(crate) type Append<S> = fn(
     &Shared<S>,
     <S as StateMachine>::Command,
@@ -22,7 +23,7 @@ pub(crate) type Append<S> = fn(
 /// A future that applies messages until the apply channel is closed.
 pub(crate) type ApplyLoop<'a> = Pin<Box<dyn Future<Output = ()> + Send + 'a>>;
 
-/// The behaviour of a server that depends on its storage. The labs use [`InMemory`].
+/// The operations of a server that depend on the kind of its storage. The labs use [`InMemory`].
 pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
     /// Adds a command to the log by calling `append`, and returns the channel for its result.
     fn start(
@@ -39,7 +40,7 @@ pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
         receiver: ApplyReceiver,
     ) -> ApplyLoop<'a>;
 
-    /// Applies one message.
+    /// Applies one message from the apply channel.
     fn apply(&self, server: &Shared<S>, message: ApplyMsg) {
         #[cfg(feature = "read-index")]
         let (ApplyMsg::Command { index, .. } | ApplyMsg::Snapshot { index, .. }) = message;
@@ -48,7 +49,8 @@ pub(crate) trait Backend<S: StateMachine>: Any + Send + Sync {
         self.applied_index().send_replace(index);
     }
 
-    /// Returns the index of the last applied entry, for which local reads wait.
+    /// Returns the channel that publishes the index of the last applied entry. A read that bypasses
+    /// the log waits on this channel until the state is recent enough.
     #[cfg(feature = "read-index")]
     fn applied_index(&self) -> &watch::Sender<raft::Index>;
 }

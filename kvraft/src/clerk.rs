@@ -92,7 +92,8 @@ impl Identity {
 #[derive(Clone, Debug)]
 pub struct Group<E> {
     pub(crate) servers: Vec<E>,
-    /// The server that answered last, as an index into `servers`.
+    /// The server that answered most recently and is presumed to be the leader, as an index into
+    /// `servers`.
     pub(crate) leader: usize,
     timer: AttemptTimer,
 }
@@ -121,8 +122,9 @@ impl<E: Clone> Group<E> {
     }
 
     // lab: 3A, helper
-    /// Tries the presumed leader, and tries it once more if the RPC fails. A lost message is no
-    /// reason to think that the leader has changed.
+    /// Tries the presumed leader, and tries it once more if the RPC fails, because a lost message
+    /// is no reason to think that the leader has changed. Returns `None` if that server is not the
+    /// leader or does not answer.
     pub(crate) async fn ask_leader<T, F>(&mut self, ask: &impl Fn(E) -> F) -> Option<T>
     where
         F: Future<Output = Result<Option<T>, RpcError>>,

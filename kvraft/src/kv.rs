@@ -149,8 +149,8 @@ mod tests {
         assert_eq!(get(&mut kv, "b"), "");
     }
 
-    /// Both implementations of the map use this encoding, so any server can read the snapshots of
-    /// every release.
+    /// The labs' map and the real servers' map both use the encoding that this test expects, so any
+    /// server can read the snapshots of every release.
     #[test]
     fn both_maps_have_the_same_snapshots() {
         let mut kv = Kv::default();

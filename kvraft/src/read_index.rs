@@ -8,7 +8,8 @@ use crate::{
     session::{ExactlyOnce, Request},
 };
 
-/// Answers a read locally if that is safe. Every other request takes the usual path.
+/// Answers a read from this server's own state if that is safe. Every other request goes through
+/// the log.
 pub(crate) async fn handle_request<S: StateMachine>(
     rsm: &Rsm<ExactlyOnce<S>>,
     request: Request<S::Command>,

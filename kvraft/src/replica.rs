@@ -10,8 +10,8 @@ pub(crate) struct Replica<S> {
     pub(crate) machine: S,
     pub(crate) persister: Persister,
     pub(crate) raft_state_bytes_max: Option<usize>,
-    /// The size of the commands that were applied since the last snapshot. This is how much the
-    /// next snapshot would let Raft discard.
+    /// The size of the commands that were applied since the last snapshot. The next snapshot would
+    /// let Raft discard this many bytes of its log.
     pub(crate) applied_bytes: usize,
     /// The size of the last snapshot, used to estimate the size of the next.
     snapshot_bytes: usize,

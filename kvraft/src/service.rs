@@ -17,7 +17,8 @@ const SERVICE: &str = "Rsm";
 pub enum Reply<T> {
     /// The request was executed exactly once, and this is its output.
     Done(T),
-    /// Try another server. The request may nevertheless be executed.
+    /// This server is not the leader, so try another server. The request may nevertheless be
+    /// executed.
     NotLeader,
 }
 

@@ -59,7 +59,7 @@ pub enum Seen<T> {
     No,
     /// The request has already been executed, and this was the reply.
     Yes(T),
-    /// The client has made newer calls since, so it already has the reply to this one.
+    /// The client has made newer calls since, so it already has the reply to this request.
     Outdated,
 }
 
@@ -88,7 +88,8 @@ impl<T: Clone> Sessions<T> {
     }
 
     // lab: 3A
-    /// Records that a request has been executed, replacing the record of the client's previous one.
+    /// Records that a request has been executed, replacing the record of the client's previous
+    /// request.
     pub fn remember(&mut self, client: ClientId, serial: Serial, answer: Option<T>) {
         self.last.insert(client, (serial, answer));
     }
@@ -136,7 +137,7 @@ impl<S: StateMachine> ExactlyOnce<S> {
 
 impl<S: StateMachine> StateMachine for ExactlyOnce<S> {
     type Command = Request<S::Command>;
-    /// `None` for an outdated request, whose client is no longer waiting for it.
+    /// The command's output, or `None` for an outdated request, whose client is no longer waiting.
     type Output = Option<S::Output>;
 
     // lab: 3A
@@ -264,7 +265,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_thousand_clients_take_ten_bytes_each() {
+    fn a_session_takes_about_ten_bytes_in_a_snapshot() {
         let mut kv = ExactlyOnce::new(Kv::default());
         for client in 0..10_000 {
             kv.apply(Request {

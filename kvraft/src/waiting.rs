@@ -49,8 +49,9 @@ pub(crate) struct Waiter<C, T> {
 }
 
 impl<C, T> Waiter<C, T> {
+    /// Sends the result of the command to the waiting caller.
     fn answer(self, answer: Answer<T>) {
-        // The caller may have gone away.
+        // The send fails if the caller has stopped waiting, which is harmless.
         drop(self.answer_to.send(answer));
     }
 }
@@ -78,8 +79,8 @@ impl<C, T> Waiting<C, T> {
         answer
     }
 
-    /// Returns the command of the entry at `index` if it was submitted to this server, which saves
-    /// decoding it.
+    /// Returns the command of the entry at `index` if it was submitted to this server, so that the
+    /// entry need not be decoded. Returns `None` for any other entry.
     pub(crate) fn command(&mut self, index: Index, entry: &Bytes) -> Option<C> {
         let waiter = self.waiters.front_mut().filter(|waiter| waiter.index == index)?;
         if waiter.entry == entry { waiter.command.take() } else { None }
@@ -153,14 +154,14 @@ mod tests {
     }
 
     #[test]
-    fn the_command_at_its_index_is_answered() {
+    fn a_caller_gets_the_output_when_its_entry_is_applied() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(4, &entry("40"), "four");
         assert_eq!(answers(&mut receivers), [Some(Ok("four")), None, None]);
     }
 
     #[test]
-    fn another_command_at_the_index_fails_the_caller() {
+    fn a_caller_gets_an_error_if_another_entry_is_applied_at_its_index() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(4, &entry("41"), "not four");
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
@@ -182,35 +183,35 @@ mod tests {
     }
 
     #[test]
-    fn a_snapshot_that_jumps_over_an_index_ends_the_wait() {
+    fn a_caller_gets_an_error_if_a_snapshot_covers_its_index() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.skipped(5);
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), Some(Err(NotLeader)), None]);
     }
 
     #[test]
-    fn a_new_term_ends_the_waits_of_older_ones_only() {
+    fn a_new_term_gives_an_error_only_to_callers_from_older_terms() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(3, true);
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), Some(Err(NotLeader)), None]);
     }
 
     #[test]
-    fn stepping_down_within_a_term_ends_its_waits() {
+    fn stepping_down_also_gives_an_error_to_callers_from_the_current_term() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(3, false);
         assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 
     #[test]
-    fn a_report_about_an_earlier_term_affects_no_caller() {
+    fn a_leadership_change_in_an_earlier_term_affects_no_caller() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(1, false);
         assert_eq!(answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
-    fn reusing_an_index_fails_the_callers_from_there_on() {
+    fn reusing_an_index_gives_an_error_to_callers_at_that_index_or_later() {
         let (mut waiting, mut receivers) = three_waiters();
         let mut replaced = waiting.wait((5, 4), entry("51"), None);
         assert_eq!(answers(&mut receivers), [None, Some(Err(NotLeader)), Some(Err(NotLeader))]);

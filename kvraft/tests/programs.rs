@@ -212,9 +212,9 @@ fn a_panic_makes_the_server_exit() {
     assert_eq!(code, Some(101));
 }
 
-/// Checks three settings on a server whose only peer is silent. Its endpoints expect the peers'
-/// names, so that swapped addresses are detected. It advertises the given Redis address, and it
-/// redirects clients instead of forwarding their commands.
+/// Checks three settings on a server whose only peer never answers. First, the server's endpoints
+/// expect the peers' names, so that swapped addresses are detected. Second, the server advertises
+/// the given Redis address. Third, it redirects clients instead of forwarding their commands.
 #[tokio::test(start_paused = true)]
 async fn the_settings_take_effect() {
     let ports = [(); 3].map(|()| TcpListener::bind("127.0.0.1:0").expect("a free port"));
@@ -253,7 +253,7 @@ async fn the_settings_take_effect() {
     client.read_to_string(&mut answer).await.expect("the server replies and disconnects");
     assert!(
         answer.starts_with("-CLUSTERDOWN the group of this key has no leader"),
-        "the server forwarded the command: {answer}"
+        "expected CLUSTERDOWN, because the server must not forward the command, but got: {answer}"
     );
     server.kill();
 }

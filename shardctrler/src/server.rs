@@ -7,9 +7,9 @@ use crate::controller::ShardCtrler;
 /// A server of the controller.
 pub type ShardCtrlerServer = kvraft::Server<ShardCtrler>;
 
-/// The size of Raft's state at which the log is trimmed, roughly. The course sets no limit for the
-/// controller, but every group polls it ten times per second forever, and each query is a log
-/// entry.
+/// The approximate size of Raft's state at which the log is trimmed. The course sets no limit for
+/// the controller, but a limit is needed because every group polls the controller ten times per
+/// second forever, and each query is a log entry.
 const RAFT_STATE_BYTES_MAX: usize = 1 << 16;
 
 /// Starts a server of the controller from the state in `persister`, if any. Returns immediately.

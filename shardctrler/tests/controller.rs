@@ -72,7 +72,7 @@ fn gid_0_is_rejected() {
 }
 
 #[test]
-fn a_shard_must_exist() {
+fn a_move_of_a_nonexistent_shard_is_rejected() {
     check_refused(Command::Move { shard: N_SHARDS, gid: 1 }, Refusal::NoSuchShard(N_SHARDS));
     check_refused(Command::Move { shard: usize::MAX, gid: 1 }, Refusal::NoSuchShard(usize::MAX));
 }
@@ -153,7 +153,7 @@ fn a_snapshot_holds_all_configurations() {
     assert_eq!(
         restored.apply(join(&[3])),
         ctrler.apply(join(&[3])),
-        "it must behave the same afterwards"
+        "the restored controller must handle a Join exactly like the original"
     );
 }
 

@@ -6,7 +6,7 @@ use labgob::Decoder;
 use proptest::{collection::vec, prelude::*};
 use shardctrler::{Command, Gid, N_SHARDS, NO_GROUP, ShardCtrler};
 
-/// Uses a small range of gids, so that most commands are valid but some are not.
+/// Generates gids from a small range, so that most commands are valid but some are not.
 fn gid() -> impl Strategy<Value = Gid> {
     prop_oneof![20 => 1..=15_u64, 1 => Just(NO_GROUP)]
 }

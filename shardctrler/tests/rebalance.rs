@@ -8,10 +8,12 @@ use shardctrler::{Gid, N_SHARDS, NO_GROUP, rebalance};
 
 type Shards = [Gid; N_SHARDS];
 
+/// Returns the number of shards that each of `groups` owns.
 fn counts(shards: &Shards, groups: &[Gid]) -> Vec<usize> {
     groups.iter().map(|gid| shards.iter().filter(|&owner| owner == gid).count()).collect()
 }
 
+/// Returns the number of shards whose owner has changed.
 fn moved(before: &Shards, after: &Shards) -> usize {
     before.iter().zip(after).filter(|(before, after)| before != after).count()
 }
@@ -95,8 +97,9 @@ fn two_ways_to_find_the_optimum_agree() {
     }
 }
 
-/// Starts from every distribution of the ten shards among four groups and no owner, ignoring the
-/// order of the shards. Rebalances each for every subset of six groups, two of which are new.
+/// Starts from every distribution of the ten shards among four groups and "no owner", ignoring the
+/// order of the shards. Rebalances each distribution for every subset of six groups: those four and
+/// two new ones.
 #[test]
 fn the_optimum_is_reached_in_all_small_cases() {
     let mut cases = 0;
@@ -120,6 +123,8 @@ fn owned(counts: [usize; 4]) -> Shards {
     shards
 }
 
+/// Checks the rebalancing of `before` for every subset of groups 1 to 6, and returns the number of
+/// subsets.
 fn check_all_subsets(before: &Shards) -> usize {
     for chosen in 0..64 {
         let groups: Vec<Gid> = (1..=6).filter(|gid| chosen >> (gid - 1) & 1 == 1).collect();
@@ -186,7 +191,7 @@ fn follow(changes: &[Change]) -> Shards {
 proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::with_cases(10_000) })]
 
-    /// Ten thousand histories of up to twenty changes.
+    /// Checks ten thousand random histories, each with up to twenty changes.
     #[test]
     fn every_step_of_a_history_is_even_and_minimal(changes in proptest::collection::vec(change(), 1..=20)) {
         prop_assert_eq!(follow(&changes), follow(&changes));

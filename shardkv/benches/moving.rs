@@ -27,7 +27,7 @@ const MOVES: u32 = 5;
 /// Enough time for a client that was sent to the wrong group to wait its 100 ms and retry.
 const RETRY_TIME: Duration = Duration::from_millis(300);
 
-/// The longest operation on each shard since the last reset.
+/// The duration of the slowest operation on each shard since the last reset, in microseconds.
 #[derive(Default)]
 struct Pauses([AtomicU64; 10]);
 
@@ -40,7 +40,7 @@ impl Pauses {
         self.0.iter().for_each(|longest| longest.store(0, Ordering::Relaxed));
     }
 
-    /// Returns the longest operation on the selected shards.
+    /// Returns the duration of the slowest operation on the shards that `of` selects.
     fn longest(&self, of: impl Fn(usize) -> bool) -> Duration {
         let longest = (0..10)
             .filter(|&shard| of(shard))
@@ -103,8 +103,9 @@ async fn measure(latency: Latency) {
         let moving = pauses.longest(|shard| shared.shards[shard] == 2);
         let others = pauses.longest(|shard| shared.shards[shard] == 1);
         println!(
-            "{latency:?}: moved in {took:.1?}; longest wait before {before:.1?}, during, on an unaffected shard {others:.1?}, \
-             on a moving one {moving:.1?}"
+            "{latency:?}: moved in {took:.1?}; longest wait of a client: {before:.1?} before the \
+             move, {others:.1?} on an unaffected shard during the move, {moving:.1?} on a moving \
+             shard"
         );
         let alone = cluster.leave(2).await;
         cluster.served(&alone).await;

@@ -25,8 +25,8 @@ const CONFIG_PAUSE: Duration = Duration::from_millis(100);
 pub struct Clerk {
     controller: shardctrler::Clerk,
     directory: Arc<Directory>,
-    /// The newest configuration that we know. We refresh it only when a group rejects a request or
-    /// does not reply.
+    /// The newest configuration that this clerk has fetched. It is refreshed only when a group
+    /// rejects a request or does not reply.
     config: Config,
     groups: HashMap<Vec<String>, Group<Server>>,
     identity: Identity,
@@ -34,7 +34,7 @@ pub struct Clerk {
 
 impl Clerk {
     /// Creates a client. `controller` holds one endpoint per controller server. `make_end` creates
-    /// endpoints for the servers that the configurations name.
+    /// endpoints for the servers that are listed in the configurations.
     pub fn new(controller: &[End], make_end: MakeEnd) -> Self {
         Clerk {
             controller: shardctrler::Clerk::new(controller),

@@ -16,7 +16,7 @@ pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 /// An RPC client for one server.
 pub(crate) type Server = ShardKvServiceClient<ServerEnd>;
 
-/// A cache of endpoints, so that each server has only one across all calls and configurations.
+/// A cache of endpoints, so that all calls and configurations share one endpoint per server.
 pub(crate) struct Directory {
     make_end: MakeEnd,
     ends: Mutex<HashMap<String, Server>>,

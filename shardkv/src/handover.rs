@@ -31,14 +31,15 @@ pub struct HandOver {
 pub struct Arrival {
     /// The servers of the source group.
     pub from: Vec<String>,
-    /// Whether the data has been installed here. The source may still have its copy.
+    /// Whether the destination has installed the data. The source may still have its copy.
     pub installed: bool,
 }
 
 /// The state of a transfer in the source group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Departure {
-    /// The data is not here yet, because it must first arrive in an earlier transfer.
+    /// The source does not have the data yet, because an earlier transfer must first bring it to
+    /// the source.
     Expected,
     /// The frozen data, kept until the destination confirms that it has committed it. The `Arc`
     /// lets a handler encode the data while the group keeps applying entries.

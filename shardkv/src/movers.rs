@@ -66,7 +66,8 @@ impl Shared {
     }
 
     // lab: 4B, helper
-    /// Pulls the shard's data from the source, and commits it to this group's log.
+    /// Pulls the shard's data from the source, and commits it to this group's log. Returns `None`
+    /// if either step fails.
     async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         let contents = ActiveTransport::pull(self, id, source).await?;
         self.trace(id, contents.len(), "pulled");
@@ -77,7 +78,7 @@ impl Shared {
 
     // lab: 4B, helper
     /// Asks the source to delete its copy, now that we have committed the data, and then records
-    /// that the transfer is complete.
+    /// that the transfer is complete. Returns `None` if either step fails.
     async fn settle(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         source.ask_all(|server| delete(server, id)).await?;
         self.trace(id, 0, "deleted");
@@ -92,7 +93,8 @@ impl Shared {
 }
 
 // lab: 4B, helper
-/// Asks one server of the source group to delete the shard's data.
+/// Asks one server of the source group to delete the shard's data. Returns `Ok(None)` if that
+/// server refuses.
 async fn delete(server: Server, id: HandOver) -> Result<Option<()>, RpcError> {
     Ok(server.delete(context::current(), id).await?.ok())
 }

@@ -13,9 +13,11 @@ pub enum Refusal {
     /// This group does not serve the key now, and has not executed this attempt. Ask the controller
     /// for a newer configuration.
     WrongGroup,
-    /// Try another server of the group. The request may nevertheless be executed.
+    /// This server is not the leader, so try another server of the group. The request may
+    /// nevertheless be executed.
     WrongLeader,
-    /// This server has not reached the configuration yet, or has not received the shard itself.
+    /// This server has not applied the transfer's configuration yet, or has not yet received the
+    /// shard that it is asked to send.
     NotReady,
 }
 

@@ -48,6 +48,7 @@ impl ShardKvServer {
         server
     }
 
+    /// Runs `forever` as a background task until the server is killed.
     fn until_killed(&self, forever: impl Future<Output = ()> + Send + 'static) {
         let killed = self.shared.killed.clone();
         tokio::spawn(async move { killed.run_until_cancelled(forever).await });

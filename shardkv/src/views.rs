@@ -32,12 +32,15 @@ impl ShardKvServer {
         self.rsm().inspect(settled)
     }
 
-    /// Returns a one-line summary of the state. Returns `None` instead of blocking if it is locked.
+    /// Returns a one-line summary of the group's state, or `None` if the state is locked. It never
+    /// blocks.
     pub fn describe(&self) -> Option<String> {
         self.rsm().try_inspect(describe)
     }
 }
 
+/// Lists the shards by state. A shard is "not settled" if it has arrived but its transfer is not
+/// complete, and "parked" if it has no owner but this group keeps its data.
 fn describe(group: &ShardKv) -> String {
     let with = |wanted: fn(&Status) -> bool| -> Vec<usize> {
         let shards = group.shards().iter().enumerate();

@@ -20,12 +20,14 @@ fn two_groups() -> (ShardKv, ShardKv) {
     (a, b)
 }
 
+/// Makes both groups apply configuration `num`, which assigns all shards to `gid`.
 fn reconfigure(groups: [&mut ShardKv; 2], num: u64, gid: u64) {
     for group in groups {
         group.apply(Command::Reconfigure(config(num, [gid; 10])));
     }
 }
 
+/// Returns the ID of the transfer of shard 0 in configuration `num`.
 fn id(num: u64) -> HandOver {
     HandOver { shard: 0, num }
 }
@@ -43,18 +45,18 @@ fn the_first_owner_begins_with_an_empty_shard() {
 }
 
 #[test]
-fn configurations_are_taken_one_by_one_and_once() {
+fn only_the_next_configuration_is_applied() {
     let (mut a, _) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     let before = a.clone();
     for num in [0, 1, 3] {
         a.apply(Command::Reconfigure(config(num, [B; 10])));
     }
-    assert!(a == before, "neither an old configuration nor one too early changes anything");
+    assert!(a == before, "every configuration except the next one must be ignored");
 }
 
 #[test]
-fn a_shard_is_served_by_its_old_group_up_to_the_change_and_by_the_new_one_from_its_arrival_on() {
+fn no_group_serves_a_shard_between_its_reassignment_and_its_arrival() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     reconfigure([&mut a, &mut b], 2, B);
@@ -64,7 +66,7 @@ fn a_shard_is_served_by_its_old_group_up_to_the_change_and_by_the_new_one_from_i
 }
 
 #[test]
-fn shards_arrive_one_by_one() {
+fn an_arrived_shard_is_served_without_waiting_for_the_others() {
     let (mut a, mut b) = two_groups();
     reconfigure([&mut a, &mut b], 2, B);
     install(&mut b, &a, id(2));
@@ -79,13 +81,17 @@ fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
     reconfigure([&mut a, &mut b], 2, B);
     install(&mut b, &a, id(2));
     assert!(pull(&a, id(2)).is_some());
-    assert!(a.bytes() == bytes && bytes > Some(0), "the data counts until it is deleted");
+    assert!(
+        a.bytes() == bytes && bytes > Some(0),
+        "a departing shard must count towards the source's size until it is deleted"
+    );
     a.apply(Command::Delete(id(2)));
     assert!(pull(&a, id(2)).is_none());
     assert_eq!(a.bytes(), Some(0));
 }
 
-/// A real server uses `call` to recognise a retry, and so avoids logging it twice.
+/// A real server uses `StateMachine::call` to recognise a retry, so that it does not add the
+/// command to the log twice.
 #[test]
 fn a_client_command_exposes_its_client_and_serial_number() {
     assert_eq!(ShardKv::call(&append(7, 2, KEY, "x")), Some((7, 2)));
@@ -100,10 +106,18 @@ fn a_repeated_message_changes_nothing() {
     b.apply(late.clone());
     b.apply(append(1, 1, KEY, "x"));
     b.apply(late.clone());
-    assert_eq!(get(&mut b, KEY).as_deref(), Some("x"), "before the transfer is settled");
+    assert_eq!(
+        get(&mut b, KEY).as_deref(),
+        Some("x"),
+        "a repeated Install must not undo an append before the transfer is complete"
+    );
     b.apply(Command::Settle(id(2)));
     b.apply(late);
-    assert_eq!(get(&mut b, KEY).as_deref(), Some("x"), "and after");
+    assert_eq!(
+        get(&mut b, KEY).as_deref(),
+        Some("x"),
+        "a repeated Install must not undo an append after the transfer is complete"
+    );
     // The next transfer of the same shard has another ID.
     reconfigure([&mut b, &mut a], 3, A);
     b.apply(Command::Delete(id(2)));
@@ -121,7 +135,7 @@ fn the_next_owner_recognises_a_retry() {
 }
 
 #[test]
-fn a_request_at_the_wrong_group_is_not_remembered() {
+fn a_request_at_the_wrong_group_is_not_recorded_in_a_session() {
     let (mut a, mut b) = two_groups();
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
     reconfigure([&mut a, &mut b], 2, B);
@@ -139,26 +153,30 @@ fn a_shard_without_an_owner_is_kept_but_not_served() {
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
     let mut returned = a.clone();
     returned.apply(Command::Reconfigure(config(3, [A; 10])));
-    assert_eq!(get(&mut returned, KEY).as_deref(), Some("x"), "the last owner serves it again");
+    assert_eq!(
+        get(&mut returned, KEY).as_deref(),
+        Some("x"),
+        "the last owner must serve the shard again with its data"
+    );
     reconfigure([&mut a, &mut b], 3, B);
     install(&mut b, &a, id(3));
     assert_eq!(
         get(&mut b, KEY).as_deref(),
         Some("x"),
-        "another group gets it from a group that has left"
+        "a new owner must get the shard's data from the last owner, which has left"
     );
 }
 
 #[test]
-fn a_shard_given_away_before_it_has_arrived_passes_through() {
+fn a_shard_that_is_reassigned_before_it_arrives_is_passed_on() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     for (num, gid) in [(2, B), (3, A), (4, B)] {
         reconfigure([&mut a, &mut b], num, gid);
     }
-    assert!(pull(&b, id(3)).is_none(), "B has not received the shard itself");
+    assert!(pull(&b, id(3)).is_none(), "B cannot pass the shard on before it has received it");
     install(&mut b, &a, id(2));
-    assert!(!serves(&b, 0), "the first arrival is not the last");
+    assert!(!serves(&b, 0), "B must pass this data on to A, and not serve it until it returns");
     install(&mut a, &b, id(3));
     install(&mut b, &a, id(4));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));

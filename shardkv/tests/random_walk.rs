@@ -22,7 +22,8 @@ struct Groups {
     rng: SmallRng,
     configs: Vec<Config>,
     groups: Vec<ShardKv>,
-    /// Every Install, Delete and Settle that has been sent, with its receiver. Any may be repeated.
+    /// Every Install, Delete and Settle that has been sent, with the group that received it. Any of
+    /// them may be delivered again.
     sent: Vec<(usize, Command)>,
     /// The expected value of each key.
     appended: BTreeMap<&'static str, String>,
@@ -63,6 +64,7 @@ impl Groups {
         self.configs.push(config(self.configs.len() as u64, shards));
     }
 
+    /// Makes a group apply its next configuration, if there is one.
     fn take_next(&mut self, group: usize) {
         let next = self.groups[group].config().num as usize + 1;
         if let Some(config) = self.configs.get(next) {
@@ -70,6 +72,7 @@ impl Groups {
         }
     }
 
+    /// Performs the next step of a random transfer to group `destination`.
     fn advance_hand_over(&mut self, destination: usize) {
         let ids: Vec<HandOver> = self.groups[destination].arrivals().keys().copied().collect();
         if let Some(&id) = ids.choose(&mut self.rng) {
@@ -121,11 +124,15 @@ impl Groups {
         }
     }
 
+    /// Asserts that no shard is served by more than one group.
     fn check_owners(&self) {
         for shard in 0..N_SHARDS {
             let owners: Vec<_> =
                 (0..GROUPS).filter(|&group| serves(&self.groups[group], shard)).collect();
-            assert!(owners.len() <= 1, "shard {shard} is served by {owners:?}");
+            assert!(
+                owners.len() <= 1,
+                "shard {shard} is served by more than one group: {owners:?}"
+            );
         }
     }
 
@@ -142,6 +149,8 @@ impl Groups {
         }
     }
 
+    /// Asserts that all transfers are complete, and that only group 1 has data and its values are
+    /// right.
     fn check_end(&mut self) {
         for group in &self.groups {
             assert!(
@@ -162,7 +171,7 @@ impl Groups {
 }
 
 #[test]
-fn nothing_is_lost_doubled_or_served_twice() {
+fn no_append_is_lost_or_duplicated_and_no_shard_is_served_by_two_groups() {
     let mut appends = 0;
     for seed in 0..WALKS {
         let mut groups = Groups::new(seed);

@@ -34,7 +34,8 @@ impl Group {
         .await;
     }
 
-    /// Like [`Group::put`], but `keys(clerk)(put)` chooses the key of each put.
+    /// Like [`Group::put`], but with other keys: clerk number `c` uses the key `keys(c)(p)` for its
+    /// put number `p`.
     pub(crate) async fn put_on<K>(&mut self, count: u64, keys: impl Fn(usize) -> K)
     where
         K: Fn(u64) -> String + Send + 'static,
@@ -62,6 +63,7 @@ impl Drop for Group {
     }
 }
 
+/// Returns one endpoint for each server. `name` is the prefix of the endpoints' names.
 fn ends(net: &Network, name: &str) -> Vec<End> {
     let end = |to: usize| {
         let name = format!("{name}-{to}");

@@ -2,9 +2,10 @@
 //! with encoding on every hop, Raft with three servers, the session table and the state machine.
 //! Each clerk has one put in flight at a time.
 //!
-//! More clerks mean larger batches, which helps only up to a point. All calls pass through each
-//! stage together, and the state of 1,024 calls no longer fits into the CPU cache, so pointer
-//! chasing costs about twice as much. Bytes per call therefore matter more than instructions. Use
+//! More clerks mean larger batches, which helps only up to a point. All concurrent calls pass
+//! through each layer of the stack together, and the state of 1,024 calls no longer fits into the
+//! CPU cache, so following pointers costs about twice as much. The bytes of memory per call
+//! therefore matter more than the number of instructions. Use
 //! `tests/real-servers/openraft-bench/examples/counted.rs` to count them.
 
 mod group;
@@ -69,6 +70,7 @@ impl Group {
     }
 }
 
+/// Measures puts per second with different numbers of clerks.
 fn puts(c: &mut Criterion) {
     let mut bench = c.benchmark_group("puts/clerks");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
@@ -88,8 +90,9 @@ fn puts(c: &mut Criterion) {
 /// The number of clerks in the benchmarks that vary the size of the state.
 const CLERKS: u64 = 64;
 
-/// Measures puts on a group of the given size. The group is filled lazily, so that filling it costs
-/// no time and does not appear in the profile when this benchmark is skipped.
+/// Measures puts on the group that `fill` creates with `size` keys or sessions. The group is filled
+/// lazily, so that filling it costs no time and does not appear in the profile when this benchmark
+/// is skipped.
 fn puts_of(bench: &mut BenchmarkGroup<'_, WallTime>, size: u64, fill: fn(u64, u64) -> Group) {
     let mut filled = None;
     bench.bench_function(BenchmarkId::from_parameter(size), |b| {

@@ -1,4 +1,4 @@
-//! Splits the map and its session table into chunks. Lab 4 transfers a large shard this way, so
+//! Splits the map and its session table into chunks. Lab 4 transfers a large shard in chunks, so
 //! that no message or log entry is large.
 
 use std::collections::BTreeMap;
@@ -9,7 +9,8 @@ use crate::{
     session::{ClientId, ExactlyOnce, Sessions},
 };
 
-/// The approximate size of a chunk. A single value may be larger.
+/// The approximate size of a chunk. A chunk is larger if it contains a value that exceeds this
+/// size.
 const CHUNK_BYTES: usize = 1 << 20;
 
 impl ExactlyOnce<Kv> {
@@ -36,7 +37,7 @@ impl ExactlyOnce<Kv> {
         (ExactlyOnce { machine: Kv { values: values.select_buckets(numbers) }, sessions }, next)
     }
 
-    /// Adds the keys and sessions of a chunk.
+    /// Adds the keys and sessions of the chunk `piece` to this state.
     pub fn add(&mut self, piece: Self) {
         for (key, value) in piece.machine.values.iter() {
             self.machine.values.insert(key, value);
@@ -50,8 +51,8 @@ mod tests {
     use super::*;
     use crate::{StateMachine, kv::Command, session::Request};
 
-    /// The chunks contain every key and session exactly once, and none of them is large, even if
-    /// some values and stored replies are.
+    /// The chunks contain every key and session exactly once. No chunk is large, even if some
+    /// values and stored replies are.
     #[test]
     fn the_chunks_add_up_to_the_whole_state() {
         let (mut whole, long) = (ExactlyOnce::new(Kv::default()), "v".repeat(CHUNK_BYTES / 4));

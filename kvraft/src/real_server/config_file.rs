@@ -1,5 +1,5 @@
-//! Reads the configuration file. Its settings are inserted before the arguments on the command
-//! line, unless the command line sets them too.
+//! Reads the configuration file. Each of its settings becomes a flag that is inserted before the
+//! command line's arguments, unless the command line already contains that flag.
 
 use std::{
     ffi::OsString,
@@ -24,7 +24,8 @@ pub(super) struct MergedArgs {
 }
 
 impl MergedArgs {
-    /// Converts a parse error, and names the file if the invalid flag came from there.
+    /// Converts an error from parsing the arguments. If the invalid flag came from the
+    /// configuration file, the message includes the file's path.
     pub(super) fn explain(&self, error: clap::Error) -> anyhow::Error {
         let Some(ContextValue::String(argument)) = error.get(ContextKind::InvalidArg) else {
             return error.into();
@@ -41,7 +42,7 @@ impl MergedArgs {
     }
 }
 
-/// Adds the settings from the file that `--config` names, if any, to a command line.
+/// Adds the settings from the configuration file to a command line, if it has a `--config` flag.
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a table of settings.
@@ -85,6 +86,8 @@ fn file_error(path: &Path, problem: &dyn std::fmt::Display) -> Usage {
     Usage(format!("{}: {problem}", path.display()))
 }
 
+/// Converts a setting from the file to a command-line flag. Returns `None` for the value `false`,
+/// which needs no flag.
 fn to_flag(flag: String, value: &Value) -> anyhow::Result<Option<OsString>> {
     Ok(match value {
         Value::Boolean(false) => None,

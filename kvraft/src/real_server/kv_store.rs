@@ -22,8 +22,8 @@ pub struct KvStore {
 }
 
 impl KvStore {
-    /// Creates the store. `services` are this server's own, and `group` holds an endpoint for each
-    /// server of its group.
+    /// Creates the store. `services` are the RPC services of this server, and `group` holds an
+    /// endpoint for each server of its group.
     pub fn new(raft: Raft, services: &Arc<Server>, group: Vec<End>) -> KvStore {
         KvStore { raft, local: End::local(services.clone()), group, members: Members::default() }
     }
@@ -51,11 +51,13 @@ impl Store for KvStore {
         clerk.submit_in_turn(command, turn).await
     }
 
+    /// Returns the current term if this server is the leader. Its group owns every slot.
     fn keeps(&self, _: u16) -> Option<Term> {
         let (term, is_leader) = self.raft.get_state();
         is_leader.then_some(term)
     }
 
+    /// Returns the only group, which owns every slot.
     async fn parts(&self) -> Vec<SlotOwner> {
         let group = self.group.iter().enumerate().map(|(id, end)| (id.to_string(), end.clone()));
         vec![SlotOwner {
@@ -106,8 +108,9 @@ mod tests {
 
     use super::*;
 
-    /// Only a leader may append pipelined commands concurrently. A single server becomes the
-    /// leader, and one that cannot reach its two peers does not.
+    /// `Store::keeps` must return a term only on a leader, because only a leader may append
+    /// pipelined commands concurrently. A server that is alone in its group becomes the leader, but
+    /// a server that cannot reach its two peers does not.
     #[tokio::test(start_paused = true)]
     async fn only_a_leader_reports_a_term_for_its_keys() {
         for (servers, leads) in [(1, true), (3, false)] {

@@ -26,7 +26,7 @@ use crate::{
     session::Request,
 };
 
-/// The additional time for the reply, per megabyte of the command.
+/// How much longer a clerk waits for the reply, for each megabyte of the command.
 const TIME_PER_MEGABYTE: Duration = Duration::from_millis(125);
 
 impl Command {
@@ -52,13 +52,14 @@ impl Request<Command> {
         self.probe()
     }
 
-    /// If this request is large, returns a small probe that only the leader of the key's group can
-    /// answer.
+    /// If this request is large, returns a probe: a small Get that only the leader of the key's
+    /// group can answer. Returns `None` for a small request.
     pub fn probe(&self) -> Option<Request<Command>> {
         // Lab 4 assigns keys to shards by their first byte.
         let command = Command::Get { key: self.command.key().chars().take(1).collect() };
-        // The probe needs another client ID, or it would make the large request outdated. That ID
-        // is derived from ours and not random, because the service keeps every session forever.
+        // The probe needs another client ID, or the session table would treat the large request as
+        // outdated. That ID is derived from ours and not random, because the service keeps every
+        // session forever.
         self.command.is_large().then_some(Request {
             client: !self.client,
             serial: self.serial,
@@ -68,7 +69,8 @@ impl Request<Command> {
 }
 
 impl<E: Clone> Group<E> {
-    /// Sends a request only to the server that answered last. The timeout grows with its size.
+    /// Sends a request only to the server that answered most recently, with a timeout that grows
+    /// with the request's size. Returns `None` if that server does not answer or is not the leader.
     pub async fn ask_last<T, F>(
         &self,
         request: &Request<Command>,
@@ -86,7 +88,8 @@ impl<E: Clone> Group<E> {
     }
 }
 
-/// Awaits a future whose polls may take long, while other threads take over this thread's tasks.
+/// Awaits a future that may block for a long time when it is polled. During each poll, the runtime
+/// moves this thread's other tasks to other threads.
 async fn poll_blocking<T>(work: impl Future<Output = T>) -> T {
     if Handle::current().runtime_flavor() != RuntimeFlavor::MultiThread {
         return work.await;
@@ -108,9 +111,10 @@ impl KvClerk {
         self.submit_any_size(command).await
     }
 
-    /// Like [`KvClerk::submit_any_size`], but waits for the future `turn`, which keeps pipelined
-    /// commands in order, before it tries any server other than the one that answered last. A large
-    /// command always waits for `turn`.
+    /// Like [`KvClerk::submit_any_size`], but keeps pipelined commands in order. The future `turn`
+    /// completes when all earlier commands of the pipeline have completed. A small command is sent
+    /// at once to the server that answered last, and waits for `turn` only if that attempt fails. A
+    /// large command always waits for `turn`.
     pub(crate) async fn submit_in_turn(
         &mut self,
         command: Command,
@@ -228,7 +232,7 @@ mod tests {
     }
 
     /// In Lab 4, the probe must go to the group that owns the key. It must also use another client
-    /// ID, or it would make the large request outdated.
+    /// ID, or the session table would treat the large request as outdated.
     #[test]
     fn a_probe_has_the_same_shard_and_another_client_id() {
         let put = Command::Put { key: "über".into(), value: "v".repeat(LARGE_BYTES) };

@@ -43,6 +43,7 @@ async fn path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
     Ok(text.strip_prefix("GET ").and_then(|rest| rest.split_whitespace().next()).map(str::to_owned))
 }
 
+/// Formats the metrics in the text format of Prometheus.
 fn render(server: &ServerStatus, persister: &Persister) -> String {
     let store_bytes_max = persister.bytes_max().unwrap_or_default() as u64;
     let metrics = [
@@ -53,8 +54,18 @@ fn render(server: &ServerStatus, persister: &Persister) -> String {
             "1 if this server believes it is the leader.",
             server.leads().into(),
         ),
-        ("raft_commit_index", "gauge", "Highest entry known to be committed.", server.commit_index),
-        ("raft_last_applied", "gauge", "Highest entry handed to the service.", server.last_applied),
+        (
+            "raft_commit_index",
+            "gauge",
+            "Highest log index known to be committed.",
+            server.commit_index,
+        ),
+        (
+            "raft_last_applied",
+            "gauge",
+            "Highest log index that Raft has delivered to the service.",
+            server.last_applied,
+        ),
         ("raft_log_entries", "gauge", "Entries in the log.", server.log_entries),
         (
             "raft_state_bytes",
@@ -133,7 +144,7 @@ mod tests {
         requested_path(&pieces[..3]).await.expect_err("the end is missing");
     }
 
-    /// A connection that sends no request must not occupy a client's slot forever.
+    /// A connection that sends no request must not count towards the connection limit forever.
     #[tokio::test(start_paused = true)]
     async fn waiting_for_a_request_times_out() {
         let (persister, end) =
@@ -147,7 +158,7 @@ mod tests {
         assert_eq!(silence.kind(), io::ErrorKind::TimedOut);
     }
 
-    /// A client that speaks another protocol must not use unlimited memory.
+    /// A client that speaks another protocol must not make the server use unlimited memory.
     #[tokio::test]
     async fn an_endless_request_is_rejected() {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
@@ -157,7 +168,7 @@ mod tests {
             .write_all(&[b'x'; 4 * REQUEST_BYTES_MAX])
             .await
             .expect_err("the server stops reading");
-        reader.await.expect("it does not panic").expect_err("the input is not a request");
+        reader.await.expect("the task does not panic").expect_err("the input is not a request");
     }
 
     #[test]

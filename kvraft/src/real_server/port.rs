@@ -114,8 +114,8 @@ impl Port {
                 tracing::warn!(
                     "{protocol}: dropped {from}, because {limit} clients are already connected"
                 );
-                // With TLS, a reply would need a handshake first. The write can fail only if the
-                // client has already disconnected.
+                // A client that uses TLS gets no reply, because that would need a handshake first.
+                // The write can fail only if the client has already disconnected.
                 if !self.party.is_secure() {
                     stream.try_write(too_many_clients.as_bytes()).ok();
                 }
@@ -183,11 +183,11 @@ mod tests {
             ["127.0.0.1:1", "192.0.2.1:1"].map(|address| address.parse().expect("an address"));
         assert!(
             are_loopback(&[here]) && !are_loopback(&[here, elsewhere]),
-            "a host name may resolve to several addresses"
+            "if a host name resolves to several addresses, all must be loopback addresses"
         );
     }
 
-    /// With a limit of one client, a second is rejected until the first has disconnected.
+    /// With a limit of one client, a second client is rejected until the first has disconnected.
     #[tokio::test]
     async fn one_client_too_many_gets_an_error() {
         let port = Port { clients_max: 1, ..port("127.0.0.1:0").await };
@@ -209,7 +209,7 @@ mod tests {
         while &connect().await.1 != b"here" {}
     }
 
-    /// A silent connection must not occupy a client's slot forever.
+    /// A connection that sends nothing must not count towards the connection limit forever.
     #[tokio::test(start_paused = true)]
     async fn waiting_for_the_first_byte_times_out() {
         let port = port("127.0.0.1:0").await;

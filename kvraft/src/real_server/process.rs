@@ -19,7 +19,8 @@ use super::{
     status::StatusReporter,
 };
 
-/// The environment of a server process. In the labs, the tests provide the equivalent.
+/// The identity, ports, peers and storage of a server process. In the labs, the tests supply the
+/// peers and the storage instead.
 pub struct ServerProcess {
     /// The server's identity on the network.
     pub party: Party,
@@ -36,7 +37,7 @@ pub struct ServerProcess {
     advertised: Option<String>,
     metrics: Option<Port>,
     client_options: ClientOptions,
-    /// Lets a shutdown wait for the replies to Redis clients.
+    /// The lock with which a shutdown waits until Redis clients have been sent their replies.
     shutdown_lock: ShutdownLock,
 }
 
@@ -195,8 +196,8 @@ impl ServerProcess {
     }
 }
 
-/// Waits a limited time for the Redis commands in flight, and blocks new ones. Clients that get no
-/// reply would retry commands that have already been executed.
+/// Waits a limited time for the Redis commands in flight, and blocks new ones. Without this wait,
+/// clients would get no reply and would retry commands that have already been executed.
 async fn drain_clients(shutdown_lock: &ShutdownLock) {
     tokio::time::timeout(READ_TIMEOUT, shutdown_lock.write()).await.map(mem::forget).ok();
 }

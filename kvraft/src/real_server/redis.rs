@@ -16,15 +16,16 @@ pub fn slot(key: &str) -> u16 {
     redis_front_end::slot(key)
 }
 
-/// One server of a lab's service, which can also reach the other servers. A service implements this
-/// trait in order to serve Redis clients.
+/// The interface between the Redis front end and one server of a lab's service, through which the
+/// other servers can be reached too. A service implements this trait in order to serve Redis
+/// clients.
 pub trait Store: Send + Sync + 'static {
     /// A client of the whole service.
     type Clerk: Send + 'static;
 
-    /// Whether a clerk that has never had a reply from another server tries this server first. On
-    /// the leader, the first poll of [`Store::submit`] then appends the command to the log, so
-    /// pipelined commands keep their order without waiting for each other.
+    /// Whether a clerk sends each command to this server first, as long as no other server has ever
+    /// replied to that clerk. On the leader, the first poll of [`Store::submit`] then appends the
+    /// command to the log, so pipelined commands keep their order without waiting for each other.
     const ASKS_HERE_FIRST: bool;
 
     /// Whether different slots may belong to different groups. If so, all keys of a command must
@@ -37,9 +38,9 @@ pub trait Store: Send + Sync + 'static {
     /// Executes a command exactly once. Retries forever.
     fn submit(clerk: &mut Self::Clerk, command: Command) -> impl Future<Output = String> + Send;
 
-    /// Like [`Store::submit`], for a command in a pipeline. If [`Store::ASKS_HERE_FIRST`] is set,
-    /// the clerk must await the future `turn` before it tries another server, so that retries keep
-    /// their order.
+    /// Like [`Store::submit`], for a command in a pipeline. The future `turn` completes when all
+    /// earlier commands of the pipeline have completed. If [`Store::ASKS_HERE_FIRST`] is set, the
+    /// clerk must await `turn` before it tries another server, so that retries keep their order.
     fn submit_in_turn(
         clerk: &mut Self::Clerk,
         command: Command,
@@ -122,6 +123,8 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
         S::called(stored)
     }
 
+    /// Returns one element per shard: the prefix of its stored keys if this server's group owns the
+    /// shard, and `None` otherwise.
     fn routing_keys(&self) -> Vec<Option<String>> {
         self.store.places()
     }
@@ -155,6 +158,7 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
     }
 }
 
+/// Converts a server's status to the front end's description of a cluster node.
 fn node(status: ServerStatus) -> Node {
     let ServerStatus { name, role, term, commit_index, last_applied, redis, .. } = status;
     Node { name, is_down: role == SILENT, role, term, commit_index, last_applied, address: redis }

@@ -7,8 +7,9 @@ use labrpc::ClientEnd;
 /// afresh.
 #[tarpc::service]
 pub trait RegistrationService {
-    /// Records `id` as the [id](raft::Raft::group_id) of group `gid`. Returns `Some(false)` if the
-    /// group has joined under another id, and `None` if this server is not the leader.
+    /// Records `id` as the [random ID](raft::Raft::group_id) of group number `gid`. Returns
+    /// `Some(true)` on success, `Some(false)` if the group has joined under another ID, and `None`
+    /// if this server is not the leader.
     async fn register(gid: u64, id: u64) -> Option<bool>;
 }
 

@@ -10,12 +10,12 @@ use clap::{
 /// The default name of a cluster.
 pub const CLUSTER: &str = "lab";
 
-/// The largest store whose snapshot fits into one message, with a margin for writes in flight. A
-/// follower may need the whole snapshot.
+/// The size of the largest store whose snapshot fits into one message, with a margin for writes in
+/// flight. This limit exists because a follower may have to be sent the whole snapshot.
 const STORE_BYTES_MAX: usize = labgob::ENCODED_BYTES_MAX - (64 << 20);
 
-/// The default time limit for a write. Of the common clients, redis-rb retries soonest, after one
-/// second, and the reply needs some time to reach it.
+/// The default time limit for a write. It is below one second, because redis-rb retries after one
+/// second, sooner than the other common clients, and the reply needs some time to arrive.
 pub(super) const ANSWER_MS_MAX: u64 = 800;
 
 /// The settings that all server programs share.
@@ -77,7 +77,7 @@ pub struct Settings {
     pub(super) insecure: bool,
 }
 
-/// How a server handles a Redis command for which it is not the leader.
+/// How a server that is not the leader handles a Redis command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum FollowerMode {
     /// Forward the command to the leader; this works with every client
@@ -86,6 +86,7 @@ pub(super) enum FollowerMode {
     Moved,
 }
 
+/// Parses the value of `--store-bytes-max`, and rejects a value above the maximum.
 fn store_bytes_max(text: &str) -> anyhow::Result<usize> {
     let bytes: usize = text.parse()?;
     anyhow::ensure!(bytes <= STORE_BYTES_MAX, "the maximum is {STORE_BYTES_MAX}");
@@ -136,9 +137,9 @@ mod tests {
     }
 
     #[test]
-    fn only_a_lone_tilde_is_expanded() {
-        let home = env::home_dir().expect("tests have one");
-        let expand = |path: &str| expand_tilde(path.into()).expect("there is one");
+    fn a_tilde_is_expanded_only_if_it_is_the_whole_first_component() {
+        let home = env::home_dir().expect("the user has a home folder");
+        let expand = |path: &str| expand_tilde(path.into()).expect("the user has a home folder");
         assert_eq!((expand("~/x"), expand("~")), (home.join("x"), home.join("")));
         assert_eq!((expand("~x"), expand("a/~")), ("~x".into(), "a/~".into()));
     }

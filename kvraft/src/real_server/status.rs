@@ -19,7 +19,7 @@ const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 /// A store with less free space than this is reported as full.
 const FULL_BYTES: usize = 4 << 10;
 
-/// The role of a member that does not answer.
+/// The role that is reported for a server that does not answer.
 pub(super) const SILENT: &str = "silent";
 
 /// The status of one server.
@@ -29,8 +29,9 @@ pub struct ServerStatus {
     pub name: String,
     /// The server's process ID.
     pub pid: u32,
-    /// `follower`, `candidate` or `leader`. A server that lacks data is `waiting` for the others, a
-    /// `learner`, or `lost` if most of its group have lost data.
+    /// The server's role, which is normally `follower`, `candidate` or `leader`. A server that
+    /// lacks data is `waiting` for the other servers, is a `learner` that is catching up, or is
+    /// `lost` if most servers of its group have lost data.
     pub role: String,
     /// The latest term that the server has seen.
     pub term: Term,
@@ -125,13 +126,14 @@ impl StatusService for StatusReporter {
     }
 }
 
-/// Requests the status of several servers concurrently. A server that does not answer gives `None`.
+/// Requests the status of several servers concurrently. The result has `None` for each server that
+/// does not answer.
 pub async fn ask(servers: &[End]) -> Vec<Option<ServerStatus>> {
     ask_within(servers, STATUS_TIMEOUT).await
 }
 
-/// Like [`ask`], but with a given timeout. A first call may need a TLS handshake, which can take
-/// half a second on a busy machine.
+/// Like [`ask`], but with `patience` as the timeout. The first call to a server may need a longer
+/// timeout, because a TLS handshake can take half a second on a busy machine.
 pub async fn ask_within(servers: &[End], patience: Duration) -> Vec<Option<ServerStatus>> {
     join_all(servers.iter().map(|server| async {
         let client = StatusServiceClient::from(server.client());
@@ -145,6 +147,7 @@ pub async fn ask_within(servers: &[End], patience: Duration) -> Vec<Option<Serve
 #[derive(Debug, Default)]
 pub struct Members(Mutex<HashMap<String, Member>>);
 
+/// The cached information about one server.
 #[derive(Debug)]
 struct Member {
     status: ServerStatus,
@@ -187,7 +190,8 @@ impl Members {
     }
 }
 
-/// Returns the leader among `servers`. If several claim to be the leader, the latest term wins.
+/// Returns the leader among `servers`. If several claim to be the leader, returns the server with
+/// the highest term.
 pub fn leader<'a>(servers: impl IntoIterator<Item = &'a ServerStatus>) -> Option<&'a ServerStatus> {
     servers.into_iter().filter(|server| server.leads()).max_by_key(|server| server.term)
 }
@@ -264,8 +268,8 @@ pub(super) mod tests {
         assert_eq!(found(&servers[..1]), None, "a follower is not the leader, whatever its term");
     }
 
-    /// Two servers never answer, and the third is a leader with three entries. The request must
-    /// take only one timeout.
+    /// Two servers never answer, and the third is a leader with three entries. Asking all three
+    /// must take only as long as a single timeout.
     #[tokio::test(start_paused = true)]
     async fn servers_are_asked_concurrently_with_one_timeout() {
         let net = Network::new(1, Latency::None);

@@ -1,5 +1,5 @@
-//! Executes the steps of Redis commands on the map. All steps of one command or transaction are in
-//! one log entry, so they are atomic.
+//! Executes Redis commands on the map. Each command consists of basic operations, called steps. All
+//! steps of one command or transaction are in one log entry, so they are atomic.
 
 use std::{iter, ops::Range};
 
@@ -20,7 +20,7 @@ const SCAN_KEYS: usize = 10_000;
 const SCAN_PAGES_MAX: usize = 64;
 /// The overhead of each key in a list of keys, in bytes.
 const NAME_BYTES: usize = 8;
-/// The longest value that [`Step::Add`] can produce.
+/// The length of the longest value that [`Step::Add`] can produce.
 const NUMBER_BYTES: usize = 20;
 
 const NO_INTEGER: &str = "ERR value is not an integer or out of range";
@@ -41,7 +41,8 @@ impl From<Batch> for Steps {
 }
 
 impl Steps {
-    /// Appends to a value, unless it would grow too large. See [`Steps::refusal`].
+    /// Returns the steps that append to a value, unless the value would grow too large.
+    /// [`Steps::refusal`] tells whether the append was refused.
     pub fn append(key: String, value: String) -> Steps {
         Steps {
             place: key.clone(),
@@ -49,7 +50,8 @@ impl Steps {
         }
     }
 
-    /// Returns the error message in the service's output for a single step, if it was refused.
+    /// Returns the error message if a single step was refused, and `None` otherwise. `output` is
+    /// the service's output for that step.
     pub fn refusal(mut output: &str) -> Option<String> {
         let Frame::Error(message) = Frame::read(&mut output)? else { return None };
         Some(message)
@@ -97,8 +99,8 @@ impl Steps {
         answers
     }
 
-    /// Returns an upper bound for the size of the values in the reply. Earlier steps may enlarge
-    /// each value.
+    /// Returns an upper bound for the size of the values in the reply. The bound allows for earlier
+    /// steps enlarging each value before it is read.
     fn reply_bound(&self, values: &Values) -> usize {
         let growth = self.new_bytes() + NUMBER_BYTES;
         let bound = |step: &Step| {
@@ -122,8 +124,8 @@ fn reply_bytes(step: &Step, values: &Values) -> usize {
     }
 }
 
-/// Returns whether a step would make a value too large. Only an append can, because the size of
-/// a command is limited.
+/// Returns whether a step would make a value too large. Only an append can do that, because the
+/// size of a command is limited.
 fn outgrows_value(step: &Step, values: &Values) -> bool {
     matches!(step, Step::Append(key, more) if values.length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
 }
@@ -165,6 +167,8 @@ fn execute_step(step: Step, values: &mut Values) -> Frame {
     }
 }
 
+/// Stores all `pairs` if the condition `only` holds for every key. With `give_old`, the reply is
+/// the previous value of the first key.
 fn set(
     values: &mut Values,
     pairs: Vec<(String, String)>,
@@ -185,6 +189,7 @@ fn set(
     if give_old || !holds { Frame::bulk_or_null(old) } else { Frame::OK }
 }
 
+/// Adds `number` to the integer that is stored under `key`, and replies with the sum.
 fn add(values: &mut Values, key: String, number: i64) -> Frame {
     let value = values.get(&key).unwrap_or("0");
     let Some(old) = text::number(value.as_bytes()) else {
@@ -209,6 +214,7 @@ fn byte_range(length: usize, first: i64, last: i64) -> Range<usize> {
     resolve(first) as usize..end as usize
 }
 
+/// Returns the number of bytes that a key takes in a list of keys.
 fn name_bytes(key: &str) -> usize {
     key.len() + NAME_BYTES
 }
@@ -322,7 +328,8 @@ mod tests {
         );
     }
 
-    /// An entry of data format 2 that asks for gigabytes must not stop a server from starting.
+    /// A log entry that was written in data format 2 has no size limits, and may read gigabytes.
+    /// Replaying it must not stop a server from starting.
     #[test]
     fn an_entry_without_limits_keeps_its_effects_and_has_a_limited_reply() {
         let ((mut values, half), k) = (half_full(), || "k".to_owned());
@@ -332,7 +339,10 @@ mod tests {
             vec![Step::Take(k())],
         ];
         let answers = execute_all(&mut values, steps.concat());
-        assert!(answers[1] == Frame::Bulk(half.repeat(2)), "a value beyond the limit can be read");
+        assert!(
+            answers[1] == Frame::Bulk(half.repeat(2)),
+            "a single value must be readable even if it exceeds the reply limit"
+        );
         assert!(answers[2..].iter().all(|answer| *answer == Frame::Error(REPLY_TOO_LARGE.into())));
         assert_eq!(values.len(), 0);
     }
@@ -352,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn long_keys_are_scanned_in_more_pages() {
+    fn a_scan_uses_more_pages_if_the_keys_are_long() {
         let values = &mut Values::default();
         for tag in ["{a}", "{b}"] {
             values.insert(&(tag.to_owned() + &"k".repeat(REPLY_BYTES_MAX / 2)), "");
@@ -363,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_value_is_a_value_until_it_is_deleted() {
+    fn a_key_with_an_empty_value_exists_until_it_is_deleted() {
         let values = &mut Values::default();
         assert_eq!(execute_one(values, Step::Get("k".into())), Frame::Null);
         assert_eq!(execute_one(values, set("k", "", Condition::Always, false)), Frame::OK);
@@ -380,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_set_condition_covers_all_keys_and_the_old_value_is_returned_either_way() {
+    fn a_conditional_set_checks_all_keys_and_returns_the_old_value_even_if_it_fails() {
         let values = &mut Values::default();
         assert_eq!(execute_one(values, set("k", "1", Condition::Present, false)), Frame::Null);
         assert_eq!(execute_one(values, set("k", "1", Condition::New, true)), Frame::Null);

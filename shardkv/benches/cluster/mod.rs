@@ -28,6 +28,7 @@ struct Ends {
 }
 
 impl Ends {
+    /// Returns a new endpoint for the server with this name.
     fn to(&self, server: &str) -> End {
         let name = self.count.fetch_add(1, Ordering::Relaxed);
         let end = self.net.make_end(name);
@@ -36,6 +37,7 @@ impl Ends {
         end
     }
 
+    /// Returns a new endpoint for each server of the group whose names start with `prefix`.
     fn to_all(&self, prefix: &str) -> Vec<End> {
         (0..SERVERS).map(|i| self.to(&format!("{prefix}{i}"))).collect()
     }
@@ -87,15 +89,15 @@ impl Cluster {
         Clerk::new(&self.ends.to_all("controller"), self.ends.make_end())
     }
 
-    /// Lets a group join.
+    /// Adds a group through the controller, and returns the new configuration.
     pub(crate) async fn join(&self, gid: Gid) -> Config {
         let servers = (0..SERVERS).map(|i| format!("{gid}-{i}")).collect();
-        self.controller().join([(gid, servers)].into()).await.expect("the group is not there yet")
+        self.controller().join([(gid, servers)].into()).await.expect("the group has not joined yet")
     }
 
-    /// Lets a group leave.
+    /// Removes a group through the controller, and returns the new configuration.
     pub(crate) async fn leave(&self, gid: Gid) -> Config {
-        self.controller().leave(&[gid]).await.expect("the group is there")
+        self.controller().leave(&[gid]).await.expect("the group has joined")
     }
 
     /// Waits until the leader of each group serves all the shards that `config` assigns to it.

@@ -86,7 +86,8 @@ impl ChunkedTransport {
         self.0.get(&id).filter(|shard| shard.of == id).map(|shard| shard.next)
     }
 
-    /// Returns whether `chunk` continues the chunks that have arrived, or starts a new series.
+    /// Returns whether `chunk` is the next one after the chunks that have arrived, or is the first
+    /// chunk of a new series.
     fn is_next(&self, id: HandOver, chunk: &Chunk) -> bool {
         let incomplete = self.0.get(&id).filter(|shard| shard.of == chunk.of);
         incomplete.map_or(0, |shard| shard.next) == chunk.number
@@ -106,7 +107,8 @@ impl Transport for ChunkedTransport {
         }
     }
 
-    /// Ignores a chunk that is a duplicate or out of order.
+    /// Adds the received data, and returns the shard if it is complete now. Ignores a chunk that is
+    /// a duplicate or out of order.
     fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
         let Ok(chunk) = CHUNK.decode::<Chunk>(contents) else {
             self.0.remove(&id);
@@ -124,7 +126,8 @@ impl Transport for ChunkedTransport {
         None
     }
 
-    /// Sends a large request only to a server that has just answered a small one.
+    /// Sends a client's request to a group. A large request goes only to a server that has just
+    /// answered a small probe.
     async fn send<E, F>(
         group: &mut Group<Server>,
         request: &Request<Command>,

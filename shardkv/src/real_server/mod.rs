@@ -53,6 +53,7 @@ fn digit(shard: usize) -> char {
     digit.expect("the ten digits cover the ten shards")
 }
 
+/// Returns the shard that contains a Redis slot.
 fn shard(slot: u16) -> usize {
     usize::from(slot / SLOTS_PER_SHARD)
 }
@@ -63,7 +64,8 @@ fn slots(shard: usize) -> RangeInclusive<u16> {
     first..=(first + SLOTS_PER_SHARD).min(SLOTS) - 1
 }
 
-/// A clerk of either lab. It takes the same keys as a Redis client.
+/// A clerk of Lab 3 or Lab 4. It takes keys in the same form as a Redis client, without the digit
+/// that Lab 4 puts in front of a stored key.
 pub enum AnyClerk {
     /// A clerk of Lab 3's single group.
     Lab3(KvClerk),
@@ -103,7 +105,7 @@ impl AnyClerk {
     }
 }
 
-/// A cache of TCP endpoints, with one per address.
+/// A cache of TCP endpoints, with one endpoint per address.
 #[derive(Clone)]
 pub struct Directory {
     party: Party,
@@ -168,20 +170,25 @@ impl Store for ShardStore {
         stored_key(&key, slot)
     }
 
+    /// Converts a stored key back to the client's key, by removing the digit that selects the
+    /// shard.
     fn called(kept: &str) -> &str {
         kept.get(1..).unwrap_or_default()
     }
 
+    /// Returns, for each shard, the prefix of its stored keys if this group owns it.
     fn places(&self) -> Vec<Option<String>> {
         let shards = self.config().shards;
         let is_ours = |shard: usize| shards[shard] == self.server.shared.gid;
         (0..N_SHARDS).map(|shard| is_ours(shard).then(|| digit(shard).to_string())).collect()
     }
 
+    /// Returns the shard that contains a Redis slot.
     fn part(slot: u16) -> usize {
         shard(slot)
     }
 
+    /// Returns the current term if this server is the leader of the group that owns `slot`.
     fn keeps(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
         let is_ours = || {
@@ -192,6 +199,7 @@ impl Store for ShardStore {
         (is_leader && is_ours()).then_some(term)
     }
 
+    /// Returns all groups, with their slots and servers.
     async fn parts(&self) -> Vec<SlotOwner> {
         let config = self.config();
         let mut parts = Vec::new();

@@ -2,7 +2,7 @@
 //!
 //! A group fetches its first configuration only after the controller has accepted its ID.
 //! Otherwise, a group that has lost all its data directories would start afresh and serve its
-//! shards as empty.
+//! shards as if they were empty.
 
 use std::sync::Arc;
 
@@ -32,12 +32,13 @@ impl Registration {
     }
 
     /// Returns endpoints for the controller that delay a query for configuration 1 until the
-    /// group's ID has been accepted. A group that asks for a later configuration still has its
-    /// data.
+    /// group's ID has been accepted. Queries for later configurations are not delayed, because a
+    /// group that sends them still has its data.
     pub fn guarded_controller(&self) -> Vec<End> {
         self.controller.iter().map(|server| self.guarded(server.client())).collect()
     }
 
+    /// Wraps one endpoint of the controller as [`Registration::guarded_controller`] describes.
     fn guarded(&self, server: ServiceEnd<ShardCtrler>) -> End {
         let is_accepted = self.is_accepted.subscribe();
         let service = Service::new("Rsm", move |context, request: Request<Command>| {

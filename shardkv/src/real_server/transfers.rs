@@ -44,14 +44,15 @@ pub trait TransferService {
     /// Returns a departing shard, or its first chunk if it is large. Returns `None` if the data has
     /// been deleted because the destination committed it.
     async fn contents(id: HandOver) -> Result<Option<Bytes>, Refusal>;
-    /// Installs an arriving shard, or its next chunk. The caller stands in for a source group that
-    /// is gone.
+    /// Installs an arriving shard, or its next chunk. The caller supplies the data in place of a
+    /// source group that is permanently lost.
     async fn bring(id: HandOver, contents: Bytes) -> Result<(), Refusal>;
 }
 
 /// An endpoint for calling one server's [`TransferService`].
 pub type TransferEnd = ClientEnd<TransferServiceRequest, TransferServiceResponse>;
 
+/// The time at which each transfer was first seen. The `bool` is true for an outgoing transfer.
 type FirstSeen = BTreeMap<(HandOver, bool), Instant>;
 
 /// One server's implementation of [`TransferService`].
@@ -140,7 +141,7 @@ impl TransferService for Transfers {
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
         let contents = match self.ask(id, |group| group.departures().get(&id).cloned()).await? {
-            // The data must first arrive from a third group.
+            // This group has not yet received the data from the shard's previous owner.
             Some(Departure::Expected) => return Err(Refusal::NotReady),
             Some(Departure::Ready(contents)) => contents,
             None => return Ok(None),
@@ -151,8 +152,8 @@ impl TransferService for Transfers {
     async fn bring(self, _: Context, id: HandOver, contents: Bytes) -> Result<(), Refusal> {
         // Validate the data here, because invalid data in the log would crash every server.
         let next = next_piece(&contents).map_err(|_| Refusal::NotReady)?;
-        // A caller that times out sends the data again, while the first attempt may still be
-        // replicating.
+        // Run one call at a time, because a caller that times out sends the data again while the
+        // first attempt may still be replicating.
         let _guard = self.bring_lock.lock().await;
         // A group that has not reached this transfer's configuration would ignore the data.
         if self.ask(id, |group| group.lacks(id, &contents)).await? {
@@ -232,8 +233,9 @@ pub(super) mod tests {
         assert_eq!(server(3).awaits(current(), id).await, Err(Refusal::WrongLeader));
     }
 
-    /// A group that is behind must not make `kvctl` give up a shard, or accept data that it would
-    /// ignore. Here a shard moves to this group and back again before its data has arrived.
+    /// A group that is behind must not make `kvctl` give up a shard as lost, and must not accept
+    /// data that it would then ignore. In this test, a shard is assigned to this group and then
+    /// back to the other group before its data has arrived.
     #[tokio::test(start_paused = true)]
     async fn a_shard_that_has_not_arrived_is_not_reported_as_lost() {
         let group = leader().await;
@@ -260,7 +262,7 @@ pub(super) mod tests {
         assert_eq!(
             group.clone().awaits(current(), other).await,
             Ok(false),
-            "the shard is installed, though not settled"
+            "the group must not wait for an installed shard, even if the transfer is unfinished"
         );
         let known = group.clone().transfers(current()).await;
         assert!(
@@ -278,7 +280,7 @@ pub(super) mod tests {
         let is_settled = |group: &ShardKv| !group.arrivals().contains_key(&arrival);
         assert!(
             group.server.rsm().inspect(is_settled),
-            "the group would keep calling the source that is gone"
+            "the transfer must be complete, or the group would keep calling the lost source group"
         );
         assert_eq!(group.clone().contents(current(), departure).await, Ok(Some(contents)));
         group.server.kill();

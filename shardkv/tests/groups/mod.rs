@@ -7,7 +7,7 @@ use kvraft::{StateMachine, kv, session::Request};
 use shardctrler::{Config, Gid, N_SHARDS};
 use shardkv::{Command, Departure, HandOver, Output, SHARD, ShardKv, Status};
 
-/// Returns a configuration with these owners.
+/// Returns configuration `num`, in which `shards` lists the owner of each shard.
 pub(crate) fn config(num: u64, shards: [Gid; N_SHARDS]) -> Config {
     let servers = |gid: Gid| vec![format!("server of {gid}")];
     let groups = shards.into_iter().filter(|&gid| gid != 0).map(|gid| (gid, servers(gid)));

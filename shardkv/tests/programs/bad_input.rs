@@ -32,8 +32,8 @@ fn kvctl_explains_a_missing_invalid_or_dead_address() {
     }
 }
 
-/// If an address belongs to the wrong kind of server, `kvctl` says so at once. Its timeout here is
-/// longer than a test may take.
+/// If an address belongs to the wrong kind of server, `kvctl` reports that at once. The test gives
+/// `kvctl` a timeout that is longer than a test may take, so waiting for it would fail the test.
 #[test]
 fn kvctl_explains_why_a_server_does_not_answer() {
     let host = host();
@@ -104,9 +104,9 @@ fn a_full_store_rejects_writes_but_can_be_read() {
     let value = "v".repeat(1000);
     let refused = (0..100)
         .find_map(|key| connection.set::<_, _, ()>(key, &value).err().map(|error| (key, error)));
-    let (count, error) = refused.expect("a store of 20 kB has no room for 100");
-    // 19 values fit. A follower learns of a write slightly after the client, so it may accept one
-    // more write.
+    let (count, error) = refused.expect("a store of 20 kB must refuse one of 100 values of 1 kB");
+    // The store has room for 19 values. A follower learns of a write slightly after the client
+    // does, so it may accept one more write.
     assert!(count >= 19 && error.to_string().contains("OOM"), "{count}: {error}");
     assert!(group.wait_until_healthy().contains("full"));
     group.servers.iter_mut().for_each(Server::kill);

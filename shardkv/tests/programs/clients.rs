@@ -26,7 +26,7 @@ const KILL_INTERVAL: Duration = Duration::from_secs(5);
 const KILLS_PER_MINUTE: usize = 10;
 /// How long a follower is paused. This is longer than the shortest timeout of a client.
 const PAUSE: Duration = Duration::from_secs(7);
-/// A follower is paused once per this many kills.
+/// The number of leader kills between two pauses of a follower.
 const KILLS_PER_PAUSE: usize = 4;
 
 /// A line of a program's output, and when it was read.
@@ -73,7 +73,8 @@ impl Program {
         }
     }
 
-    /// Runs the equivalent program on a thread, with the Rust client.
+    /// Starts a thread that appends numbers like the external programs do, but with the Rust
+    /// client.
     fn in_process(
         name: &'static str,
         mut append: impl FnMut(&str, String) -> RedisResult<()> + Send + 'static,
@@ -124,14 +125,16 @@ impl Program {
             list().split_terminator(',').map(|number| number.parse().expect("a number")).collect();
         assert!(
             numbers.is_sorted(),
-            "{name}: out of order, or an uncertain write took effect late: {numbers:?}"
+            "{name}: the stored numbers are not sorted, so writes were reordered, or a write with \
+             an unknown outcome took effect late: {numbers:?}"
         );
         let mut found = HashMap::new();
         numbers.iter().for_each(|number| *found.entry(*number).or_insert(0) += 1);
         let (mut twice, mut errors, mut discrepancies) = (0, BTreeMap::new(), Vec::new());
         for (number, (end, line)) in output.iter().enumerate() {
             let count = found.get(&number).copied().unwrap_or(0);
-            // A line may be read late, so allow for the previous command still being in flight.
+            // The test may read a line of output late, so assume that this command may have started
+            // as early as when the line before the previous one was read.
             let begin = number.checked_sub(2).map(|before| output[before].0);
             let overlaps_fault = faults.iter().any(|(from, to)| from <= end && Some(*to) >= begin);
             let error = line.strip_prefix(&format!("? {number}: "));
@@ -178,6 +181,8 @@ fn urls(addresses: &[String]) -> Vec<String> {
     addresses.iter().map(|address| format!("redis://{address}")).collect()
 }
 
+/// Kills leaders while `programs` run, and then checks each program's writes. `own` is the server
+/// to which all programs are connected, or `None` if they may use any server.
 fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize>) {
     let minutes: usize =
         env::var("REDIS_CLIENTS_MINUTES").map_or(0, |minutes| minutes.parse().expect("a number"));

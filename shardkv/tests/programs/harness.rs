@@ -23,7 +23,8 @@ pub(crate) fn program(name: &str) -> Command {
     Command::new(path)
 }
 
-/// Returns a random loopback address, so that this test's ports are free.
+/// Returns a random loopback address, so that this test's ports do not collide with those of other
+/// tests.
 pub(crate) fn host() -> String {
     let [a, b, c, _] = rand::random::<u32>().to_le_bytes();
     format!("127.{}.{b}.{}", a | 1, c | 1)
@@ -245,7 +246,7 @@ pub(crate) fn wait_until_healthy(target: &[&str]) -> String {
     report
 }
 
-/// Waits until `condition` holds. Panics after two minutes, so that a failure is not a hang.
+/// Waits until `condition` holds. Panics after two minutes, so that a failing test does not hang.
 #[track_caller]
 pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(120);

@@ -21,8 +21,8 @@ fn status(target: &[&str]) -> (String, String, Option<i32>) {
     (text(&output.stdout), text(&output.stderr), output.status.code())
 }
 
-/// `kvctl status` must fail if a server is down, and also if its replacement cannot reach its
-/// peers.
+/// `kvctl status` must fail if a server is down, and also if the server that replaces it cannot
+/// reach its peers.
 #[test]
 fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
@@ -140,8 +140,9 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
     assert_eq!(ask(&["get", "k"]), "v");
 }
 
-/// Runs the example unit's command as systemd 247 would, which is the first version that supports
-/// credentials. That version expands variables, but not the specifiers that were added later.
+/// Runs the command of the example systemd unit as systemd 247 would, which is the first version
+/// that supports credentials. That version expands variables, but not the `%` specifiers that later
+/// versions added.
 #[test]
 fn the_unit_for_systemd_starts_a_server() {
     let host = host();

@@ -29,7 +29,8 @@ fn server_0(peers: &str, directory: &Path) -> Command {
 #[track_caller]
 fn assert_refused(peers: &str, directory: &Path, expected: &str) {
     let before = files(directory);
-    // With this port in use, a server that misses the mismatch fails instead of running forever.
+    // Occupy the server's port, so that a server that does not detect the mismatch fails instead of
+    // running forever.
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
     let mut server = server_0(peers, directory);
     let output = server
@@ -54,7 +55,7 @@ fn the_directory_of_another_group_with_the_same_name_is_refused() {
 }
 
 #[test]
-fn a_list_with_another_number_of_peers_is_refused() {
+fn a_peer_list_of_the_wrong_length_is_refused() {
     let group = without_server_0("value");
     let addresses = group.addresses();
     let (two, _) = addresses.rsplit_once(',').expect("three addresses");
@@ -80,7 +81,7 @@ fn a_group_that_has_lost_all_its_directories_serves_nothing() {
     }
     (0..3).for_each(|id| group.restart(id));
     let answer = kvctl(&["--controller", &addresses, "--timeout", "3", "get", "key"]);
-    assert!(!answer.status.success(), "the key is read as missing");
+    assert!(!answer.status.success(), "the get must fail instead of reporting the key as missing");
     assert!(!kvctl(&["--controller", &addresses, "status"]).status.success());
     group.servers.iter_mut().for_each(Server::kill);
     for (directory, away) in &directories {

@@ -1,4 +1,4 @@
-//! Lab 3, as Redis clients and `kvctl` see it.
+//! Tests the servers of Lab 3 through Redis clients and `kvctl`.
 
 use std::{fs, path::Path, thread, time::Duration};
 
@@ -73,7 +73,8 @@ fn cluster_clients_are_redirected_to_the_leader() {
     let connect = || client.get_connection().expect("the servers answer");
     assert_eq!(connect().append("k", "2"), Ok(2));
     group.kill_leader();
-    // An existing connection of this client would keep calling the dead server.
+    // Connect again, because an existing connection of this client library would keep calling the
+    // dead server.
     assert_eq!(connect().get("k"), Ok("12".to_owned()));
 }
 
@@ -110,8 +111,9 @@ fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
     kvctl_output(&["--servers", &group.addresses(), "put", "other", "1"]);
     let leader = group.leader();
     let mut client = connect(&group.redis(leader as u16));
-    // The timeout of redis-rb, which is the shortest. It is not set on the socket, because a read
-    // with a timeout can be interrupted by the signal that reports a stopped child process.
+    // The timeout of redis-rb, which is the shortest among the common clients. It is not set on the
+    // socket, because a read with a timeout can be interrupted by the signal that reports a stopped
+    // child process.
     let timeout = Duration::from_secs(1);
     let followers = || (0..3).filter(|id| *id != leader).map(|id| &group.servers[id]);
     followers().for_each(|server| server.signal("STOP"));
@@ -124,7 +126,11 @@ fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
     followers().for_each(|server| server.signal("CONT"));
     let found: usize = client.strlen("k").expect("there is a majority again");
     assert!(found <= 1, "the rejected write was executed");
-    assert_eq!(client.append("k", "z"), Ok(found + 1), "the uncertain write took effect late");
+    assert_eq!(
+        client.append("k", "z"),
+        Ok(found + 1),
+        "the write that was answered with UNCERTAIN took effect after a later read"
+    );
 }
 
 /// Tries three transactions over several slots, which Lab 3 allows: a valid one, one with an
@@ -165,7 +171,7 @@ fn a_shutdown_answers_every_command_that_has_started() {
         let appends = thread::spawn(move || (0..).find(|number| append(*number)));
         while other.strlen("k").is_ok_and(|length: usize| length < 100) {}
         group.servers[usize::from(id)].signal("TERM");
-        let failed = appends.join().expect("the thread does not panic").expect("it ends");
+        let failed = appends.join().expect("the thread does not panic").expect("an append fails");
         let expected: String = (0..failed).map(|number| format!("{number},")).collect();
         assert_eq!(other.get_del("k"), Ok(Some(expected)));
         group.servers[usize::from(id)].kill();
@@ -180,7 +186,7 @@ fn the_manual_has_all_commands() {
     let commands: Vec<Vec<redis::Value>> =
         cmd("COMMAND").query(&mut connect(&server.redis(0))).expect("a list");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/src/real-cluster.md");
-    let page = fs::read_to_string(page).expect("it is in the repository");
+    let page = fs::read_to_string(page).expect("the manual is in the repository");
     for command in commands {
         let name: String = redis::from_redis_value(command[0].clone()).expect("a name");
         assert!(page.contains(&format!("`{}", name.to_uppercase())), "{name} is missing");

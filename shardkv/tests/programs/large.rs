@@ -61,12 +61,13 @@ fn a_large_value_is_one_entry_and_causes_no_election() {
     let (bytes, once) = (log_bytes(&group), 3 * value.len() as u64);
     assert!(
         (once..once + value.len() as u64).contains(&bytes),
-        "{bytes} bytes for {once} of large values"
+        "the log must contain each large value once, but it has {bytes} bytes for {once} bytes of \
+         values"
     );
 }
 
-/// A long `MSET` arrives in thousands of pieces. It must be executed, and another client's `PING`
-/// must be answered after each piece.
+/// A long `MSET` arrives in thousands of small pieces. It must be executed, and another client's
+/// `PING` must be answered after each piece.
 #[test]
 fn a_long_command_may_arrive_in_many_pieces() {
     const KEYS: usize = 100_000;
@@ -115,8 +116,9 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
     }
 }
 
-/// A short command that requests gigabytes is refused, and a pipeline that does so is answered one
-/// reply at a time. In both cases the server uses far less memory than the sum of the values.
+/// A short command that requests gigabytes is refused, and a pipeline that requests gigabytes is
+/// answered one reply at a time. In both cases the server uses far less memory than the sum of the
+/// values.
 #[test]
 fn short_commands_cannot_ask_for_unlimited_memory() {
     const READS: usize = 300;

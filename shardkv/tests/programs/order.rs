@@ -6,8 +6,9 @@ use redis::Commands;
 
 use crate::harness::{Group, host};
 
-/// The leader is paused until another has been elected, and a hundred commands arrive in the
-/// meantime. When it resumes, it appends them to its log, loses them, and must retry them in order.
+/// The leader is paused until a new leader has been elected, and a hundred commands arrive at the
+/// old leader in the meantime. When the old leader resumes, it appends them to its log, loses those
+/// entries, and must retry the commands in order.
 #[test]
 fn commands_keep_their_order_when_the_leader_changes() {
     let group = Group::start("kvserver", &host(), 7000, &[]);

@@ -1,4 +1,4 @@
-//! Data directories of earlier releases open without loss.
+//! Checks that servers can open the data directories of earlier releases without losing data.
 //! `tests/real-servers/compatibility/data/README.md` describes their contents.
 
 use std::{
@@ -52,6 +52,7 @@ fn written(release: &str) -> BTreeMap<String, String> {
     numbers.chain(others).collect()
 }
 
+/// Reads every key of a release's archive through a clerk, and checks its value.
 fn read_all(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
@@ -79,7 +80,8 @@ fn data_of_lab_3_opens_without_loss() {
 }
 
 /// Reads every key and the configuration from the data directories of servers that were killed. The
-/// configurations name 127.0.0.1, which the clerk replaces with this test's address.
+/// stored configurations contain the address 127.0.0.1, which the clerk replaces with this test's
+/// address.
 #[test]
 fn data_of_lab_4_opens_without_loss() {
     let config = lab_4_of("");

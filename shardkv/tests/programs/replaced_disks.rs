@@ -13,7 +13,8 @@ fn copy(from: &Path, to: &Path) {
     }
 }
 
-/// The directory is first emptied, and then replaced by a copy that is valid but out of date.
+/// A server's data directory is first emptied, and then replaced by a copy that is valid but out of
+/// date.
 #[test]
 fn a_server_with_an_empty_or_outdated_disk_catches_up() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
@@ -100,7 +101,8 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
 }
 
 /// Server 0 loses a write that only it and server 1 have, because its directory is restored from a
-/// copy or its log is truncated. It must not elect server 2 while server 1 is down.
+/// copy or its log is truncated. Server 0 must not help to elect server 2, which lacks the write,
+/// while server 1 is down.
 #[test]
 fn a_restored_copy_and_a_shortened_log_wait_for_all_other_servers() {
     for is_restored in [true, false] {

@@ -21,7 +21,7 @@ use crate::harness::{
 #[derive(Clone)]
 struct SlowLink {
     bytes_per_second: f64,
-    /// When the bytes that have been sent so far will have arrived.
+    /// The time at which all bytes that have been sent so far will have arrived.
     busy_until: Arc<Mutex<Instant>>,
 }
 
@@ -105,6 +105,7 @@ impl Lab4 {
         Lab4 { controller, first, second, first_proxies }
     }
 
+    /// Runs `kvctl` against the controller, and returns its output.
     fn ask(&self, args: &[&str]) -> String {
         kvctl_output(
             &[&["--controller", &self.controller.addresses(), "--timeout", "60"], args].concat(),
@@ -123,6 +124,7 @@ impl Lab4 {
         }
     }
 
+    /// Asserts that each key from `put_ten_megabytes` still has a value of one megabyte.
     #[track_caller]
     fn assert_ten_megabytes(&self) {
         for number in 0..10 {

@@ -7,6 +7,7 @@ use std::{
 
 use crate::harness::{Group, certificates, host, tls_folder};
 
+/// Runs a Redis tool and returns its output, or `None` if the tool cannot be started.
 fn tool(name: &str, arguments: &[&str]) -> Option<Output> {
     match Command::new(name).args(arguments).output() {
         Ok(output) => Some(output),
@@ -54,7 +55,7 @@ fn redis_cli_and_redis_benchmark_work() {
 
 /// Uses `redis-cli` interactively in a terminal, including its help, and runs its cluster check.
 #[test]
-fn redis_cli_knows_the_commands_and_the_cluster() {
+fn redis_cli_shows_help_and_checks_the_cluster() {
     let group = Group::start("kvserver", &host(), 7000, &[]);
     let address = group.redis(0);
     let server = ["-h", &group.host, "-p", "8000"];

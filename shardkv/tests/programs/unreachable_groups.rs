@@ -23,7 +23,7 @@ impl Lab4 {
         lab
     }
 
-    /// Starts the servers, but lets no group join.
+    /// Starts the servers, but does not add any group to the configuration.
     fn empty() -> Lab4 {
         let host = host();
         let controller = Group::start("ctrlerd", &host, 7000, &[]);
@@ -44,6 +44,7 @@ impl Lab4 {
         )
     }
 
+    /// Runs `kvctl` against the controller, and returns its output.
     fn ask(&self, args: &[&str]) -> String {
         kvctl_output(&[&["--controller", &self.controller.addresses()], args].concat())
     }
@@ -55,6 +56,7 @@ impl Lab4 {
         assert!(text.contains(why) && output.status.code() == Some(code), "{args:?}: {text}");
     }
 
+    /// Adds a group directly at the controller, without the checks of `kvctl join`.
     fn join_unchecked(&self, gid: u64, server: &str) {
         let servers = BTreeMap::from([(gid, vec![server.to_owned()])]);
         reconfigure_directly(&self.controller.addresses(), async |clerk| clerk.join(servers).await);
@@ -127,8 +129,9 @@ fn shards_come_back_from_a_group_that_never_answered() {
     wait_until("all servers have forgotten group 4", || !lab.status().contains("group 4"));
 }
 
-/// Shards that only a lost group had start empty and can be used again, and other shards are
-/// unaffected. The first lost group never existed, and the second is killed while it owns shards.
+/// If only a lost group had a shard, that shard starts empty and can be used again. Other shards
+/// are unaffected. The test loses two groups: the first never existed, and the second is killed
+/// while it owns shards.
 #[test]
 fn shards_that_only_a_lost_group_had_start_empty() {
     let lab = Lab4::empty();
@@ -138,8 +141,8 @@ fn shards_that_only_a_lost_group_had_start_empty() {
     lab.put_all_keys();
     let second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
     lab.ask(&["join", "2", &second.addresses()]);
-    // `kvctl status` also lists no transfers before they have started, so first wait until group 2
-    // serves its shards.
+    // `kvctl status` lists no transfers both before they start and after they end, so first wait
+    // until group 2 serves its shards.
     lab.assert_all_keys();
     wait_until("group 1 has deleted its copies", || !lab.status().contains("shard "));
     drop(second);

@@ -16,8 +16,8 @@ use tokio_rustls::rustls::{
 
 use crate::harness::{Group, Server, certificates, host, kvctl, kvctl_output, program, tls_folder};
 
-/// The server keeps working after a foreign protocol, an oversized frame, and a thousand silent
-/// connections.
+/// The server keeps working after it has received another protocol, an oversized frame, and a
+/// thousand connections that send nothing.
 #[test]
 fn invalid_connections_are_dropped() {
     let mut group = Group::start("kvserver", &host(), 7000, &[]);
@@ -32,7 +32,7 @@ fn invalid_connections_are_dropped() {
     impostor.write_all(&[0xff; 64]).expect("the server is listening");
     group.servers[0].wait_for_log("liar");
     let mut rest = Vec::new();
-    // The system decides whether the connection is closed or reset.
+    // Ignore the result, because the operating system may either close or reset the connection.
     impostor.read_to_end(&mut rest).ok();
     let silent: Vec<TcpStream> = (0..1000).map(|_| connect()).collect();
     kvctl_output(&["--servers", &group.addresses(), "put", "k", "v"]);
@@ -67,7 +67,7 @@ fn idle_clients_cannot_use_up_the_file_descriptors() {
     let mut client =
         redis::Client::open(format!("redis://{redis}")).and_then(|client| client.get_connection());
     let client = client.as_mut().expect("it exists");
-    // A client that is disconnected after an error frees its slot.
+    // A client that is disconnected after an error no longer counts towards the connection limit.
     for _ in 0..200 {
         let mut stranger = TcpStream::connect(&redis).expect("the server is listening");
         stranger.write_all(b"*1\r\n:5\r\n").expect("the server is listening");
@@ -123,7 +123,8 @@ fn request_over_tls(
     response
 }
 
-/// Tries the right certificate, one from another authority, and none.
+/// Connects with the right certificate, with a certificate from another authority, and without a
+/// certificate.
 #[test]
 fn a_client_without_a_valid_certificate_gets_no_data() {
     let host = host();

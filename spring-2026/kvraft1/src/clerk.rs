@@ -15,7 +15,7 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// Creates a client. `servers[i]` leads to server `i`.
+    /// Creates a client. `servers[i]` is the endpoint for server `i`.
     pub fn new(servers: &[End]) -> Clerk {
         Clerk { group: GroupClerk::new(servers) }
     }

@@ -18,8 +18,9 @@ const REPLY_TIMEOUT: Duration = Duration::from_millis(500);
 /// election.
 pub const RETRY_PAUSE: Duration = Duration::from_millis(20);
 
-/// Returns the RPC services of one server: Raft's, and one that submits the commands of clerks. The
-/// [`RequestName`] of every command must start with `KVServer.`, which is the name of that service.
+/// Returns the RPC services of one server: Raft's service, and a service that submits the commands
+/// of clerks. The [`RequestName`] of every command must start with `KVServer.`, which is the name
+/// of the second service.
 pub fn services<S: StateMachine<Command: RequestName>>(rsm: &Rsm<S>) -> Server {
     let (raft, rsm) = (rsm.raft().service(), rsm.clone());
     Server::new().with(raft).with(Service::new("KVServer", move |_, command| {
@@ -28,7 +29,7 @@ pub fn services<S: StateMachine<Command: RequestName>>(rsm: &Rsm<S>) -> Server {
     }))
 }
 
-/// A command, and what is known about the attempts to execute it.
+/// A command, together with a record of whether an earlier attempt may have executed it.
 pub struct Request<C> {
     command: C,
     has_unanswered_attempt: bool,

@@ -27,7 +27,7 @@ impl RequestName for Command {
     }
 }
 
-/// The result of the [`Command`] with the same name.
+/// The result of a [`Command`]. Each variant belongs to the command of the same name.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Output {
     Get(Result<(String, Version), Error>),
@@ -86,7 +86,7 @@ impl KvServer {
         self.rsm.raft()
     }
 
-    /// Returns this server's RPC services: its own for clerks, and Raft's.
+    /// Returns this server's RPC services: one for clerks, and Raft's for the other servers.
     pub fn services(&self) -> labrpc::Server {
         group::services(&self.rsm)
     }

@@ -20,7 +20,7 @@ pub struct Clerk {
 }
 
 impl Clerk {
-    /// Creates a client of the server that this endpoint leads to.
+    /// Creates a client that calls the server through the endpoint `server`.
     pub fn new(server: End) -> Clerk {
         Clerk { server: server.client().into() }
     }
@@ -50,8 +50,9 @@ impl KvClerk for Clerk {
     }
 }
 
-/// Converts a server's answer to a Put into the application's result, given that an earlier attempt
-/// may have been executed. That attempt may be the very reason why the version no longer matches.
+/// Converts a server's answer to a retried Put into the result for the application. A version
+/// mismatch becomes `Maybe`, because an earlier attempt may have been executed, and may be the very
+/// reason why the version no longer matches.
 pub fn after_retry(answer: Result<(), Error>) -> Result<(), Error> {
     match answer {
         Err(Error::Version) => Err(Error::Maybe),

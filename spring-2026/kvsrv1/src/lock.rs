@@ -50,8 +50,8 @@ impl Lock {
         if let Ok((holder, version)) = clerk.get(&self.name).await
             && holder == self.id
         {
-            // Only the holder writes to a held lock, so even `Maybe` means that this Put took
-            // effect.
+            // While the lock is held, only its holder writes the key, so even `Maybe` means that
+            // this Put took effect.
             clerk.put(&self.name, FREE, version).await.ok();
         }
     }

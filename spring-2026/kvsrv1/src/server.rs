@@ -23,7 +23,7 @@ pub struct KvServer {
 }
 
 impl KvServer {
-    /// Starts a server without keys.
+    /// Starts a server with an empty store.
     pub fn start() -> KvServer {
         KvServer::default()
     }

@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Error, Version};
 
-/// The data of a key/value service. Lab 4 replicates it, and Lab 5 has one for each shard.
+/// The data of a key/value service. Lab 4 replicates a store, and Lab 5 has one store for each
+/// shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Store {
     entries: BTreeMap<String, (String, Version)>,

@@ -14,8 +14,8 @@ use crate::{
 /// A client that sends each request to the group that serves the key's shard.
 pub struct Clerk {
     controller: ShardCtrler,
-    /// The latest configuration that this clerk has seen. It may be outdated, because a group
-    /// refuses requests for shards that it does not serve.
+    /// The latest configuration that this clerk has seen. It does no harm if it is outdated,
+    /// because a group refuses requests for shards that it does not serve.
     config: ShardConfig,
     groups: Groups,
 }
@@ -57,8 +57,8 @@ impl KvClerk for Clerk {
         }
     }
 
-    /// An unanswered attempt at the shard's previous group can also lead to `Maybe`, because its
-    /// effect has moved with the shard.
+    /// Writes a key if it has this version. An unanswered attempt at the shard's previous group can
+    /// also lead to `Maybe`, because the effect of that attempt has moved with the shard.
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let mut request =
             Request::new(Command::Put { key: key.into(), value: value.into(), version });

@@ -50,7 +50,8 @@ impl ShardCtrler {
         self.read().await.0.current
     }
 
-    /// Completes the change that is in progress, if there is one. Its controller may have crashed.
+    /// Completes the configuration change that is in progress, if there is one, because the
+    /// controller that started it may have crashed.
     pub async fn init_controller(&mut self) {
         if let (Record { current, next: Some(next) }, version) = self.read().await {
             self.complete(&current, next, version).await;
@@ -65,8 +66,9 @@ impl ShardCtrler {
         if record.next.is_none() && record.current.num + 1 == new.num {
             self.try_write(&Record { next: Some(new), ..record }, version).await;
         }
-        // The result of that Put may be `Maybe`, but we need not know whose proposal was stored. We
-        // complete the change that is in the record now, whoever has proposed it.
+        // The Put in `try_write` may end with `Maybe`, but we need not know whose proposal was
+        // stored. We complete the change that is in the record now, whichever controller proposed
+        // it.
         self.init_controller().await;
     }
 
@@ -133,8 +135,8 @@ impl ShardCtrler {
         (serde_json::from_str(&text).expect("only controllers write this key"), version)
     }
 
-    /// Replaces the record unless another controller has changed it since it had this version.
-    /// Either way, the record has a higher version afterwards.
+    /// Replaces the shared record, unless another controller has changed it since it had version
+    /// `version`. Either way, the record has a higher version afterwards.
     async fn try_write(&mut self, record: &Record, version: Version) {
         let text = serde_json::to_string(record).expect("numbers and strings can be encoded");
         self.storage.put(RECORD_KEY, &text, version).await.ok();

@@ -10,7 +10,7 @@ use crate::{
     shardcfg::{Gid, ShardConfig},
 };
 
-/// Returns the endpoint that leads to the server with the given name.
+/// A function that returns the endpoint for the server with the given name.
 pub type MakeEnd = Arc<dyn Fn(&str) -> End + Send + Sync>;
 
 /// One client per group. The clients are kept because each remembers its group's leader.

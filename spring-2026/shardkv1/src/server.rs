@@ -44,7 +44,7 @@ pub(crate) enum Output {
     WrongGroup,
     /// The shard is frozen, and these are its keys.
     Frozen(Store),
-    /// The step of the move has been taken, either now or earlier.
+    /// The requested step of a shard's move has been performed, either now or earlier.
     Done,
 }
 
@@ -125,7 +125,8 @@ impl ShardServer {
         self.rsm.raft()
     }
 
-    /// Returns this server's RPC services: its own for clerks and controllers, and Raft's.
+    /// Returns this server's RPC services: one for clerks and controllers, and Raft's for the other
+    /// servers.
     pub fn services(&self) -> labrpc::Server {
         kvraft1::group::services(&self.rsm)
     }

@@ -1,14 +1,16 @@
-//! One shard at one group, and the three steps that move it to another group.
+//! The state of one shard in one group, and the three steps that move the shard to another group:
+//! freeze, install and delete.
 //!
-//! Each step carries the number of the configuration that it brings about. Steps arrive late, more
-//! than once, and from several controllers, so each method first checks whether its step is due.
+//! Each step carries the number of the new configuration. Steps may arrive late, more than once,
+//! and from several controllers, so each method first uses that number to check whether its step is
+//! outdated.
 
 use kvsrv1::Store;
 use serde::{Deserialize, Serialize};
 
 use crate::shardcfg::ConfigNum;
 
-/// What a group knows about a shard.
+/// A group's state for one shard.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Shard {
     /// The latest configuration that has moved the shard to or from this group.
@@ -28,7 +30,7 @@ enum State {
 }
 
 impl Shard {
-    /// Returns a shard without keys that is served from the start.
+    /// Returns an empty shard that the group serves from the start.
     pub(crate) fn initial() -> Shard {
         Shard { num: 0, state: State::Serving(Store::default()) }
     }

@@ -149,7 +149,7 @@ impl PendingCalls {
     /// Removes the calls whose index has been applied.
     fn forget_up_to(&mut self, applied: Index) {
         while let Some((_, client)) = self.appended.pop_front_if(|(index, _)| *index <= applied) {
-            // The client may have made a newer call since.
+            // Keep the client's record if it now describes a newer call that is still pending.
             if self.latest.get(&client).is_some_and(|(_, (index, _))| *index <= applied) {
                 self.latest.remove(&client);
             }
@@ -159,7 +159,8 @@ impl PendingCalls {
 
 impl<C, T> Waiting<C, T> {
     /// Redirects the result of an entry to a retry of the same request, because the client has
-    /// given up on its first attempt. Returns `None` if no caller is waiting for that entry.
+    /// given up on its first attempt. Returns the channel on which the retry receives the result,
+    /// or `None` if no caller is waiting for that entry.
     fn redirect(&mut self, (index, term): (Index, Term)) -> Option<AnswerReceiver<T>> {
         let position = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
         let waiter = self.waiters.get_mut(position).filter(|waiter| waiter.term == term)?;
@@ -201,7 +202,8 @@ impl<S: StateMachine> Shared<S> {
 
 impl<S: StateMachine> Replica<S> {
     /// If the state machine can be copied cheaply, stops [`Replica::snapshot_after`] from making
-    /// snapshots, and returns the limit on the log's size in bytes.
+    /// snapshots, and returns the limit on the log's size in bytes. Returns `None` if the state
+    /// machine cannot be copied or the log has no limit.
     fn switch_to_background_snapshots(&mut self) -> Option<usize> {
         if self.machine.copy().is_some() { self.raft_state_bytes_max.take() } else { None }
     }
@@ -226,9 +228,9 @@ impl<S: StateMachine> Replica<S> {
     }
 }
 
-/// Waits until a message is ready or the snapshot has been saved. The entries applied during that
-/// save may need another snapshot, even if no message follows. Returns `false` once the channel is
-/// closed.
+/// Waits until the apply channel has a message or the snapshot in progress has been saved. The end
+/// of the save matters because the entries that were applied during it may need another snapshot,
+/// even if no message follows. Returns `false` once the channel is closed.
 async fn ready_or_saved(receiver: &ApplyReceiver, snapshot: &mut Option<JoinHandle<()>>) -> bool {
     let Some(saving) = snapshot else { return receiver.ready().await };
     tokio::select! {

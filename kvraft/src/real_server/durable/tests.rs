@@ -94,7 +94,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
 /// If commands are applied during a snapshot, another snapshot must follow even without further
 /// commands. Otherwise deleted data would stay on disk until the next write.
 #[test]
-fn entries_applied_during_a_snapshot_trigger_another() {
+fn entries_applied_during_a_snapshot_trigger_another_snapshot() {
     let runtime =
         Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
     let folder = tempfile::tempdir().expect("a folder");
@@ -120,7 +120,7 @@ fn entries_applied_during_a_snapshot_trigger_another() {
     });
 }
 
-/// If the log's limit is larger than the store's, the log must still be compacted.
+/// The log must be compacted even if its size limit is larger than the size limit of the store.
 #[test]
 fn the_log_is_compacted_when_the_store_limit_is_small() {
     let runtime =
@@ -148,11 +148,13 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
     });
 }
 
+/// Starts a group of one server that runs a `Counter`, and waits until that server is the leader.
 async fn leader(persister: &Persister) -> Rsm<Counter> {
     leader_of(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
         .await
 }
 
+/// Like `leader_with`, but without a limit on the log's size.
 async fn leader_of<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S> {
     leader_with(persister, None, machine).await
 }
@@ -191,7 +193,11 @@ async fn a_caller_registers_before_its_entry_can_be_applied() {
         });
     });
     persister.save_raft_state(b"");
-    assert_eq!(receiver.recv(), Ok(true), "the table of waiters is unlocked during `Raft::start`");
+    assert_eq!(
+        receiver.recv(),
+        Ok(true),
+        "the table of waiters must be locked during `Raft::start`"
+    );
     server.kill();
 }
 
@@ -208,7 +214,7 @@ async fn a_read_waits_until_its_index_is_applied() {
     let mut read = pin!(server.read(|counter| counter.count));
     timeout(Duration::from_secs(1), &mut read)
         .await
-        .expect_err("entry 2 is committed, and not applied yet");
+        .expect_err("the read must wait, because entry 2 is committed but not applied yet");
     server.shared.backend.applied_index().send_replace(2);
     assert_eq!(read.await, Some(2));
     server.kill();
@@ -216,7 +222,7 @@ async fn a_read_waits_until_its_index_is_applied() {
 
 /// A caller must be answered even if its entry arrives as part of a snapshot.
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_jumps_over_an_entry_ends_the_wait() {
+async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
     let server = leader(&Persister::new()).await;
     let waiter = server.shared.waiting().wait((5, 1), "entry".into(), None);
     let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
@@ -226,7 +232,7 @@ async fn a_snapshot_that_jumps_over_an_entry_ends_the_wait() {
     assert_eq!(
         *server.shared.backend.applied_index().borrow(),
         7,
-        "reads up to this index would wait forever"
+        "the snapshot's index must be published, or reads would wait for it forever"
     );
     assert_eq!(server.inspect(|counter| counter.count), 9);
     server.kill();
@@ -288,6 +294,7 @@ async fn server_with_pending_append(folder: &TempDir) -> (Persister, Rsm<Exactly
     (persister, server)
 }
 
+/// Returns the append request that these tests send and retry.
 fn append() -> Request<Command> {
     let command = Command::Append { key: "k".into(), value: "a".into() };
     Request { client: 1, serial: 1, command }
@@ -302,7 +309,10 @@ async fn a_repeated_call_waits_for_the_first_entry() {
     assert_eq!(persister.raft_state().records.len(), 1);
     let backend: &dyn Any = &*server.shared.backend;
     let calls = backend.downcast_ref::<Durable>().expect("the storage is on disk").pending_calls();
-    assert!(calls.latest.is_empty() && calls.appended.is_empty(), "an answered call was kept");
+    assert!(
+        calls.latest.is_empty() && calls.appended.is_empty(),
+        "an answered call is still listed as pending"
+    );
     server.kill();
 }
 
@@ -317,8 +327,8 @@ async fn a_new_call_does_not_get_the_previous_result() {
     server.kill();
 }
 
-/// When a retry replaces an attempt, that attempt fails. A third attempt must still find the
-/// original entry.
+/// When a retry takes the place of a waiting attempt, the replaced attempt fails. A third attempt
+/// must still wait for the original log entry instead of adding a new one.
 #[tokio::test]
 async fn a_replaced_attempt_does_not_cause_a_second_entry() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -360,7 +370,8 @@ async fn an_installed_snapshot_counts_towards_the_size_limit() {
     server.kill();
 }
 
-/// A state machine that records the published applied index whenever it is modified.
+/// A state machine that records, whenever it is modified, which applied index the server has
+/// published to readers at that moment.
 #[cfg(feature = "read-index")]
 #[derive(Clone, Default)]
 struct Witness {

@@ -1,9 +1,11 @@
-//! One bucket of the map. Its short pairs are stored inline in a single string. A separate
-//! allocation for each key and value would double the memory use and make snapshots slower.
+//! One bucket of the map. Its short key/value pairs are stored inline, which means together in a
+//! single string. A separate allocation for each key and value would double the memory use and make
+//! snapshots slower.
 
 use std::{collections::BTreeMap, ops::Range, sync::Arc};
 
-/// Longer pairs are stored separately, because each change to the inline text would move them.
+/// The maximum size of a key/value pair that is stored inline. Longer pairs are stored separately,
+/// because each change to the inline text would move them.
 const INLINE_BYTES_MAX: usize = 4096;
 
 /// One bucket of the map. Callers supply the hash of each key.
@@ -15,8 +17,8 @@ pub(super) struct Bucket {
     long: BTreeMap<Arc<str>, Arc<LongValue>>,
 }
 
-/// A value that is stored separately. Appending to it takes amortised constant time per byte, which
-/// matters because a restart may replay a million appends.
+/// A long value, which has its own allocation. Appending to it takes amortised constant time per
+/// byte, which matters because a restart may replay a million appends.
 #[derive(Clone, Debug, Default)]
 struct LongValue {
     text: String,
@@ -75,7 +77,8 @@ impl Bucket {
         }
     }
 
-    /// Returns how many characters of a value take two bytes here but one in Redis.
+    /// Returns how many characters of a key's value take two bytes in the stored UTF-8 string, but
+    /// only one byte for a Redis client.
     pub(super) fn two_byte_chars(&self, hash: u64, key: &str) -> usize {
         self.long.get(key).map_or_else(
             || self.get(hash, key).map_or(0, two_byte_chars),
@@ -83,8 +86,8 @@ impl Bucket {
         )
     }
 
-    /// Appends to a value if it is stored separately, and returns `false` without appending if it
-    /// is not.
+    /// Appends to a value and returns `true` if the value is stored separately. Otherwise, returns
+    /// `false` without appending.
     pub(super) fn append_to_long(&mut self, key: &str, more: &str) -> bool {
         let value = self.long.get_mut(key);
         value.map(|value| Arc::make_mut(value).append(more)).is_some()

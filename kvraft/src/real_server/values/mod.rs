@@ -19,7 +19,8 @@ use bucket::Bucket;
 
 /// The number of buckets. With a million keys, each bucket holds about 61.
 pub(crate) const BUCKETS: u64 = 1 << 14;
-/// The maximum number of bytes that the lengths of one key and its value take in a snapshot.
+/// The maximum number of bytes that a snapshot needs to encode the lengths of one key and its
+/// value.
 const PAIR_BYTES: usize = 10;
 
 /// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
@@ -130,7 +131,8 @@ impl Values {
         self.buckets.get(&number).map_or(0, bytes)
     }
 
-    /// Returns a map that shares the buckets with these numbers.
+    /// Returns a map that contains only the buckets with these numbers. They are shared, not
+    /// copied.
     pub(crate) fn select_buckets(&self, numbers: Range<u64>) -> Values {
         let bytes = numbers.clone().map(|number| self.bucket_bytes(number)).sum();
         Values {
@@ -194,6 +196,7 @@ mod tests {
 
     use super::*;
 
+    /// Returns a map whose keys are the numbers below `count`. Each value is twice its key.
     fn numbers(count: usize) -> Values {
         let mut values = Values::default();
         (0..count).for_each(|number| values.insert(&number.to_string(), &(number * 2).to_string()));
@@ -232,7 +235,7 @@ mod tests {
     }
 
     /// A restart replays every append in the log, so an append must not copy the whole value. The
-    /// test counts how many addresses the value has had.
+    /// test detects copies by counting the memory addresses that the value has had.
     #[test]
     fn a_long_value_is_not_copied_for_each_append() {
         let mut values = numbers(1);
@@ -243,7 +246,7 @@ mod tests {
         }
         let moved = addresses.len();
         // Below a few kilobytes, the value is stored inline and moves more often.
-        assert!(moved < 200, "the value had {moved} addresses");
+        assert!(moved < 200, "the value was copied too often: it had {moved} different addresses");
         assert_eq!(values.bytes(), numbers(1).bytes() + 500_000);
     }
 

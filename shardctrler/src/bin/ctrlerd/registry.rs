@@ -1,8 +1,8 @@
 //! The controller of Lab 4A, extended to record a random ID for each group.
 //!
 //! A group whose data directories are all empty cannot tell that it has existed before. It would
-//! replay the configurations and serve its shards as empty. The controller detects this, because
-//! such a group has a new ID.
+//! replay the configurations and serve its shards as if they were empty. The controller detects
+//! such a group, because the group registers with a new ID.
 
 use std::collections::BTreeMap;
 
@@ -18,8 +18,9 @@ use tarpc::{context::Context, server::Serve};
 /// The type tag of the group IDs in a snapshot, where they follow the configurations.
 const IDS: Tag = Tag::new("shardctrler group ids");
 
-/// The lab's commands in the same order, followed by `Register`. Clerks, and logs of data formats 1
-/// and 2, use the lab's type, which has the same encoding.
+/// The commands of Lab 4A in their original order, followed by `Register`. Clerks, and logs in data
+/// formats 1 and 2, use the lab's own `Command` type, whose variants are encoded like the first
+/// four here.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Command {
     Join { servers: BTreeMap<Gid, Vec<String>> },
@@ -37,7 +38,8 @@ pub(crate) struct Registry {
 }
 
 impl Registry {
-    /// A group may change its id until it joins, because it has no data before that.
+    /// Records the ID of group `gid`. Fails if the group has joined under another ID. A group may
+    /// change its ID until it joins, because it has no data before that.
     fn register(&mut self, gid: Gid, id: u64) -> Result<Config, Refusal> {
         let has_joined =
             self.controller.configs().iter().any(|config| config.groups.contains_key(&gid));
@@ -83,6 +85,7 @@ impl StateMachine for Registry {
     }
 }
 
+/// The handler of the RPC with which a group registers its ID.
 #[derive(Clone)]
 struct Registrar(Server<Registry>);
 
@@ -108,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_commands_begin_with_those_of_the_lab() {
+    fn the_command_type_is_the_labs_type_plus_register() {
         let added = "  Register: fields\n    gid: u64\n    id: u64\n";
         assert_eq!(layout::<Command>(), layout::<LabCommand>() + added);
     }

@@ -22,11 +22,11 @@ const AUTHORITY_KEY_FILE: &str = "ca-key.pem";
 
 #[derive(Args)]
 pub(crate) struct Arguments {
-    /// The output folder; if it already contains an authority, that authority is reused
+    /// The output folder; if it already contains a certificate authority, that authority is reused
     #[arg(value_parser = real_server::paths())]
     folder: PathBuf,
-    /// The host names or IP addresses, as they appear in the servers' addresses; a client may use
-    /// any name
+    /// The host names or IP addresses, as they appear in the servers' addresses; the certificate of
+    /// a client may have any name
     #[arg(required = true)]
     hosts: Vec<String>,
 }
@@ -72,8 +72,8 @@ fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
     authority.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     authority.distinguished_name = subject("the labs' cluster");
     let file = folder.join(AUTHORITY_FILE);
-    // Never overwrite a certificate, because servers may trust an authority whose key is stored
-    // elsewhere.
+    // Never overwrite the authority's certificate, because servers may already trust that
+    // authority, whose private key may be stored elsewhere.
     let file = fs::File::create_new(&file).with_context(|| {
         format!(
             "cannot create {}; if it exists, {AUTHORITY_KEY_FILE} must be next to it",

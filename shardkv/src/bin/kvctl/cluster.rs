@@ -46,7 +46,7 @@ struct Group {
     gid: Option<Gid>,
     first_port: u16,
     first_redis_port: Option<u16>,
-    /// The colour of the group's output, from the terminal's palette of 256.
+    /// The colour of the group's output, as an index into the terminal's palette of 256 colours.
     colour: u8,
 }
 
@@ -122,7 +122,7 @@ impl Group {
     }
 }
 
-/// Runs the cluster until Ctrl-C. `connection` supplies its name and certificates.
+/// Runs the cluster until Ctrl-C. `connection` supplies the cluster's name and certificates.
 pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> anyhow::Result<()> {
     let party = connection.party()?;
     let groups: &[Group] = if arguments.lab == 3 { &LAB_3 } else { &LAB_4 };
@@ -209,7 +209,7 @@ async fn run_server(
     Ok(status.success())
 }
 
-/// Makes the groups join, unless the controller already has a configuration.
+/// Adds the groups of Lab 4 to the controller, unless an earlier run has already configured it.
 async fn join(party: &Party, host: &str) -> anyhow::Result<()> {
     let ends: Vec<_> = LAB_4[0].addresses(host).iter().map(|address| party.end(address)).collect();
     let mut clerk = Clerk::new(&ends);
@@ -220,6 +220,7 @@ async fn join(party: &Party, host: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Returns the text that shows the user how to try out the running cluster.
 fn instructions(arguments: &Arguments, connection: &ConnectionArgs, groups: &[Group]) -> String {
     let host = &arguments.host;
     let kvctl = env::current_exe().unwrap_or_else(|_| "kvctl".into());

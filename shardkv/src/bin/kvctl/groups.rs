@@ -11,7 +11,8 @@ use crate::{ConnectionArgs, history::History, preflight, probe, recover};
 
 #[derive(Subcommand)]
 pub(crate) enum Command {
-    /// Add a group and rebalance the shards; waits up to --timeout for a majority of its servers
+    /// Add a group and rebalance the shards; waits up to --timeout for a majority of the group's
+    /// servers to answer
     Join {
         /// The number of the group
         gid: Gid,
@@ -24,8 +25,8 @@ pub(crate) enum Command {
         /// The numbers of the groups
         #[arg(required = true)]
         gids: Vec<Gid>,
-        /// The groups are gone for good: recover the shards that they never received from the
-        /// previous owners, and give up the data that only they had
+        /// Treat the groups as permanently lost: recover any shards that they never received from
+        /// those shards' previous owners, and give up the data that only the lost groups had
         #[arg(long)]
         abandon: bool,
     },
@@ -101,7 +102,8 @@ async fn leave(
             silent.push(gid);
         }
     }
-    // A group that has already left can still be abandoned.
+    // With `--abandon`, the list may include groups that have already left, so skip the Leave for
+    // those.
     let leaving: Vec<Gid> =
         gids.iter().copied().filter(|gid| !abandon || config.groups.contains_key(gid)).collect();
     if !leaving.is_empty() || !abandon {

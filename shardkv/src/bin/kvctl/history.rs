@@ -23,6 +23,7 @@ impl History {
         History { clerk, configs: BTreeMap::new() }
     }
 
+    /// Returns configuration `num`, and fetches it from the controller if it is not cached.
     pub(crate) async fn at(&mut self, num: ConfigNum) -> &Config {
         if !self.configs.contains_key(&num) {
             self.configs.insert(num, self.clerk.query(num).await);

@@ -72,7 +72,7 @@ enum Command {
         #[arg(long)]
         watch: bool,
     },
-    /// Create a certificate authority, and a folder for --tls for each host
+    /// Create a certificate authority, and for each host a folder of certificates to pass to --tls
     Certs(certs::Arguments),
     /// Start a whole cluster on this machine, in the foreground
     Cluster(cluster::Arguments),
@@ -125,8 +125,8 @@ impl Args for ExplicitOptions {
 }
 
 impl ConnectionArgs {
-    /// Discards the values from environment variables. Those select an existing cluster, and must
-    /// not affect one that `kvctl cluster` starts.
+    /// Discards the values from environment variables. Those variables select an existing cluster,
+    /// and must not affect a cluster that `kvctl cluster` starts.
     fn without_environment(mut self) -> ConnectionArgs {
         if !self.explicit.cluster {
             self.cluster = CLUSTER.into();
@@ -135,6 +135,7 @@ impl ConnectionArgs {
         self
     }
 
+    /// Returns the identity with which `kvctl` connects: the cluster's name, and any certificates.
     fn party(&self) -> anyhow::Result<Party> {
         let party = Party::new(&self.cluster, "kvctl").map_err(|error| Usage(error.to_string()))?;
         Ok(match &self.tls {

@@ -36,7 +36,7 @@ pub(crate) async fn check_group(
         }
         if Instant::now() >= end {
             anyhow::bail!(
-                "group {gid} gets no shards: only {answered} of its {} servers answered \
+                "group {gid} gets no shards, because only {answered} of its {} servers answered \
                      within {} s, and a majority is required. Nothing was changed{}",
                 servers.len(),
                 time_limit.as_secs(),
@@ -47,7 +47,8 @@ pub(crate) async fn check_group(
     }
 }
 
-/// Returns a description of the first problem that waiting cannot fix.
+/// Returns a description of the first problem that waiting cannot fix, such as an address that
+/// belongs to another group's server.
 fn permanent_problem(gid: Gid, servers: &[String], found: &[ProbeResult]) -> Option<String> {
     let mut names = HashMap::new();
     servers.iter().zip(found).find_map(|(address, found)| match found {

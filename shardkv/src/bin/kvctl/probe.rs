@@ -1,4 +1,4 @@
-//! Probes addresses, to find out which server is there or why none answers.
+//! Probes addresses, to find out which server listens at each address or why none answers.
 
 use std::{
     io::{self, ErrorKind},
@@ -38,7 +38,8 @@ pub(crate) fn describe(addresses: &[String], found: &[ProbeResult]) -> String {
     lines.collect()
 }
 
-/// Returns the reasons if every address fails permanently. Otherwise, never returns.
+/// Probes the addresses, and returns the reasons if every address fails permanently. Otherwise,
+/// never returns.
 pub(crate) async fn permanent_failure(party: &Party, addresses: &[String]) -> String {
     let found = probe_all(party, addresses).await;
     if !found.is_empty() && found.iter().all(|found| found.as_ref().is_err_and(is_permanent)) {

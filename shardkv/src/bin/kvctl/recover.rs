@@ -25,7 +25,8 @@ pub(crate) async fn recover_shards(
 ) -> Vec<String> {
     let mut report = Vec::new();
     for shard in 0..N_SHARDS {
-        // Find the owner that followed `gone`, and when it was assigned the shard.
+        // Find the group that owned the shard after group `gone`, and the configuration that
+        // assigned the shard to it.
         let (mut destination, mut ownership) = (None, history.before(shard, newest + 1).await);
         while let Some(Ownership { gid, since }) = ownership
             && gid != gone
@@ -62,6 +63,7 @@ pub(crate) async fn recover_shards(
     report
 }
 
+/// Returns an encoded shard without any keys.
 fn empty() -> Bytes {
     SHARD.encode(&Shard::default()).expect("a shard can be encoded").into()
 }
@@ -74,6 +76,7 @@ struct GroupClient {
 }
 
 impl GroupClient {
+    /// Creates the clients for the group that `ownership` describes.
     async fn of(history: &mut History, directory: &Directory, ownership: Ownership) -> GroupClient {
         let config = history.at(ownership.since).await;
         let ends = config.groups[&ownership.gid].iter().map(|address| directory.end(address));
@@ -100,7 +103,8 @@ impl GroupClient {
     }
 
     /// Copies a departing shard from `sources` to this group, chunk by chunk, and then deletes it
-    /// there. Returns false if `sources` no longer has the shard.
+    /// from `sources`. The transfer's ID is `wanted` in this group and `given` in `sources`.
+    /// Returns false if `sources` no longer has the shard.
     async fn copy_from(&self, wanted: HandOver, sources: &GroupClient, given: HandOver) -> bool {
         let first = async |server: TransferServiceClient<TransferEnd>| {
             server.contents(context::current(), given).await
@@ -119,6 +123,7 @@ impl GroupClient {
         true
     }
 
+    /// Sends this group the data of an arriving shard, or one chunk of that data.
     async fn bring(&self, id: HandOver, contents: Bytes) {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.bring(context::current(), id, contents.clone()).await

@@ -27,7 +27,7 @@ const LAG_INTERVAL: Duration = Duration::from_millis(50);
 #[derive(PartialEq, Eq, Serialize)]
 struct ServerReport {
     address: String,
-    /// `None` if the server does not answer.
+    /// The server's status, or `None` if the server does not answer.
     #[serde(flatten)]
     status: Option<Status>,
     /// The shards of the server's group that are not being served.
@@ -42,7 +42,8 @@ struct Status {
     role: String,
     term: u64,
     applied: u64,
-    /// The number of committed entries that the server has not applied. Unknown without a leader.
+    /// The number of committed entries that the server has not applied, or `None` if the group has
+    /// no leader.
     lag: Option<u64>,
     is_full: bool,
     redis: Option<String>,
@@ -68,7 +69,8 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
         if !watch {
             let mut servers = lines.iter().flat_map(|line| &line.status);
             if !servers.clone().any(|server| server.role == "leader") {
-                // There may be no leader because a server lacks data.
+                // If a server has lost data, report that, because it may be the reason why there is
+                // no leader.
                 if let Some(problem) = servers.find_map(data_loss_problem) {
                     anyhow::bail!(problem);
                 }
@@ -160,6 +162,7 @@ async fn problem(
     is_behind.then(|| format!("{name} lags behind its leader, and does not catch up"))
 }
 
+/// Requests the status of one group's servers, and returns a report for each address.
 async fn ask(directory: &Directory, addresses: &[String]) -> Vec<ServerReport> {
     let ends: Vec<End> = addresses.iter().map(|address| directory.end(address)).collect();
     let answers = status::ask_within(&ends, probe::TIMEOUT).await;

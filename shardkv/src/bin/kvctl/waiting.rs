@@ -25,7 +25,7 @@ pub(crate) struct UnservedShard {
     /// The group that the shard is waiting for.
     #[serde(rename = "for")]
     cause: Gid,
-    /// Whether that group has a leader.
+    /// Whether the group that the shard is waiting for has a leader.
     answers: bool,
     /// How long the transfer has been waiting, according to its source and destination.
     seconds: Option<u64>,
@@ -42,7 +42,8 @@ impl UnservedShard {
         format!("shard {shard} {time} for group {cause}, which {why}")
     }
 
-    /// Describes the problem, unless the shard is merely moving or has no owner on purpose.
+    /// Returns a description of the problem, or `None` if the shard is merely moving or has no
+    /// owner because all groups have left.
     pub(crate) fn problem(&self) -> Option<String> {
         (!self.answers && self.cause != NO_GROUP).then(|| self.describe())
     }
@@ -61,7 +62,8 @@ pub(crate) async fn find(
     let mut waiting = Vec::new();
     for shard in 0..N_SHARDS {
         let owner = newest.shards[shard];
-        // The transfers of a shard happen in order, so the oldest is the one that blocks.
+        // The transfers of a shard happen in order, so the oldest transfer is the one that the
+        // shard is waiting for.
         let first = transfers.iter().find(|(id, _)| id.shard == shard);
         let (cause, answers) = match first {
             Some((id, _)) => cause(history, directory, leading, *id).await,
@@ -94,8 +96,8 @@ async fn transfers(servers: &[End]) -> BTreeMap<HandOver, u64> {
     longest
 }
 
-/// Returns the group that a transfer is waiting for, and whether that group has a leader. This is
-/// the destination, unless only the source is down.
+/// Returns the group that a transfer is waiting for, and whether that group has a leader. The group
+/// is the source if only the source has no leader, and the destination otherwise.
 async fn cause(
     history: &mut History,
     directory: &Directory,

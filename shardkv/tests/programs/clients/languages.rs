@@ -8,8 +8,11 @@ use std::{
     sync::{Mutex, PoisonError},
 };
 
+/// The Redis client library for Python, with its version.
 const PYTHON: &str = "redis==8.2.1";
+/// The Redis client libraries for Node.js, with their versions.
 const NODE: [&str; 2] = ["redis@6.4.0", "ioredis@6.2.0"];
+/// The Redis client library for Go, with its version.
 const GO: &str = "github.com/redis/go-redis/v9@v9.22.0";
 
 /// Returns, for each available library, its name, whether it always reports a lost connection, and
@@ -49,7 +52,8 @@ pub(super) fn programs() -> Vec<(&'static str, bool, Command)> {
         }
     }
     // The source is part of the command, so that the program is rebuilt when the source changes.
-    let source = fs::read_to_string(scripts.join("main.go")).expect("it is part of the project");
+    let source =
+        fs::read_to_string(scripts.join("main.go")).expect("main.go is part of the project");
     let build = "printf %s \"$0\" > main.go && { [ -e go.mod ] || go mod init client; } && go get \"$1\" && go build -o client";
     if let Some(folder) = installed("go-redis", &["sh", "-c", build, &source, GO]) {
         programs.push(("go-redis", false, Command::new(folder.join("client"))));

@@ -70,8 +70,9 @@ impl ShardConfig {
         serde_json::from_str(text)
     }
 
-    /// Assigns every shard to a present group, and evens out the groups' loads with as few moves as
-    /// possible. Ties go to the lowest group and the lowest shard.
+    /// Assigns every shard to a group in the configuration, and evens out the groups' shard counts
+    /// with as few moves as possible. Ties are broken in favour of the lowest group number and the
+    /// lowest shard number.
     fn rebalanced(mut self) -> ShardConfig {
         for shard in 0..SHARDS {
             if !self.groups.contains_key(&self.shards[shard]) {
@@ -87,14 +88,17 @@ impl ShardConfig {
         self
     }
 
+    /// Returns the number of shards that a group owns.
     fn load(&self, gid: Gid) -> usize {
         self.shards.iter().filter(|&&owner| owner == gid).count()
     }
 
+    /// Returns the group with the fewest shards.
     fn lightest(&self) -> Option<Gid> {
         self.groups.keys().copied().min_by_key(|&gid| self.load(gid))
     }
 
+    /// Returns the group with the most shards.
     fn heaviest(&self) -> Option<Gid> {
         self.groups.keys().copied().min_by_key(|&gid| Reverse(self.load(gid)))
     }
