@@ -1,8 +1,15 @@
 //! One client's connections to the servers.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+};
 
-use labrpc::{End, Network};
+use labgob::fields::Contents;
+use labrpc::{End, Listener, Network};
 use simulator::Lock;
 
 /// A client's endpoints, one per server name, each created on first use. An endpoint leads to a
@@ -73,6 +80,17 @@ impl Endpoints {
         self.connect_only(Vec::new());
     }
 
+    /// Starts to watch whether the client calls any of these servers.
+    pub fn watch_calls_to(&self, servers: &[String]) -> Arc<CallWatch> {
+        let watch = Arc::new(CallWatch::default());
+        for server in servers {
+            // A listener needs an endpoint, and the client may not have asked for this one yet.
+            self.end(server);
+            self.net.listen(self.end_name(server), watch.clone());
+        }
+        watch
+    }
+
     fn set_reachable(&self, servers: Option<Vec<String>>) {
         let mut state = self.state.lock();
         state.reachable = servers;
@@ -84,4 +102,27 @@ impl Endpoints {
     fn end_name(&self, server: &str) -> String {
         format!("{} to {server}", self.name)
     }
+}
+
+/// Records whether a client has sent a request to certain servers, even one that was lost.
+#[derive(Default)]
+pub struct CallWatch(AtomicBool);
+
+impl CallWatch {
+    /// Returns whether a request has been sent since [`Endpoints::watch_calls_to`] was called.
+    pub fn has_seen_a_call(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
+}
+
+impl Listener for CallWatch {
+    fn asks(&self, _call: u64, _request: &dyn Contents) {
+        self.0.store(true, Ordering::Relaxed);
+    }
+
+    fn arrives(&self, _call: u64) {}
+
+    fn answers(&self, _call: u64, _reply: &dyn Contents, _is_heard: bool) {}
+
+    fn returns(&self, _call: u64) {}
 }

@@ -20,7 +20,7 @@ mod tester;
 mod workload;
 
 pub use client::Client;
-pub use endpoints::Endpoints;
+pub use endpoints::{CallWatch, Endpoints};
 pub use memory::CountingAllocator;
 pub use tester::{Reliability, SERVER_NAME, Tester};
 pub use workload::{PutCounts, numbered_keys, race_puts};

@@ -2,7 +2,7 @@
 
 use std::{pin::pin, time::Duration};
 
-use kvsrv1_suite::Reliability;
+use kvsrv1_suite::{CallWatch, Reliability};
 use shardkv1::shardcfg::Gid;
 use simulator::{Case, Sim, cases};
 use tokio::{
@@ -198,11 +198,10 @@ async fn replace_controller(
     // Every change needs group 1, so the controller gets stuck.
     sleep(SECOND + Duration::from_millis(tester.random_below(400) as u64)).await;
     harness.group(1).shutdown();
+    let calls_to_group = old_endpoints.watch_calls_to(&harness.group(1).names());
     sleep(SECOND).await;
     if tester.reliability() == Reliability::Unreliable {
-        // Lost messages can delay a correct controller so much that it has not stored its next
-        // change yet. The course would then blame its successor.
-        sleep(2 * SECOND).await;
+        wait_until_stuck(&calls_to_group).await;
     }
     old_endpoints.disconnect_all();
     sim.scene(format_args!("{} is cut off", old_endpoints.name()));
@@ -241,6 +240,18 @@ async fn replace_controller(
     // Let the old controller's last request arrive. Otherwise it could begin a change just after
     // the next round's controller has looked for one.
     sleep(Duration::from_millis(50)).await;
+}
+
+/// Returns at once if the controller has called the group that is down, as the course assumes.
+///
+/// Lost messages can delay a correct controller so much that it has not even stored its next change
+/// yet. Its successor could not complete that change, and would be blamed for it. Only in that case
+/// does the test wait, for up to two seconds.
+async fn wait_until_stuck(calls_to_group: &CallWatch) {
+    let deadline = Instant::now() + 2 * SECOND;
+    while !calls_to_group.has_seen_a_call() && Instant::now() < deadline {
+        sleep(Duration::from_millis(10)).await;
+    }
 }
 
 /// Lets new groups join and leave until a join fails, and announces each change.
