@@ -2,6 +2,14 @@
 //!
 //! A workspace can have only one crate called `raft`, and cargo's `[patch]` does not apply to path
 //! dependencies. Testing another Raft therefore needs a copy of the workspace.
+//!
+//! A copy shares cargo's build directory with the original. Cargo identifies a compiled crate by its
+//! name, version, relative path and dependencies, and the copy uses that in two ways:
+//!
+//! * An unchanged crate is a symbolic link to the original. Both workspaces then build it from the
+//!   same files, so it is compiled only once.
+//! * Every other crate gets a dependency on an empty marker crate, whose version is unique to the
+//!   copy. Cargo therefore never mistakes it, or a crate that depends on it, for the original.
 
 use std::{
     fs,
@@ -18,6 +26,22 @@ const MANIFEST: &str = "Cargo.toml";
 const RAFT: &str = "raft";
 /// Large folders that no build reads.
 const LEFT_OUT: [&str; 3] = ["docs/book", "tests/solutions", "tests/mutants"];
+/// The name and folder of the empty crate whose version identifies a copy.
+const MARKER: &str = "workspace-copy-marker";
+/// The crates, and folders of crates, that work the same whichever workspace compiled them. The
+/// labs do too. Other crates, such as the handout generator, read files of their own workspace.
+const LINKABLE: [&str; 10] = [
+    "labgob",
+    "labrpc",
+    "support",
+    "tests/framework",
+    "tools/course",
+    "tools/lab",
+    "tools/play",
+    "tools/runner",
+    "tools/search",
+    "tools/xtask",
+];
 
 /// A crate that takes the place of a lab's solution.
 #[derive(Clone, Debug)]
@@ -63,9 +87,8 @@ impl WorkspaceCopy {
 
     /// Writes the copy into `folder`. `read` returns the content of an original, and may change it.
     ///
-    /// `tag` becomes part of the version of every crate in the copy. Cargo names its artifacts by
-    /// version and relative path, so without the tag it would confuse a copy with the original
-    /// when they share a build directory.
+    /// `tag` must differ between copies that share a build directory; see the
+    /// [module's documentation](self).
     ///
     /// # Errors
     /// Fails if a file cannot be read or written.
@@ -76,7 +99,13 @@ impl WorkspaceCopy {
         read: &dyn Fn(&Path) -> io::Result<Vec<u8>>,
     ) -> io::Result<()> {
         let mut mirror = Mirror::new(folder);
+        // A crate is copied instead if the file system has no symbolic links.
+        let mut linked = self.unchanged_crates(read);
+        linked.retain(|name| mirror.link(name, &self.root.join(name)).is_ok());
         for (name, original) in &self.files {
+            if linked.iter().any(|folder| name.starts_with(folder)) {
+                continue;
+            }
             let mut content = match read(original) {
                 // The file has disappeared, so it was an editor's temporary file.
                 Err(error) if error.kind() == ErrorKind::NotFound => continue,
@@ -84,22 +113,44 @@ impl WorkspaceCopy {
             };
             if name.ends_with(MANIFEST) {
                 content =
-                    self.adapt_manifest(name, &String::from_utf8_lossy(&content), tag).into_bytes();
+                    self.adapt_manifest(name, &String::from_utf8_lossy(&content)).into_bytes();
             }
             mirror.write(name, &content)?;
         }
-        self.generated.iter().try_for_each(|(name, text)| mirror.write(name, text.as_bytes()))?;
+        for (name, text) in self.generated.iter().chain(&marker_crate(tag)) {
+            mirror.write(name, text.as_bytes())?;
+        }
         mirror.finish().map(drop)
     }
 
-    fn adapt_manifest(&self, name: &Path, manifest: &str, tag: &str) -> String {
+    /// Returns the folders of the crates that may be linked and that `read` does not change.
+    fn unchanged_crates(&self, read: &dyn Fn(&Path) -> io::Result<Vec<u8>>) -> Vec<&Path> {
+        let is_unchanged = |folder: &&Path| {
+            let mut files = self.files.iter().filter(|(name, _)| name.starts_with(folder));
+            files.all(|(_, original)| read(original).ok() == fs::read(original).ok())
+        };
+        let manifests = self.files.keys().filter(|name| name.ends_with(MANIFEST));
+        let crates = manifests.filter_map(|manifest| manifest.parent());
+        crates.filter(|folder| self.may_be_linked(folder)).filter(is_unchanged).collect()
+    }
+
+    fn may_be_linked(&self, folder: &Path) -> bool {
+        let is_lab_that_stays = course::replaceable().any(|lab| {
+            folder == Path::new(lab.solution_folder) && !self.replaced.contains(&lab.solution)
+        });
+        let is_listed = |folder: &Path| LINKABLE.iter().any(|listed| folder == Path::new(listed));
+        is_lab_that_stays || is_listed(folder) || folder.parent().is_some_and(is_listed)
+    }
+
+    fn adapt_manifest(&self, name: &Path, manifest: &str) -> String {
         let is_in = |folder: &str| name.parent() == Some(Path::new(folder));
+        if is_in("") {
+            return without_version_requirements(manifest);
+        }
         let replaced_labs = self.replaced.iter().copied().filter_map(course::lab_with);
         let mut white_box_suites =
             replaced_labs.flat_map(|lab| lab.known_to).copied().filter_map(course::lab_with);
-        if is_in("") {
-            with_version_tag(manifest, tag)
-        } else if self.replaced.iter().any(|name| is_in(folder_of(name))) {
+        let manifest = if self.replaced.iter().any(|name| is_in(folder_of(name))) {
             let reference = fs::read_to_string(self.root.join(name)).unwrap_or_default();
             let manifest = with_features_of(&reference, manifest);
             if is_in(RAFT) { with_raft_storage(manifest) } else { manifest }
@@ -107,8 +158,26 @@ impl WorkspaceCopy {
             without_white_box_tests(manifest)
         } else {
             manifest.to_owned()
-        }
+        };
+        with_marker(manifest, name)
     }
+}
+
+/// Returns the files of the empty crate whose version identifies a copy.
+fn marker_crate(tag: &str) -> [(PathBuf, String); 2] {
+    let manifest = format!(
+        "[package]\nname = \"{MARKER}\"\nversion = \"0.0.0+{tag}\"\nedition = \"2024\"\n\n\
+         [lib]\ntest = false\ndoctest = false\n"
+    );
+    let source = "//! The version of this crate identifies a copy of the workspace.\n".to_owned();
+    [(Path::new(MARKER).join(MANIFEST), manifest), (Path::new(MARKER).join("src/lib.rs"), source)]
+}
+
+/// Makes the crate whose manifest is at the path `name`, and its build script, depend on the marker.
+fn with_marker(manifest: String, name: &Path) -> String {
+    let to_root = "../".repeat(name.components().count() - 1);
+    let dependency = format!("{MARKER}]\npath = \"{to_root}{MARKER}\"\n");
+    manifest + &format!("\n[dependencies.{dependency}\n[build-dependencies.{dependency}")
 }
 
 /// Returns the folder of the reference solution with this crate name.
@@ -143,21 +212,14 @@ pub fn without_white_box_tests(manifest: &str) -> String {
     manifest.replace(r#"default = ["inside"]"#, "default = []")
 }
 
-/// Tags the workspace's version. Path dependencies lose their version requirement, because a
-/// replacement may have any version.
-fn with_version_tag(manifest: &str, tag: &str) -> String {
-    let adapt = |line: &str| {
-        if let Some((version, rest)) =
-            line.strip_prefix("version = \"").and_then(|rest| rest.split_once('"'))
-        {
-            return format!("version = \"{version}+{tag}\"{rest}\n");
+/// Removes the version requirements of path dependencies, because a replacement may have any
+/// version.
+fn without_version_requirements(manifest: &str) -> String {
+    let adapt = |line: &str| match line.split_once(", version = \"") {
+        Some((before, rest)) if before.contains("path = ") => {
+            format!("{before}{}\n", rest.split_once('"').map_or("", |(_, after)| after))
         }
-        match line.split_once(", version = \"") {
-            Some((before, rest)) if before.contains("path = ") => {
-                format!("{before}{}\n", rest.split_once('"').map_or("", |(_, after)| after))
-            }
-            _ => format!("{line}\n"),
-        }
+        _ => format!("{line}\n"),
     };
     manifest.lines().map(adapt).collect()
 }
@@ -208,10 +270,10 @@ mod tests {
     }
 
     #[test]
-    fn only_our_own_versions_change() {
+    fn only_path_dependencies_lose_their_version() {
         let manifest = "version = \"0.1.0\"\r\na = { path = \"a\", version = \"0.1.0\" }\nb = { x = 1, version = \"2\" }\n";
         let expected =
-            "version = \"0.1.0+t\"\na = { path = \"a\" }\nb = { x = 1, version = \"2\" }\n";
-        assert_eq!(with_version_tag(manifest, "t"), expected);
+            "version = \"0.1.0\"\na = { path = \"a\" }\nb = { x = 1, version = \"2\" }\n";
+        assert_eq!(without_version_requirements(manifest), expected);
     }
 }

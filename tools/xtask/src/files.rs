@@ -5,7 +5,7 @@ use std::{
     ffi::OsStr,
     fs::{self, File},
     io::{self, ErrorKind, Write},
-    os::unix::fs::PermissionsExt,
+    os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
 };
 
@@ -122,6 +122,7 @@ impl Mirror {
     /// Fails if the file cannot be written.
     pub fn write(&mut self, name: &Path, content: &[u8]) -> io::Result<()> {
         let path = self.folder.join(name);
+        self.remove_links_on_the_way(name)?;
         if fs::read(&path).ok().as_deref() != Some(content) {
             self.changed = true;
             // An earlier version may have had a folder in place of a file, or the reverse.
@@ -138,6 +139,40 @@ impl Mirror {
             }
         }
         self.written.insert(path);
+        Ok(())
+    }
+
+    /// Makes `name` a symbolic link to `target`.
+    ///
+    /// # Errors
+    /// Fails if the link cannot be created. Whatever was at `name` is then unchanged.
+    pub fn link(&mut self, name: &Path, target: &Path) -> io::Result<()> {
+        let path = self.folder.join(name);
+        self.remove_links_on_the_way(name.parent().unwrap_or(Path::new("")))?;
+        if fs::read_link(&path).ok().as_deref() != Some(target) {
+            self.changed = true;
+            path.parent().map_or(Ok(()), fs::create_dir_all)?;
+            let temporary = path.with_extension(format!("link-{}", std::process::id()));
+            symlink(target, &temporary)?;
+            if path.is_dir() && !path.is_symlink() {
+                fs::remove_dir_all(&path)?;
+            }
+            fs::rename(temporary, &path)?;
+        }
+        self.written.insert(path);
+        Ok(())
+    }
+
+    /// Removes a link that an earlier use made at `name` or at a folder above it. Writing through
+    /// that link would change the original files.
+    fn remove_links_on_the_way(&self, name: &Path) -> io::Result<()> {
+        let mut path = self.folder.clone();
+        for component in name.components() {
+            path.push(component);
+            if path.is_symlink() {
+                return fs::remove_file(path);
+            }
+        }
         Ok(())
     }
 
@@ -168,9 +203,28 @@ impl Mirror {
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::fs::symlink;
-
     use super::*;
+
+    #[test]
+    fn a_mirror_never_changes_the_target_of_a_link() {
+        let folder = tempfile::tempdir().expect("a temporary folder can be made");
+        let [original, copy] = ["original", "copy"].map(|name| folder.path().join(name));
+        fs::create_dir(&original).expect("the folder can be made");
+        fs::write(original.join("lib.rs"), "original").expect("the file can be written");
+        let read = |file: PathBuf| fs::read_to_string(file).expect("the file exists");
+        for content in ["original", "changed", "original"] {
+            let mut mirror = Mirror::new(&copy);
+            let result = match content {
+                "original" => mirror.link(Path::new("labs/raft"), &original),
+                _ => mirror.write(Path::new("labs/raft/lib.rs"), content.as_bytes()),
+            };
+            result.and_then(|()| mirror.finish()).expect("the copy can be updated");
+            assert_eq!(read(copy.join("labs/raft/lib.rs")), content);
+            assert_eq!(read(original.join("lib.rs")), "original");
+        }
+        Mirror::new(&copy).finish().expect("the copy can be emptied");
+        assert_eq!(read(original.join("lib.rs")), "original");
+    }
 
     #[test]
     fn backups_and_broken_links_are_not_sources() {

@@ -228,6 +228,33 @@ fn another_crate_is_found_by_folder_or_by_name() {
     );
 }
 
+/// The replacements have the reference's version, so only the marker crate distinguishes them.
+#[test]
+fn a_copy_compiles_only_the_replaced_crate_and_those_above_it() {
+    for layout in ["", NEW_LAYOUT] {
+        let workspace = Workspace::new();
+        workspace.write("Cargo.toml", &format!("{MANIFEST}labrpc = {{ path = \"labrpc\" }}\n"));
+        workspace.write("labrpc/Cargo.toml", "[package]\nname = \"labrpc\"\nedition = \"2024\"");
+        workspace.write("labrpc/src/lib.rs", "");
+        for folder in ["mine", "yours"] {
+            workspace.add_raft(folder, folder);
+            let manifest = "[package]\nname = \"raft\"\nversion = \"0.1.0\"\nedition = \"2024\"\n";
+            workspace.write(&format!("{folder}/Cargo.toml"), manifest);
+        }
+        let test = |raft: &str| workspace.shell(0, &format!("{layout} make test-2A RAFT={raft}"));
+        assert!(test("mine").contains("Compiling labrpc"));
+        for raft in ["yours", ""] {
+            let shown = test(raft);
+            assert!(shown.contains("Compiling raft v") && !shown.contains("labrpc"), "{shown}");
+        }
+        for (raft, name) in [("mine", "mine"), ("", "reference"), ("yours", "yours")] {
+            assert!(test(raft).contains(&format!("{name} in")), "{name}");
+        }
+        workspace.write("labrpc/src/lib.rs", "broken");
+        workspace.expect(2, &format!("{layout} make test-2A RAFT=mine"), "Error 3");
+    }
+}
+
 #[test]
 fn backups_and_broken_links_are_not_copied() {
     let workspace = Workspace::new();
