@@ -37,15 +37,6 @@ impl SourceLine {
         self.file == file && self.line == line
     }
 
-    /// Returns whether an attribute macro generated the frame's code, as for a tarpc client.
-    fn is_generated(&self) -> bool {
-        let source = root().and_then(|root| fs::read_to_string(root.join(&self.file)).ok());
-        let line = source
-            .as_deref()
-            .and_then(|source| source.lines().nth(self.line.checked_sub(1)? as usize));
-        line.is_some_and(|line| line.trim_start().starts_with("#["))
-    }
-
     fn is_in_lab_code(&self) -> bool {
         !self.file.starts_with("tests/")
             && !PROVIDED_CRATES.iter().any(|given| self.file.starts_with(given))
@@ -72,7 +63,6 @@ pub(crate) fn of(stack: &Backtrace) -> RelevantFrames {
 
 /// Selects the relevant frames from a list that is ordered innermost first.
 fn relevant_frames(all: Vec<SourceLine>) -> RelevantFrames {
-    let all: Vec<SourceLine> = all.into_iter().filter(|place| !place.is_generated()).collect();
     let test = all.iter().rfind(|place| place.is_in_test_code()).cloned();
     let has_labs = all.iter().any(SourceLine::is_in_lab_code);
     let shown = |place: &SourceLine| {
@@ -119,9 +109,12 @@ fn read(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
                 line.split_once(": ").filter(|(n, _)| is_number(n)).map_or(line, |(_, name)| name);
             continue;
         };
-        let place =
-            position(at).and_then(|(file, line)| Some((in_workspace(file, working_folder)?, line)));
-        let Some((file, line)) = place else { continue };
+        let Some((file, line)) = position(at) else { continue };
+        // The standard library prints paths below the working folder in relative form.
+        let path = working_folder.join(file.strip_prefix("./").unwrap_or(file));
+        let Some(file) = in_workspace(&path).filter(|_| !is_generated(&path, line)) else {
+            continue;
+        };
         let place = SourceLine { function: short_function_name(function), file, line };
         if places.last() != Some(&place) {
             places.push(place);
@@ -141,17 +134,26 @@ fn position(at: &str) -> Option<(&str, u32)> {
     Some((file, line.parse().ok()?))
 }
 
-/// Returns the file's path relative to the workspace root, if it is inside the workspace. The
-/// standard library prints paths below the working folder in relative form.
-fn in_workspace(file: &str, working_folder: &Path) -> Option<String> {
-    let root = root()?;
-    let whole = working_folder.join(file.strip_prefix("./").unwrap_or(file));
-    let below = whole.strip_prefix(root).ok()?.to_str()?;
-    // Third-party crates may be inside the workspace, in cargo's own folder or vendored. The C
-    // library's files also appear to be inside it.
-    let is_ours =
-        below.ends_with(".rs") && !below.contains("registry/src/") && !below.starts_with("vendor/");
+/// Returns the file's path relative to the root of its workspace, if it is one of our own sources.
+///
+/// One program may have crates from several roots, because a workspace and its copies for
+/// `RAFT=folder` share the crates that they have in common.
+fn in_workspace(path: &Path) -> Option<String> {
+    let nearest = path.ancestors().find(|folder| folder.join("labrpc/Cargo.toml").is_file());
+    let below = path.strip_prefix(nearest.or(root())?).ok()?.to_str()?;
+    // Third-party crates may be inside the workspace, in cargo's own folder or vendored. So may a
+    // deleted copy of the workspace. The C library's files also appear to be inside it.
+    let is_ours = below.ends_with(".rs")
+        && !below.contains("registry/src/")
+        && !["vendor/", "target/"].iter().any(|folder| below.starts_with(folder));
     is_ours.then(|| normalize_path(below))
+}
+
+/// Returns whether an attribute macro generated the code at this line, as for a tarpc client.
+fn is_generated(path: &Path, line: u32) -> bool {
+    let source = fs::read_to_string(path).unwrap_or_default();
+    let text = line.checked_sub(1).and_then(|index| source.lines().nth(index as usize));
+    text.is_some_and(|text| text.trim_start().starts_with("#["))
 }
 
 /// Resolves `..` in the path of a module that is in a folder next to `src`, such as
@@ -265,6 +267,20 @@ mod tests {
             place(format!("tests/framework/{}/src/a.rs", entry.file_name().display()))
         });
         assert_eq!(relevant_frames(inner.chain([test.clone()]).collect()).places, [test]);
+    }
+
+    #[test]
+    fn a_path_is_relative_to_the_workspace_or_copy_that_contains_it() {
+        let original = tempfile::tempdir().expect("a temporary folder can be made");
+        let copy = original.path().join("target/with-labs/mine/workspace");
+        for root in [original.path(), &copy] {
+            fs::create_dir_all(root.join("labrpc")).expect("the folder can be made");
+            fs::write(root.join("labrpc/Cargo.toml"), "").expect("the file can be written");
+            let relative = in_workspace(&root.join("raft/src/node.rs"));
+            assert_eq!(relative.as_deref(), Some("raft/src/node.rs"));
+        }
+        fs::remove_dir_all(&copy).expect("the copy can be removed");
+        assert_eq!(in_workspace(&copy.join("labrpc/src/lib.rs")), None);
     }
 
     #[test]
