@@ -12,7 +12,7 @@ use std::{
 
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum, builder::PossibleValue};
-use toml_edit::{DocumentMut, Item};
+use toml_edit::{DocumentMut, Item, visit::Visit};
 
 use super::class::Class;
 use crate::{
@@ -201,7 +201,7 @@ fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
     without(&mut table, "limits", &["total_seconds", "build_seconds"]);
     // On the real clock, a run fails if it exceeds `wall_seconds`. The setting can therefore be
     // ignored only if the policy does not use that clock.
-    if !table.to_string().contains("real") {
+    if !uses_real_clock(&table) {
         without(&mut table, "defaults", &["wall_seconds"]);
     }
     let late = table.remove("late");
@@ -304,6 +304,21 @@ fn lock(file: &Path) -> Result<Lock> {
     })
 }
 
+/// Returns whether any table of a policy sets `clock = "real"`.
+fn uses_real_clock(policy: &DocumentMut) -> bool {
+    struct Search(bool);
+    impl<'a> Visit<'a> for Search {
+        fn visit_table_like_kv(&mut self, key: &'a str, item: &'a Item) {
+            let is_real = |clock: &str| clock.eq_ignore_ascii_case("real");
+            self.0 |= key == "clock" && item.as_str().is_some_and(is_real);
+            self.visit_item(item);
+        }
+    }
+    let mut search = Search(false);
+    search.visit_document(policy);
+    search.0
+}
+
 /// Returns the arguments that are passed to every `lab grade`.
 fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
     let mut arguments = vec![format!("--jobs={jobs}")];
@@ -323,4 +338,21 @@ fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
         options.isolate.map(|runs| format!("--isolate={}", word(runs.to_possible_value()))),
     );
     Ok(arguments)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_setting_selects_the_real_clock() {
+        for (policy, expected) in [
+            ("# not the real clock\n[defaults]\nclock = \"virtual\"", false),
+            ("[defaults]\nclock = \"real\"", true),
+            ("[[test]]\nname = \"a\"\n[[test]]\nclock = 'real'", true),
+        ] {
+            let parsed = policy.parse().expect("the policy is valid TOML");
+            assert_eq!(uses_real_clock(&parsed), expected, "{policy}");
+        }
+    }
 }
