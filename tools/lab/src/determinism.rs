@@ -112,9 +112,16 @@ fn ending(record: &RunRecord) -> String {
 /// Builds the failure that reports two different runs with one seed. `place` describes the first
 /// event that differs.
 fn fault(difference: &str, place: &str, record: &RunRecord) -> Failure {
-    let message =
-        format!("not deterministic: same seed, two different runs: {difference}\n{place}");
+    let message = format!("{DIFFERENT_RUNS}: {difference}\n{place}");
     Failure::new(FailureKind::Harness, message, record.seconds)
+}
+
+/// How the message of a [`fault`] begins.
+const DIFFERENT_RUNS: &str = "not deterministic: same seed, two different runs";
+
+/// Returns whether a failure reports that two runs with one seed differed.
+pub(crate) fn is_difference(failure: &Failure) -> bool {
+    failure.message.starts_with(DIFFERENT_RUNS)
 }
 
 /// Compares two trace files, and describes the first line in which they differ.

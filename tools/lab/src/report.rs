@@ -90,6 +90,8 @@ pub(super) struct Totals {
     pub(super) skipped: u64,
     pub(super) failed: u64,
     pub(super) faults: u64,
+    /// How many of the `faults` are runs that differed from their repetition.
+    differences: u64,
     /// The number of runs that were left out, by part and test.
     left_out: BTreeMap<(&'static str, &'static str), u64>,
     /// Whether every run was executed twice.
@@ -118,6 +120,7 @@ impl Totals {
             skipped: 0,
             failed: 0,
             faults: 0,
+            differences: 0,
             left_out: BTreeMap::new(),
             compared: plan.check_determinism,
             table,
@@ -142,6 +145,9 @@ impl Totals {
         *(if passed { &mut self.passed } else { &mut self.failed }) += 1;
         self.skipped += u64::from(outcome.why_skipped().is_some());
         self.faults += u64::from(outcome.is_fault());
+        self.differences += u64::from(
+            outcome.record.failure.as_ref().is_some_and(crate::determinism::is_difference),
+        );
         self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_to_be_written);
         self.table.add(passed, &outcome.record);
         self.warnings.add(job, outcome);
@@ -227,7 +233,7 @@ impl Totals {
             text += &format!(
                 "determinism: {} runs were repeated, and {} of them differed\n",
                 self.done(),
-                self.faults
+                self.differences
             );
         }
         text += &format!("wall {:.3} s\n", self.wall().as_secs_f64());
