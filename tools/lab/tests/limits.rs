@@ -43,9 +43,12 @@ fn a_storm_of_messages_names_its_sender_and_its_request() {
 #[test]
 fn a_busy_loop_is_distinguished_from_a_blocking_call() {
     for (fixture, why) in [
-        ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
-        ("TestFixtureYield", "time stands still at 0.000 s: a loop whose awaits never wait"),
-        ("TestFixtureDeadlock", "time stands still at 0.000 s: a blocking call that never returns"),
+        ("TestFixtureSpin", "virtual time has stopped at 0.000 s: a loop that never waits"),
+        ("TestFixtureYield", "virtual time has stopped at 0.000 s: a loop whose awaits never wait"),
+        (
+            "TestFixtureDeadlock",
+            "virtual time has stopped at 0.000 s: a blocking call that never returns",
+        ),
         ("TestFixtureSpawn", "a loop spawns tasks without ever waiting"),
     ] {
         contains(&expect(1, &["test", fixture, "--timeout", "1"]), &[why, "kind: hang"]);
@@ -68,8 +71,11 @@ fn a_blocking_call_is_detected_without_proc() {
         return eprintln!("SKIPPED: only root can hide /proc");
     }
     for (fixture, why) in [
-        ("TestFixtureDeadlock", "time stands still at 0.000 s: a blocking call that never returns"),
-        ("TestFixtureSpin", "time stands still at 0.000 s: a loop that never waits"),
+        (
+            "TestFixtureDeadlock",
+            "virtual time has stopped at 0.000 s: a blocking call that never returns",
+        ),
+        ("TestFixtureSpin", "virtual time has stopped at 0.000 s: a loop that never waits"),
     ] {
         let output = limited.run(":", &["test", fixture, "--timeout", "1", "--seed", "1"]);
         contains(&text(&output.stdout), &[why]);

@@ -122,7 +122,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
         &body,
         &[
             &format!("data-moment=\"At {moment:.3} s\""),
-            "fits into no order: client 1, get('k') -&gt; 'old'",
+            "not linearizable: client 1, get('k') -&gt; 'old'",
         ],
     );
     let back = attribute(&body, "back");

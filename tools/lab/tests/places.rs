@@ -35,7 +35,7 @@ fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
         contains(
             &text,
             &[
-                &format!("    {place}: time stands still at 0.000 s: "),
+                &format!("    {place}: virtual time has stopped at 0.000 s: "),
                 &format!("the test's thread was at {place}"),
             ],
         );

@@ -175,7 +175,7 @@ fn the_report_leads_to_a_read_that_is_not_linearizable() {
         // the test.
         cause: &[
             "the last write before that call: client 0, put('k', 'new'), answered at 0.",
-            ">>> fits into no order: client 1, get('k') -> 'old' (line ",
+            ">>> not linearizable: client 1, get('k') -> 'old' (line ",
             "CLIENT client 1 is answered: get('k')",
         ],
     });

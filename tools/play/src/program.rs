@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The prefix of the note that a run prints for each schedule line that had no effect.
-const UNUSED_LINE_NOTE: &str = "note: of the schedule, this never came about: ";
+const UNUSED_LINE_NOTE: &str = "note: this line of the schedule was never reached: ";
 
 /// The size limit for a schedule, in bytes. It is ten times the size of all random decisions in the
 /// longest test.

@@ -22,13 +22,25 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
         text += &format!("    kind: {}\n", explained(failure));
     }
     if !failure.step.is_empty() {
-        text += &format!("    during: {}\n", failure.step);
+        text += &format!("    during: {}\n", first_steps(&failure.step));
     }
     if is_to_be_written(failure) {
         // The servers' state is irrelevant to an unimplemented function.
         return text;
     }
     failure.places.iter().chain(&failure.servers).fold(text, |text, line| text + &indented(line, 4))
+}
+
+/// Shortens the list of the steps that were in progress, which has one step for each client.
+fn first_steps(steps: &str) -> String {
+    const SHOWN: usize = 2;
+    let steps: Vec<&str> = steps.split("; ").collect();
+    match steps.split_at_checked(SHOWN) {
+        Some((shown, rest)) if !rest.is_empty() => {
+            format!("{}; and {} more", shown.join("; "), rest.len())
+        }
+        _ => steps.join("; "),
+    }
 }
 
 /// Returns whether the test reached a function that the handout leaves for the student to write.

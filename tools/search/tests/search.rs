@@ -82,7 +82,7 @@ fn a_schedule_can_be_written_by_hand() {
     let passed = output_of(&lab, 0, &play);
     contains(
         &passed,
-        &["of the schedule, this never came about: add 9 from client to counter: lost"],
+        &["this line of the schedule was never reached: add 9 from client to counter: lost"],
     );
     assert!(!passed.contains("add 1 from"), "{passed}");
     fs::write(file, "add 1 from client to counter: eaten").expect("it can be written");
@@ -116,7 +116,7 @@ fn a_schedule_is_read_however_it_is_saved() {
         fs::write(&file, bytes).expect("it can be written");
         let played = output_of(&lab, 1, &play);
         assert!(
-            played.contains("it counts 3") && !played.contains("never came about"),
+            played.contains("it counts 3") && !played.contains("of the schedule was never reached"),
             "{form}: {played}"
         );
     }

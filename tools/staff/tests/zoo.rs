@@ -86,7 +86,7 @@ fn figure_8_is_found_and_replayed(root: &Path) {
             code == 1,
             "{printed}"
         );
-        assert!(!printed.contains("never came about"), "{printed}");
+        assert!(!printed.contains("of the schedule was never reached"), "{printed}");
     }
 }
 

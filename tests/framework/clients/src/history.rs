@@ -193,7 +193,7 @@ impl<M: Model> Log<M> {
             )
         });
         format!(
-            "\nfits into no order: client {client}, {op}, called at {:.3} s, answered at {:.3} s{}",
+            "\nnot linearizable: client {client}, {op}, called at {:.3} s, answered at {:.3} s{}",
             seconds(since),
             seconds(until),
             before.unwrap_or_default()

@@ -145,7 +145,8 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
 /// Returns the kind of failure and the message for a run that is stuck or too slow.
 fn describe(objection: Stall, sim: &Sim, look: Sample, runtime: &Handle) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
-    let still = |why: &str| (FailureKind::Hang, format!("time stands still at {now:.3} s: {why}"));
+    let still =
+        |why: &str| (FailureKind::Hang, format!("virtual time has stopped at {now:.3} s: {why}"));
     match objection {
         Stall::Blocks => {
             still("a blocking call that never returns, such as a lock that its own thread holds")

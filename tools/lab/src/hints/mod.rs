@@ -236,11 +236,8 @@ mod tests {
     #[test]
     fn no_hint_contains_code() {
         for paragraph in HINTS.iter().flat_map(|hint| &hint.levels) {
-            assert!(
-                !paragraph.contains(['{', '}', ';', '=', '`']) || !paragraph.contains("=="),
-                "{paragraph}"
-            );
-            assert!(!paragraph.contains("()") && !paragraph.contains('`'), "{paragraph}");
+            let has_code = paragraph.contains(['{', '}', '=', '`']) || paragraph.contains("()");
+            assert!(!has_code, "{paragraph}");
         }
     }
 }

@@ -3,7 +3,7 @@
 
 #![allow(
     unsafe_code,
-    reason = "a C symbol can only be defined and a system call only be made this way"
+    reason = "defining a C symbol and making a raw system call both need unsafe code"
 )]
 
 use std::{

@@ -98,7 +98,7 @@ impl Played {
     /// Prints a note for each decision that never took effect. Called when the run ends.
     pub(super) fn ended(&self) {
         self.unmet().iter().for_each(|decision| {
-            println!("note: of the schedule, this never came about: {decision}");
+            println!("note: this line of the schedule was never reached: {decision}");
         });
     }
 }

@@ -375,11 +375,12 @@ impl Search {
 fn failure_from_signal(signal: i32) -> Failure {
     let (kind, message) = match signal {
         libc::SIGVTALRM => {
-            (FailureKind::Hang, "time stands still: a loop that never waits".to_owned())
+            (FailureKind::Hang, "virtual time has stopped: a loop that never waits".to_owned())
         }
-        libc::SIGALRM => {
-            (FailureKind::Hang, "time stands still: a blocking call that never returns".to_owned())
-        }
+        libc::SIGALRM => (
+            FailureKind::Hang,
+            "virtual time has stopped: a blocking call that never returns".to_owned(),
+        ),
         signal => (FailureKind::Died, format!("the process was ended by signal {signal}")),
     };
     record::failure(kind, message)

@@ -78,7 +78,7 @@ pub fn misfit(trace: &Trace) -> Option<Finding> {
             && matches!(event.what(), What::IsAnswered { client, .. } if client == name)
     };
     let event = trace.events.iter().position(is_answer)?;
-    Some(Finding { event, why: format!("fits into no order: {name}, {op}") })
+    Some(Finding { event, why: format!("not linearizable: {name}, {op}") })
 }
 
 /// Makes every announced save count as saved immediately, because a recorded run has no storage to

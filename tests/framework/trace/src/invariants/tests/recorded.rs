@@ -44,7 +44,7 @@ fn the_first_cause_is_named() {
         assert!(found.0 == at && found.1.contains(why), "{found:?}");
     };
     named(&events, 5, "Election Safety");
-    named(&events[..5], 1, "fits into no order: client 1, get('k')");
+    named(&events[..5], 1, "not linearizable: client 1, get('k')");
     named(&[&events[..2], &events[3..5]].concat(), 2, "a value is missing");
     assert_eq!(found(&events[..2]), None);
 }
