@@ -2,11 +2,13 @@
 //! course. Run it with `cargo bench --profile dev -p test-support --bench click`, which measures
 //! the same programs that students use. It needs a browser.
 //!
-//! Each sample crashes the leader or undoes that. The first median is the total time until the
-//! picture is drawn. The second is the part of it that `lab play` spends on the run and its trace.
+//! Each sample is a click that crashes the leader, which is undone before the next sample. Two
+//! medians are printed. The first is the total time until the picture is drawn. The second is the
+//! part of that time that `lab play` spends on the run and its trace.
 
 use test_support::{Stage, on_each};
 
+/// The number of clicks that are measured for each part.
 const CLICKS: usize = 21;
 
 fn main() {
@@ -21,8 +23,8 @@ fn main() {
     });
 }
 
-/// Returns the milliseconds from the last click to the new picture, and the milliseconds of the
-/// run.
+/// Clicks these elements in order. Returns the milliseconds from the last click to the new picture,
+/// and how many of them `lab play` spent on rerunning the simulation.
 fn timed(stage: &mut Stage, clicks: &[&str]) -> (u64, u64) {
     stage.visit.ask("delete document.body.dataset.latency");
     clicks.iter().for_each(|selector| stage.visit.click(selector));

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 /// The time limit for a browser to start, load a page and print it. It usually needs a second.
 const PATIENCE: Duration = Duration::from_secs(180);
 
-/// Returns the browser that `CHROMIUM` names, or else the first one on the path that can be
-/// started.
+/// Returns the browser that the environment variable `CHROMIUM` names, or else the first browser on
+/// the `PATH` that can be started.
 fn browser() -> Option<PathBuf> {
     let named = std::env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
@@ -28,7 +28,8 @@ fn browser() -> Option<PathBuf> {
 pub(crate) fn browser_for(page: &str) -> Option<PathBuf> {
     let found = browser();
     if found.is_none() {
-        // The test runner would capture the output of `eprintln`.
+        // Write to standard error directly, because the test runner would hide the output of
+        // `eprintln`.
         let skipped = "SKIPPED: no chromium, chromium-browser or google-chrome on the path, nor CHROMIUM set; not loaded:";
         writeln!(std::io::stderr(), "{skipped} {page}").expect("stderr");
     }

@@ -25,7 +25,8 @@ impl Lab {
         Self::default()
     }
 
-    /// Returns the command, so that the caller can configure it further.
+    /// Returns a command that runs `lab` with these arguments, so that the caller can configure it
+    /// further.
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(lab());
         command.args(arguments).current_dir(self.folder.path());
@@ -59,7 +60,7 @@ pub fn refused(code: i32, arguments: &[&str]) -> String {
     let output = Lab::new().run(arguments);
     let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{stdout}{stderr}");
-    assert_eq!(stdout, "", "nothing may be run");
+    assert_eq!(stdout, "", "a refused command must print nothing on standard output");
     stderr
 }
 

@@ -1,8 +1,10 @@
-//! Plays Figure 8 of the paper from an empty schedule, using only mouse clicks.
+//! Reproduces Figure 8 of the Raft paper on the page of `lab play`, starting without any faults and
+//! using only mouse clicks.
 
 use super::stage::Stage;
 
-/// Returns a JavaScript expression for a property of a server at the time that is shown.
+/// Returns a JavaScript expression for the property `what` of a server, at the simulated time that
+/// the page currently shows.
 fn known(server: &str, what: &str) -> String {
     format!("serverAt(data.lanes.findIndex((lane) => lane.name === '{server}'), stage.now).{what}")
 }
@@ -24,14 +26,14 @@ pub fn figure_8(stage: &mut Stage) -> String {
     let others: Vec<String> =
         (0..5).map(|server| server.to_string()).filter(|name| *name != s1).collect();
     let (s2, rest) = others.split_first().expect("there are four");
-    // (a)
+    // Figure 8 (a): S1 replicates an entry to S2 only, and both crash.
     rest.iter().for_each(|server| stage.server(server, ": crash"));
     stage.steps_until(&known(&rest[2], "isDown"));
     stage.server(&s1, &format!(" on {s1}"));
     stage.steps_until(&known(s2, "length > 0"));
     stage.server(&s1, ": crash");
     stage.server(s2, ": crash");
-    // (b)
+    // Figure 8 (b): S5 is elected, appends an entry that no other server receives, and crashes.
     rest.iter().for_each(|server| stage.server(server, ": restart"));
     stage.visit.click("#election");
     let s5 = stage.leader();
@@ -41,7 +43,7 @@ pub fn figure_8(stage: &mut Stage) -> String {
     stage.server(&s5, &format!(" on {s5}"));
     stage.steps_until(&known(&s5, "length > 0"));
     stage.server(&s5, ": crash");
-    // (c)
+    // Figure 8 (c): S1 and S2 restart, and one of them is elected.
     stage.server(&s1, ": restart");
     stage.server(s2, ": restart");
     stage.visit.click("#election");

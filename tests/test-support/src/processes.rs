@@ -46,7 +46,7 @@ pub fn eventually<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
     }
 }
 
-/// Returns all living processes, each with its parent.
+/// Returns the ID of each living process, paired with the ID of its parent.
 fn living() -> Vec<(u32, u32)> {
     let table = fs::read_dir("/proc").expect("there is a process table").flatten();
     table
@@ -54,8 +54,9 @@ fn living() -> Vec<(u32, u32)> {
         .collect()
 }
 
-/// Parses `/proc/PID/stat`. The program's name may contain any character, so the fields are counted
-/// from the parenthesis that follows it.
+/// Parses `/proc/PID/stat`, and returns the IDs of the process and of its parent, or `None` for a
+/// zombie. The program's name may contain any character, so the fields are counted from the
+/// parenthesis that follows it.
 fn entry_of(stat: &str) -> Option<(u32, u32)> {
     let (front, fields) = stat.rsplit_once(')')?;
     let (state, fields) = fields.trim_start().split_once(' ')?;

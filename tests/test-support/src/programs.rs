@@ -33,7 +33,7 @@ fn build() -> PathBuf {
     // The test's working directory may be outside the workspace.
     command.current_dir(env!("CARGO_MANIFEST_DIR"));
     let output = command.stderr(Stdio::inherit()).output().expect("cargo can be started");
-    assert!(output.status.success(), "the programs do not build");
+    assert!(output.status.success(), "cargo failed to build the workspace's programs");
     let program = cargo::last_executable(&output.stdout).expect("cargo reports the programs");
     program.parent().expect("a program is in a folder").to_owned()
 }

@@ -1,4 +1,5 @@
-//! Encodes a text in the ways in which editors, Windows and spreadsheets save it.
+//! Converts a text to the various encodings and line endings that editors, Windows and spreadsheets
+//! produce.
 
 /// Returns the name and the bytes of each encoding of `text`.
 pub fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {

@@ -39,11 +39,12 @@ impl Served {
         Served { program, address: address.trim().to_owned() }
     }
 
-    /// Waits until a search is running, and suspends it so that it cannot finish. Returns all
-    /// processes that `lab play` has started.
+    /// Waits until `lab play` has started a search process, and suspends that process so that the
+    /// search cannot finish. Returns the IDs of all processes that `lab play` has started.
     #[track_caller]
     pub fn hold_search(&self) -> Vec<u32> {
-        // A process that has forked has started to search.
+        // The search process is recognised by its child processes, which it forks once the search
+        // has begun.
         let has_split = |process: &u32| !descendants(*process).is_empty();
         let search = || descendants(self.program.id()).into_iter().find(has_split);
         let search = eventually("a search is under way", search);
@@ -55,14 +56,15 @@ impl Served {
 
 impl Drop for Served {
     fn drop(&mut self) {
-        // Send the signal as a terminal would. The process may have exited already.
+        // Send SIGINT to the whole process group, as Ctrl-C in a terminal does. Ignore an error,
+        // because the process may have exited already.
         let group = Pid::from_raw(self.program.id().try_into().expect("a number of a process"));
         killpg(group, Signal::SIGINT).ok();
         self.program.wait().ok();
     }
 }
 
-/// The page of `lab play`, with the actions of a user.
+/// The page of `lab play` in a browser, with methods that perform a user's actions on it.
 pub struct Stage {
     /// The page in its browser.
     pub visit: Visit,
@@ -103,8 +105,8 @@ impl Stage {
         self.visit.ask(&format!("Boolean({condition})")) == true
     }
 
-    /// Waits for a condition after a source file was saved. The time limit starts only when the
-    /// build has finished.
+    /// Waits until a JavaScript condition is true on the page. Use this after saving a source file:
+    /// the time that `lab play` spends rebuilding does not count towards the time limit.
     #[track_caller]
     pub fn shows(&mut self, condition: &str) {
         let frames = format!(
@@ -128,12 +130,15 @@ impl Stage {
         self.visit.prefers(&[("reduced-motion", "reduce")]);
     }
 
-    /// Clicks an element, and then the menu item whose schedule line ends with `end`.
+    /// Injects a fault through the page's menu. Clicks the element `selector` to open the menu, and
+    /// then the item whose tooltip ends with `end`. The tooltip is the line that the item adds to
+    /// the schedule.
     #[track_caller]
     pub fn does(&mut self, selector: &str, end: &str) {
         let tries = self.visit.ask("tries.length");
         self.visit.click(selector);
-        // A saved page opens the menu only after it has looked up its embedded runs.
+        // Wait for the menu. A page that was saved as a file opens it only after looking up the
+        // recorded runs that it contains.
         self.visit.wait_for("!acts.hidden");
         self.visit.click(&format!("#acts button[title$={}]", json!(end)));
         self.visit.wait_for(&format!("tries.length > {tries}"));
@@ -144,13 +149,14 @@ impl Stage {
         );
     }
 
-    /// Like [`Stage::does`], for the server with this name.
+    /// Like [`Stage::does`], but opens the menu by clicking the server with this name.
     #[track_caller]
     pub fn server(&mut self, name: &str, end: &str) {
         self.does(&format!("[data-server={}]", json!(name)), end);
     }
 
-    /// Clicks `event ▸` until the condition is true.
+    /// Clicks the button `event ▸`, which advances to the next event, until the JavaScript
+    /// condition is true.
     #[track_caller]
     pub fn steps_until(&mut self, condition: &str) {
         self.clicks_until("#next", condition);
@@ -176,7 +182,8 @@ impl Stage {
     }
 }
 
-/// Opens the page of each part in turn, and calls `does` on it.
+/// Opens the `lab play` page of each of these lab parts in turn, and calls `does` with the page and
+/// the part's name.
 pub fn on_each(parts: &[&str], does: impl Fn(&mut Stage, &str)) {
     let mut browser: Option<Stage> = None;
     for part in parts {

@@ -17,7 +17,8 @@ use tempfile::TempDir;
 
 use super::browser::{arguments, browser_for};
 
-/// Starts the browser with the pipes on the file descriptors that it expects.
+/// A shell command that starts the browser with the two DevTools pipes on file descriptors 3 and 4,
+/// where the browser expects them.
 const WITH_PIPES: &str = r#"exec "$@" 3<"$ORDERS" 4>"$ANSWERS""#;
 
 /// An open page. Dropping it kills the browser.
@@ -52,8 +53,8 @@ impl Visit {
             place
         };
         let (orders, answers) = (pipe("orders"), pipe("answers"));
-        // Open it for reading and writing, because opening only one end blocks until the other is
-        // opened.
+        // Open each named pipe for both reading and writing, because opening only one end blocks
+        // until the other end is opened.
         let open = |place: &Path| {
             OpenOptions::new().read(true).write(true).open(place).expect("a pipe of our own")
         };
@@ -260,6 +261,8 @@ impl Visit {
         self.touch(&[[place, place]]);
     }
 
+    /// Scrolls the first element that matches `selector` into view, and returns the coordinates of
+    /// its centre.
     #[track_caller]
     fn middle_of(&mut self, selector: &str) -> (f64, f64) {
         let place = self.ask(&format!(

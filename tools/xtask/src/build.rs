@@ -34,7 +34,8 @@ pub(crate) struct Build {
     root: PathBuf,
     pub(crate) target_dir: PathBuf,
     features: Option<String>,
-    /// Variables for cargo, and for the programs that may call cargo themselves.
+    /// Environment variables for cargo, and for the built programs, which may call cargo
+    /// themselves.
     environment: Vec<(&'static str, OsString)>,
 }
 
@@ -61,7 +62,8 @@ impl Programs {
 }
 
 impl Build {
-    /// Prepares the build that `DISK` and variables such as `RAFT` ask for.
+    /// Prepares a build with the settings that the make variable `DISK` and variables such as
+    /// `RAFT` select.
     pub(crate) fn new(request: &Request) -> Result<Self> {
         let replacements = replacements(request)?;
         let on_disk = request.is_on("DISK");
@@ -92,7 +94,7 @@ impl Build {
         Ok(build)
     }
 
-    /// Like [`Build::new`], for targets that cannot work with a replaced crate.
+    /// Like [`Build::new`], but fails if a variable such as `RAFT=folder` replaces a crate.
     pub(crate) fn of_workspace(request: &Request) -> Result<Self> {
         refuse_replacements(request)?;
         Self::new(request)
@@ -109,6 +111,7 @@ impl Build {
         Ok(build)
     }
 
+    /// Copies the workspace with these crates replaced, and prepares the build of that copy.
     fn of_copy(&self, name: &str, replacements: &[Replacement]) -> Result<Self> {
         let folder = self.metadata.target_dir.join("with-labs").join(name);
         let build =
@@ -125,7 +128,8 @@ impl Build {
         Ok(build)
     }
 
-    /// Returns a build with its own programs that shares compiled dependencies with the original.
+    /// Returns a build that puts its programs into `target_dir`, but shares compiled dependencies
+    /// with the original workspace.
     fn in_target_dir(&self, target_dir: PathBuf) -> Self {
         let environment = vec![
             ("CARGO_BUILD_BUILD_DIR", self.metadata.build_dir.clone().into()),
@@ -159,16 +163,20 @@ impl Build {
         })
     }
 
+    /// Writes the workspace's path to a file in the target folder, so that `clean_if_moved` can
+    /// detect a move.
     fn record_root(&self) -> std::io::Result<()> {
         if !self.target_dir.is_dir() {
-            // Cargo writes `CACHEDIR.TAG` only to a folder that it creates itself.
+            // Create `CACHEDIR.TAG` here, because cargo writes it only to a folder that cargo
+            // itself has created.
             fs::create_dir_all(&self.target_dir)?;
             fs::write(
                 self.target_dir.join("CACHEDIR.TAG"),
                 "Signature: 8a477f597d28d172789f06886806bc55\n",
             )?;
         }
-        // The rename keeps a concurrent make from reading half a path.
+        // Write a temporary file and rename it, so that a concurrent `make` never reads a partly
+        // written path.
         let temporary = self.target_dir.join(format!("{BUILT_FROM}-{}", std::process::id()));
         fs::write(&temporary, self.root.as_os_str().as_bytes())?;
         fs::rename(temporary, self.target_dir.join(BUILT_FROM))
@@ -186,8 +194,8 @@ impl Build {
 
     /// Builds these programs. Cargo shows its progress only during a first build.
     pub(crate) fn programs(&self, names: &[&str]) -> Result<Programs> {
-        // A missing program suggests a first build. If that guess is wrong, cargo merely prints
-        // more.
+        // If a program does not exist yet, this is probably a first build, so let cargo show its
+        // progress. A wrong guess only causes extra output.
         match names.iter().find(|name| !self.target_dir.join("debug").join(name).exists()) {
             Some(new) => {
                 note(format_args!(
@@ -215,14 +223,15 @@ impl Build {
     }
 }
 
-/// Returns the crates in this workspace that a variable can replace.
+/// Returns the names of the crates in this workspace that a make variable such as `RAFT=folder` can
+/// replace.
 fn replaceable() -> impl Iterator<Item = &'static str> {
     course::replaceable()
         .filter(|lab| Path::new(lab.solution_folder).is_dir())
         .map(|lab| lab.solution)
 }
 
-/// Fails if the request replaces a crate.
+/// Fails if the user has set a variable such as `RAFT=folder`, which replaces a crate.
 pub(crate) fn refuse_replacements(request: &Request) -> Result {
     match replaceable().map(str::to_uppercase).find(|variable| request.get(variable).is_some()) {
         Some(variable) => Err(Failure::usage(format!(
@@ -278,7 +287,8 @@ fn short_names(name: &str) -> String {
     }
 }
 
-/// Returns a name for the copy that is valid both as a file name and as part of a version.
+/// Returns a name for the copy of the workspace with these replacements. The name is valid both as
+/// a file name and as part of a package's version number.
 fn copy_name(replacements: &[Replacement]) -> String {
     const MAX_LENGTH: usize = 150;
     let folders: Vec<_> = replacements.iter().map(|other| other.folder.to_string_lossy()).collect();

@@ -1,4 +1,4 @@
-//! Asks cargo where things are.
+//! Asks cargo for the locations of the workspace, its tests and its build output.
 //!
 //! Environment variables, configuration files and the version of cargo all change where it puts
 //! its output, so no tool should guess.
@@ -14,7 +14,8 @@ use crate::json::Json;
 /// The flag that makes cargo report its artifacts as JSON, and errors as text for people.
 pub const JSON_MESSAGES: &str = "--message-format=json-render-diagnostics";
 
-/// Returns a command that runs cargo: the one that started this process, if any.
+/// Returns a command that runs cargo. If cargo started this process, the command uses that same
+/// cargo executable.
 pub fn command() -> Command {
     Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }

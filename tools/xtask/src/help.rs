@@ -1,4 +1,4 @@
-//! `make help`.
+//! Prints the text of `make help`.
 
 use std::io::{self, Write};
 
@@ -30,6 +30,7 @@ pub(crate) fn run(request: &Request) -> Result {
     Ok(())
 }
 
+/// Returns the text of `make help`, which lists all targets.
 fn overview() -> String {
     let mut text = "make TARGET [VARIABLE=value ...]\n".to_owned();
     for edition in Edition::ALL {
@@ -59,6 +60,7 @@ fn overview() -> String {
     text + &format!("\nTo build on your own solution of an earlier lab: make {example}\n") + FOOTER
 }
 
+/// Returns the text of `make help TARGET=name`, which describes one target and its variables.
 fn explanation(name: &str, target: &Target) -> String {
     let rows: String = target
         .variables

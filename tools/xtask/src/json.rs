@@ -29,7 +29,7 @@ impl Json {
         if let Json::String(text) = self.field(key)? { Some(text) } else { None }
     }
 
-    /// Returns the elements of the field `key`, or none if it is not an array.
+    /// Returns the elements of the field `key`, or an empty slice if it is not an array.
     pub(crate) fn array(&self, key: &str) -> &[Json] {
         if let Some(Json::Array(elements)) = self.field(key) { elements } else { &[] }
     }
@@ -40,12 +40,13 @@ impl Json {
     }
 }
 
-/// Skips white space, then consumes `expected` if it comes next.
+/// Skips white space, then consumes `expected` if it comes next. Returns whether it was consumed.
 fn eat(input: &mut Input<'_>, expected: char) -> bool {
     while input.next_if(char::is_ascii_whitespace).is_some() {}
     input.next_if_eq(&expected).is_some()
 }
 
+/// Parses one JSON value. Returns `None` if it is malformed.
 fn value(input: &mut Input<'_>) -> Option<Json> {
     if eat(input, '"') {
         string(input).map(Json::String)
@@ -60,11 +61,13 @@ fn value(input: &mut Input<'_>) -> Option<Json> {
     }
 }
 
+/// Parses one `"key": value` pair of an object.
 fn field(input: &mut Input<'_>) -> Option<(String, Json)> {
     let Json::String(key) = value(input)? else { return None };
     eat(input, ':').then_some((key, value(input)?))
 }
 
+/// Parses comma-separated elements with `element`, up to the closing bracket `end`.
 fn list<T>(
     input: &mut Input<'_>,
     end: char,
@@ -80,7 +83,8 @@ fn list<T>(
     Some(elements)
 }
 
-/// Reads the rest of a string. Cargo uses `\u` only for control characters, never for surrogates.
+/// Parses a string whose opening quote has been consumed. Surrogate pairs are not supported,
+/// because cargo uses `\u` only for control characters.
 fn string(input: &mut Input<'_>) -> Option<String> {
     let mut text = String::new();
     loop {

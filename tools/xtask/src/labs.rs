@@ -6,12 +6,15 @@ use course::{Edition, Lab};
 
 use crate::files;
 
-/// Returns the foundation and the labs in the current folder. A handout has only some labs.
+/// Returns the labs that the workspace in the current folder contains. They are preceded by
+/// `course::FOUNDATION`, which stands for the tests of `labgob`, `labrpc` and the simulator. A
+/// handout has only some labs.
 pub fn present() -> impl Iterator<Item = &'static Lab> {
     course::all().filter(|lab| lab.is_in(Path::new(".")))
 }
 
-/// Returns what may follow `test-` for these labs: their parts, and a lab's number after its parts.
+/// Returns the names that can replace `PART` in `make test-PART` for these labs. Each lab's parts
+/// are followed by the lab's number, as in `3A 3B 3`.
 pub fn part_names(labs: impl Iterator<Item = &'static Lab>) -> Vec<String> {
     let labs: Vec<&Lab> = labs.collect();
     let mut names = Vec::new();
@@ -37,7 +40,7 @@ pub fn of_pattern(root: &Path, pattern: &str) -> Vec<&'static Lab> {
     let is_selected = |lab: &&Lab| {
         lab.is_named(prefix)
             || lab.edition.year() == prefix
-            // The foundation belongs to every edition.
+            // `course::FOUNDATION`, whose name is empty, belongs to every edition.
             || (lab.name.is_empty() && Edition::ALL.map(Edition::year).contains(&prefix))
     };
     let mut labs: Vec<_> = present().filter(is_selected).collect();
@@ -59,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_number_of_a_lab_follows_its_last_part() {
+    fn part_names_lists_a_lab_number_after_the_parts_of_that_lab() {
         let names = |count| part_names(course::LABS[..count].iter()).join(" ");
         assert_eq!(names(4), "1 2A 2B 2C 2D 2 3A 3B 3 4A 4");
         assert_eq!(names(7), "1 2A 2B 2C 2D 2 3A 3B 3 4A 4B 4 mr kvsrv1 lock1");

@@ -1,7 +1,7 @@
 //! The parts of the build driver that other tools use too.
 //!
 //! The Makefile passes every target to the program in `main.rs`. This crate uses only the standard
-//! library, so it compiles in seconds and whatever state a student's code is in.
+//! library, so it compiles in seconds, even if a student's code does not compile.
 
 pub mod cargo;
 pub mod copy;

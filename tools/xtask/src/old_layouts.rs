@@ -7,8 +7,9 @@
 /// The files in `src` that the oldest handouts provided. The folder `persister` held submodules.
 pub const PROVIDED_IN_SRC: [&str; 3] = ["apply.rs", "persister.rs", "persister"];
 
-/// Returns whether the Raft with these source files expects [`PROVIDED_IN_SRC`]. In any other Raft,
-/// a file with one of those names is the student's own.
+/// Returns whether a Raft solution with these source files was written in one of the oldest
+/// handouts, and so expects the files in [`PROVIDED_IN_SRC`] to be provided. In any other solution,
+/// a file with one of those names was written by the student.
 pub fn expects_provided_in_src<'a>(sources: impl IntoIterator<Item = &'a [u8]>) -> bool {
     !sources.into_iter().map(String::from_utf8_lossy).any(|text| {
         let mut code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
@@ -16,7 +17,8 @@ pub fn expects_provided_in_src<'a>(sources: impl IntoIterator<Item = &'a [u8]>) 
     })
 }
 
-/// Returns the re-exporting files, each with its path relative to the crate `raft`.
+/// Returns the files that re-export the modules of `raft-storage` at their old paths, as pairs of a
+/// path relative to the crate `raft` and the file's contents.
 pub fn re_exports(provided_in_src: bool) -> Vec<(String, String)> {
     let in_given = ["apply", "persister", "status"].map(|module| ("given", module));
     let in_src = ["apply", "persister"].map(|module| ("src", module));

@@ -7,10 +7,12 @@ use std::{
     process::{Command, ExitCode, ExitStatus, Stdio},
 };
 
-/// The exit codes that the driver shares with `lab`.
+/// The exit code for wrong usage. This code and the following ones are the same as those of `lab`.
 const USAGE: u8 = 2;
 pub(crate) const BUILD_FAILED: u8 = 3;
+/// The exit code if no test matches the user's pattern.
 pub(crate) const NO_MATCH: u8 = 4;
+/// The exit code for a problem with the machine or the test framework.
 pub(crate) const MACHINE_FAULT: u8 = 5;
 
 pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
@@ -18,7 +20,7 @@ pub(crate) type Result<T = ()> = std::result::Result<T, Failure>;
 /// The reason why a target stops.
 pub(crate) struct Failure {
     pub(crate) code: u8,
-    /// `None` if another program has already explained the failure.
+    /// The error message, or `None` if another program has already explained the failure.
     message: Option<String>,
 }
 
@@ -27,6 +29,7 @@ impl Failure {
         Self { code, message: Some(message.to_string()) }
     }
 
+    /// Returns a failure for a wrong command line.
     pub(crate) fn usage(message: impl Display) -> Self {
         Self::new(USAGE, message)
     }
@@ -40,17 +43,18 @@ impl Failure {
     }
 }
 
-/// Prints a line on standard error, even if nobody reads it any more.
+/// Prints a line on standard error. Unlike `eprintln`, it does not panic if the stream is closed.
 pub(crate) fn note(line: impl Display) {
     writeln!(io::stderr(), "{line}").ok();
 }
 
-/// Prints a line on standard output, even if nobody reads it any more.
+/// Prints a line on standard output. Unlike `println`, it does not panic if the stream is closed.
 pub(crate) fn print(line: impl Display) {
     writeln!(io::stdout(), "{line}").ok();
 }
 
-/// Fails with the exit code that a shell would report for `status`.
+/// Succeeds if `status` is a success, and otherwise fails with the exit code that a shell would
+/// report for it.
 pub(crate) fn check(status: ExitStatus) -> Result {
     match status.code().or(status.signal().map(|signal| 128 + signal)) {
         Some(0) => Ok(()),

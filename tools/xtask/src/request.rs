@@ -11,6 +11,7 @@ use std::{
 
 use crate::process::{Failure, MACHINE_FAULT, Result, Run};
 
+/// One invocation of `make`: its target, its variables and its `ARGS`.
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) target: String,
@@ -129,7 +130,8 @@ impl Request {
         targets.iter().try_for_each(|target| {
             let mut command = Command::new(&driver);
             command.arg(target).args(self.variables.iter().map(setting)).arg("--").args(&self.args);
-            // Like make, export the variables: `lab` repeats RAFT and others in its replay commands.
+            // Export the variables to the environment, as make does, because `lab` reads `RAFT` and
+            // similar variables to print the command that replays a run.
             command.envs(&self.variables).env_remove("ARGS").run()
         })
     }

@@ -5,17 +5,17 @@ use std::{path::Path, sync::LazyLock};
 /// A target of `make`.
 #[derive(Debug)]
 pub struct Target {
-    /// Its name. `PART` stands for the name of a part.
+    /// The target's name, in which `PART` stands for a lab part such as `2A`.
     pub name: &'static str,
-    /// What it does, in one line.
+    /// A one-line description of the target.
     pub summary: &'static str,
     /// An example and an explanation for each of its variables.
     pub variables: Variables,
-    /// A path that the target needs and that handouts may lack.
+    /// The target is available only if this path exists. Handouts lack some of these paths.
     pub needs: Option<&'static str>,
 }
 
-/// Pairs of an example and its explanation.
+/// A target's variables, each as an example setting and its explanation.
 pub type Variables = &'static [(&'static str, &'static str)];
 
 impl Target {
@@ -23,10 +23,12 @@ impl Target {
         Self { name, summary, variables: &[], needs: None }
     }
 
+    /// Sets the variables that `make help` lists for this target.
     const fn with(self, variables: Variables) -> Self {
         Self { variables, ..self }
     }
 
+    /// Makes this target available only in a workspace that contains `path`.
     const fn needs(self, path: &'static str) -> Self {
         Self { needs: Some(path), ..self }
     }
@@ -79,15 +81,18 @@ pub const SLOW_CHECKS: [&str; 5] =
 
 /// The folder of the tests of the real servers. Handouts have no real servers.
 pub const REAL_SERVERS: &str = "tests/real-servers";
+/// The folder of the tools for course staff. Handouts do not have it.
 const STAFF: &str = "tools/staff";
+/// A folder that exists only if the workspace has the alternative solutions.
 const OTHER_SOLUTIONS: &str = "tests/solutions/classic-raft";
 
+/// The variables of the targets that run tests.
 const RUN_VARIABLES: Variables = &[
     ("TEST=TestBackup2B", "only the tests that match this name or regular expression"),
     ("RUN=\"-run Backup\"", "only the official tests that `go test -run` would select"),
     ("SEED=12345", "replay this seed"),
     ("RUNS=100", "runs per test, with consecutive seeds"),
-    ("JOBS=1", "how many runs at the same time"),
+    ("JOBS=1", "how many test runs execute in parallel"),
     ("CLOCK=real", "run in real time instead of virtual time"),
     ("CHECK=1", "do every run twice and compare all events"),
     ("TRACE=file.jsonl", "write all events of one run to a file"),
@@ -98,9 +103,10 @@ const RUN_VARIABLES: Variables = &[
     ),
     ("DISK=1", "save to simulated disks (Raft, and Labs 3 and 4 of 2022; not in handouts)"),
     ("RAFT=folder", "test this crate instead of raft/; every other lab has such a variable too"),
-    ("RAFT=NAME", "use tests/solutions/NAME-raft; `stand-in` runs Lab 3 or 4A without a Raft"),
+    ("RAFT=NAME", "use tests/solutions/NAME-raft; `stand-in` runs Lab 3 or 4A on an in-memory log"),
 ];
 
+/// The targets that `make help` lists under "Do a lab".
 #[rustfmt::skip]
 const DO_A_LAB: &[Target] = &[
     Target::new("test-PART", "Run the official tests of a part, then the quick extra tests")
@@ -140,16 +146,17 @@ const DO_A_LAB: &[Target] = &[
         ]),
     Target::new("hand-in", "Create the archive to hand in, and show the points that it will get")
         .with(&[
-            ("LAB=2", "the lab (default: the highest one here)"),
+            ("LAB=2", "the lab (default: the highest lab in this workspace)"),
             ("POLICY=file.toml", "the course's points and rules"),
             ("OUT=folder", "where to write the archive"),
-            ("JOBS=1", "how many runs at the same time"),
+            ("JOBS=1", "how many test runs execute in parallel"),
             ("ARGS=--only-archive", "skip the tests"),
         ]),
     Target::new("reuse", "Copy compiled third-party crates from another workspace, to shorten the first build")
         .with(&[("FROM=folder", "a workspace that has run a test (required)")]),
 ];
 
+/// The targets that `make help` lists under "When a test fails".
 #[rustfmt::skip]
 const WHEN_A_TEST_FAILS: &[Target] = &[
     Target::new("hint", "Explain what a test checks and what is usually wrong, without showing code")
@@ -182,14 +189,14 @@ const WHEN_A_TEST_FAILS: &[Target] = &[
             ("TEST=TestBackup2B", "the test (required)"),
             ("SEED=4711", "the seed of the failed run (required)"),
             ("SECONDS=30", "the time limit of the search"),
-            ("JOBS=1", "how many runs at the same time"),
+            ("JOBS=1", "how many test runs execute in parallel"),
         ]),
-    Target::new("explore-PART", "Try every schedule with a few faults in small scenarios")
+    Target::new("explore-PART", "Run small scenarios with every possible combination of a few faults")
         .with(&[
-            ("FAULTS=2", "the most faults in one schedule"),
+            ("FAULTS=2", "the maximum number of faults in one schedule"),
             ("SECONDS=60", "the time limit of the search"),
             ("SEED=4711", "the seed of the run"),
-            ("JOBS=1", "how many runs at the same time"),
+            ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("play", "Replay the run of a test in the browser")
         .with(&[
@@ -212,6 +219,7 @@ const WHEN_A_TEST_FAILS: &[Target] = &[
         ]),
 ];
 
+/// The targets that `make help` lists under "Teach".
 #[rustfmt::skip]
 const TEACH: &[Target] = &[
     Target::new("handout", "Create a workspace in which students write one lab")
@@ -220,9 +228,9 @@ const TEACH: &[Target] = &[
             ("LAB=2", "1, 2, 3, 4a or 4b (required)"),
             ("OUT=folder", "a new or empty folder (required)"),
             ("STYLE=blank", "guided (our functions without bodies) or blank (only the interface)"),
-            ("PART=2B", "leave the earlier parts solved (guided only)"),
+            ("PART=2B", "include the solution of the parts before this one (guided only)"),
             ("POLICY=file.toml", "the course's points and rules"),
-            ("KVRAFT=course", "for a blank Lab 4: include a Lab 3 without reusable layers"),
+            ("KVRAFT=course", "for a blank Lab 4: include a plain Lab 3 solution that Lab 4 cannot build on"),
         ]),
     Target::new("grade", "Grade a submission, or this workspace")
         .needs(STAFF)
@@ -231,7 +239,7 @@ const TEACH: &[Target] = &[
             ("SUBMISSION=folder", "the submission (default: this workspace)"),
             ("LAB=2,3", "the labs to grade"),
             ("POLICY=file.toml", "the course's points and rules"),
-            ("JOBS=1", "how many runs at the same time"),
+            ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("grade-all", "Grade a folder of submissions; repeat the command to resume after a crash")
         .needs(STAFF)
@@ -242,7 +250,7 @@ const TEACH: &[Target] = &[
             ("SHARD=1/4", "grade only the first quarter, to use several machines"),
             ("LAB=2,3", "the labs to grade"),
             ("POLICY=file.toml", "the course's points and rules"),
-            ("JOBS=1", "how many runs at the same time"),
+            ("JOBS=1", "how many test runs execute in parallel"),
         ]),
     Target::new("statistics", "Compare the statistics of the official tests with the course's")
         .needs(STAFF)
@@ -255,6 +263,7 @@ const TEACH: &[Target] = &[
         ]),
 ];
 
+/// The targets that `make help` lists under "Work on this project".
 #[rustfmt::skip]
 const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("test", "Run the unit tests, then the official and quick extra tests of both editions")
@@ -271,7 +280,7 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
         .with(RUN_VARIABLES),
     Target::new("test-cluster", "Test the real servers and their storage, with half a minute of random faults per lab")
         .needs(REAL_SERVERS)
-        .with(&[("TEST=clients", "only the tests with this in their names")]),
+        .with(&[("TEST=clients", "only the tests whose names contain this text")]),
     Target::new("test-disk", "Test storage on disk against truncated logs and power failures")
         .needs(REAL_SERVERS),
     Target::new("test-fixtures", "Run the labs' tests on the alternative solutions in tests/solutions")
@@ -280,7 +289,7 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("lint-others", "Check formatting, lints and unit tests of the alternative solutions")
         .needs(OTHER_SOLUTIONS)
         .with(&[("RAFT=folder", "check this crate instead; also KVRAFT, SHARDCTRLER, SHARDKV")]),
-    Target::new("check-workspace", "Run every test that `cargo test` finds, then all tests of all labs with the extra ones")
+    Target::new("check-workspace", "Run every test that `cargo test` finds, then the official and extra tests of all labs")
         .with(RUN_VARIABLES),
     Target::new("check-grade", "Test grading with good, broken and malicious submissions")
         .needs(STAFF),
@@ -289,7 +298,7 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("check-disks", "Run the tests of Labs 2 to 4 on simulated disks that lose unsynced data")
         .needs(REAL_SERVERS)
         .with(&[("RUNS=3", "runs per test")]),
-    Target::new("check-explore", "Explore every small scenario of every lab with one fault")
+    Target::new("check-explore", "Run the small scenarios of Labs 2 to 4 with every possible single fault")
         .needs(OTHER_SOLUTIONS),
     Target::new("check-handout", "Build every handout, and check that its tests fail with a helpful message")
         .needs(STAFF)
@@ -318,7 +327,7 @@ const WORK_ON_THIS_PROJECT: &[Target] = &[
     Target::new("bench-peers", "Compare puts per second with openraft")
         .needs(REAL_SERVERS)
         .with(&[("ARGS='64 256'", "the numbers of clients")]),
-    Target::new("bench-engines", "Compare our log with general storage engines")
+    Target::new("bench-engines", "Compare our log with general-purpose storage engines")
         .needs(REAL_SERVERS)
         .with(&[("ARGS=folder", "a folder on the disk to measure")]),
 ];

@@ -20,10 +20,11 @@ use tracing::{
 
 use crate::outside;
 
-/// The labs that emit events.
+/// The crates whose `tracing` events are forwarded to the test process.
 const TARGETS: [&str; 2] = ["raft", "shardkv"];
 
-/// Forwards events to the run: either all of them, or only those that the checks need.
+/// Forwards `tracing` events to the test process. If `is_traced` is false, it forwards only the
+/// events that the test's checks need.
 pub(crate) struct Listener {
     pub(crate) is_traced: bool,
     /// The call sites that have emitted an event, indexed by site number.
@@ -33,7 +34,8 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
-    /// Returns the number of this event's call site, and announces the site if it is new.
+    /// Returns the number of this event's call site. If the site is new, also sends its description
+    /// to the test process.
     fn site(&self, metadata: &Metadata<'_>) -> u32 {
         let mut sites = self.sites.lock().unwrap_or_else(PoisonError::into_inner);
         let known = sites.iter().position(|site| *site == metadata.callsite());
@@ -83,8 +85,9 @@ struct Row {
 }
 
 impl Row {
+    /// Appends a field to the event, unless the filter has rejected the event.
     fn put(&mut self, field: &Field, value: Value<'_>) {
-        // No event has more than 32 fields.
+        // The field's index fits into a `u8`, because no event has more than 32 fields.
         if self.filter.wants_event() {
             self.fields.add(field.index() as u8, value);
         }

@@ -1,8 +1,8 @@
 //! Replaces two system services for the code under test: the clock, and the call by which a runtime
 //! goes to sleep.
 //!
-//! Both are C library functions, which a program overrides by defining them itself. The run's
-//! randomness is supplied in the same way (crate `simulator`, `entropy`).
+//! Both are C library functions, which a program overrides by defining them itself. The module
+//! `entropy` of the crate `simulator` replaces the source of random numbers in the same way.
 
 #![allow(unsafe_code, reason = "a C symbol can only be defined this way")]
 
@@ -13,14 +13,15 @@ use std::{
 
 use crate::outside;
 
+/// The number of nanoseconds in a second.
 const SECOND: u64 = 1_000_000_000;
-/// The monotonic clock does not start at zero, so that code can subtract an hour from the current
-/// time.
+/// The initial value of the monotonic clock, in seconds. It is not zero, so that code can subtract
+/// an hour from the current time.
 const MONOTONIC_START: i64 = 1_000_000;
 /// The Unix time at which the calendar clock starts, around the course's first lecture.
 const CALENDAR_START: i64 = 1_642_000_000;
 
-/// The run's clock, in nanoseconds.
+/// The current time in nanoseconds, as the test process last sent it.
 static NOW: AtomicU64 = AtomicU64::new(0);
 
 /// Sets the current time.
@@ -50,8 +51,8 @@ pub unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::
 /// There are no requirements, because the pointer argument is not used.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn epoll_wait(_: c_int, _: *mut c_void, _: c_int, timeout: c_int) -> c_int {
-    // A busy runtime polls now and then with a timeout of zero, which does not mean that it is
-    // idle.
+    // A runtime that still has work to do calls this function now and then with a timeout of zero.
+    // Only a call with another timeout shows that all tasks are waiting.
     if timeout != 0 {
         outside::end_idle_turn(u32::try_from(timeout).ok());
     }

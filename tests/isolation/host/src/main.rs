@@ -16,7 +16,7 @@ fn server(start_args: StartArgs) -> Server {
     Server { services: labrpc::Server::new().with(raft.service()), applied: Some(receiver), raft }
 }
 
-/// Lab 2 has no clients.
+/// A placeholder for the clerk type, because Lab 2 has no clients.
 struct NoClerk;
 
 impl Clerk for NoClerk {

@@ -31,6 +31,7 @@ static STATE: Mutex<State> = Mutex::new(State {
     next_call: 0,
 });
 
+/// This process's connection to the test process, and the messages and calls in progress on it.
 struct State {
     line: Option<Connection<File, File>>,
     /// The actions that have been queued since the last message to the test process.
@@ -43,7 +44,7 @@ struct State {
     waker: Option<Waker>,
     /// The names of the servers that the endpoints are connected to.
     ends: Vec<Option<String>>,
-    /// Calls that wait for an answer.
+    /// The outgoing RPCs that are waiting for a reply, by call ID.
     calls: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
     next_call: u64,
 }
@@ -68,7 +69,7 @@ pub(crate) fn open(from: File, to: File) -> io::Result<()> {
     Ok(())
 }
 
-/// Queues an action for the run to perform.
+/// Queues an action, which is sent to the test process in this process's next message.
 pub(crate) fn queue_action(what: Action) {
     state().actions.push(what);
 }
@@ -101,6 +102,8 @@ pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
     receive(&mut state)
 }
 
+/// Blocks until the next message from the test process arrives, and sets the clock to the time in
+/// that message. Exits this process if no message can be read.
 fn receive(state: &mut State) -> Order {
     let received = state.line.as_mut().map(Connection::receive::<Order>);
     match received {
@@ -108,7 +111,7 @@ fn receive(state: &mut State) -> Order {
             machine::set_clock(order.now);
             order
         }
-        // The run is over.
+        // The test process has closed the pipe, so the test is over.
         Some(Err(error)) if error.kind() == ErrorKind::UnexpectedEof => std::process::exit(0),
         _ => std::process::exit(1),
     }
@@ -147,7 +150,8 @@ pub(crate) fn complete_call(call: u64, reply: Option<Vec<u8>>) {
     }
 }
 
-/// Returns the initial endpoints, which the test process has created.
+/// Returns this process's initial endpoints. `names` holds the name of the server that each
+/// endpoint is connected to.
 pub(crate) fn first_ends(names: Vec<Option<String>>) -> Vec<End> {
     let numbers = 0..names.len() as u64;
     state().ends = names;

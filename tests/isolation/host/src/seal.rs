@@ -8,8 +8,7 @@ use seccompiler::{SeccompAction, SeccompFilter, TargetArch};
 const MEMORY_MAX: u64 = 512 << 20;
 
 /// The allowed system calls. All others fail with `EPERM`, including those for processes and
-/// threads, files, sockets, signals to other processes, file locks, and clocks other than the
-/// run's.
+/// threads, files, sockets, signals to other processes, file locks, and the machine's real clocks.
 const ALLOWED: [libc::c_long; 24] = [
     libc::SYS_read,
     libc::SYS_write,
@@ -29,7 +28,8 @@ const ALLOWED: [libc::c_long; 24] = [
     // test detects this.
     libc::SYS_nanosleep,
     libc::SYS_clock_nanosleep,
-    // These are needed to exit, and for the standard library to report a stack overflow.
+    // The following system calls are needed to exit, and for the standard library to report a stack
+    // overflow.
     libc::SYS_sigaltstack,
     libc::SYS_rt_sigaction,
     libc::SYS_rt_sigprocmask,

@@ -44,7 +44,8 @@ impl StartArgs {
 
 /// A server of any lab.
 pub struct Server {
-    /// The Raft server, which is either the server itself or the one under its service.
+    /// The Raft instance. In Lab 2 it is the whole server, and in later labs the service runs on
+    /// top of it.
     pub raft: Raft,
     /// The RPC services that it offers.
     pub services: labrpc::Server,
@@ -69,7 +70,8 @@ pub struct Start<C> {
 /// The parts of the server that are checked for changes before each message to the test process.
 struct Watched {
     applied: Option<ApplyReceiver>,
-    /// The apply channel's change count when it was last reported.
+    /// How many times the apply channel had changed when its contents were last sent to the test
+    /// process.
     turns: u64,
     state: Option<watch::Receiver<(u64, bool)>>,
 }
@@ -80,7 +82,7 @@ static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
 pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     let Ok(Setup { seed, from, to }) = serve_forks() else {
         eprintln!(
-            "error: this program is only for the tests to start, as in `make test-2A ISOLATE=1`"
+            "error: this program must be started by the tests, as in `make test-2A ISOLATE=1`"
         );
         return ExitCode::from(2);
     };
@@ -113,6 +115,7 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
     }
 }
 
+/// Runs a server or a clerk, whichever the test process has assigned to this process.
 async fn run_role<C: Clerk>(start: Start<C>, place: Assignment) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
     let listener =
@@ -129,6 +132,8 @@ async fn run_role<C: Clerk>(start: Start<C>, place: Assignment) -> ExitCode {
     }
 }
 
+/// Builds the arguments for the server or clerk from the test process's first message. Every save
+/// to the returned storage is forwarded to the test process.
 fn start_args(place: Assignment) -> StartArgs {
     let mut ends = outside::first_ends(place.ends);
     let lab = place.lab;
@@ -177,8 +182,8 @@ async fn serve(server: Server) -> ! {
     *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) =
         Some(Watched { applied, turns: 0, state });
     let services = Arc::new(services);
-    // Ask to be woken again at once, as after any call of the lab's interface, because the server's
-    // tasks have not run yet.
+    // Ask the test process to wake this process again at once, because the tasks that the new
+    // server has spawned have not run yet.
     let mut order = outside::end_turn_and_wait(Wake::After(0));
     loop {
         let has_news = order.events.len() > 1;
@@ -191,8 +196,9 @@ async fn serve(server: Server) -> ! {
     }
 }
 
-/// Handles one event from the test process. The result is `Some` if the event was a call of the
-/// lab's interface, because the test must get that call's answer before any task runs.
+/// Handles one event from the test process. If the event is a synchronous call such as `Start` or
+/// `GetState`, returns the time at which this process must be woken next. The caller must then
+/// reply to the test process before any task runs. Returns `None` for all other events.
 fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
     match event {
         Event::Request { id, service, request } => {
@@ -208,7 +214,8 @@ fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<W
         Event::Start(command) => {
             let (index, term, leads) = raft.start(command);
             outside::queue_action(Action::Started(index, term, leads));
-            // A server that is not the leader has no new work to do.
+            // A leader must be woken at once to replicate the command. Any other server has
+            // rejected the command, so it has no new work.
             return Some(if leads { Wake::After(0) } else { Wake::AsBefore });
         }
         Event::Snapshot { index, snapshot } => {
@@ -235,6 +242,7 @@ fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<W
     None
 }
 
+/// Converts a server's status to the type that is sent to the test process.
 fn to_message(status: raft::Status) -> Status {
     Status {
         server: status.server as u64,
@@ -249,8 +257,9 @@ fn to_message(status: raft::Status) -> Status {
     }
 }
 
-/// Drops the messages that the test process has taken from the apply channel. Does nothing if the
-/// channel has changed since this process last reported its contents.
+/// Removes messages from this process's apply channel, because the service in the test process has
+/// received its copies of them. `turn` is the channel's change count when the copies were sent.
+/// Does nothing if the channel has changed since then.
 fn taken(turn: u64) {
     let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(applied) = watched.as_ref().and_then(|watched| watched.applied.as_ref())
@@ -275,12 +284,12 @@ pub(crate) fn report_changes() {
     {
         *turns = applied.turns();
         let messages =
-            applied.offered().map(|messages| messages.into_iter().map(message).collect());
+            applied.offered().map(|messages| messages.into_iter().map(to_applied).collect());
         outside::queue_action(Action::Offer { turn: *turns, messages });
     }
 }
 
-fn message(message: ApplyMsg) -> Applied {
+fn to_applied(message: ApplyMsg) -> Applied {
     match message {
         ApplyMsg::Command { index, command } => Applied::Command(index, command),
         ApplyMsg::Snapshot { index, term, snapshot } => Applied::Snapshot(index, term, snapshot),

@@ -15,6 +15,7 @@ pub enum Value<'a> {
     Text(&'a str),
 }
 
+/// The first of four codes that identify the kind of an encoded value.
 const NUMBER: u8 = 0;
 const SIGNED: u8 = 1;
 const FLAG: u8 = 2;
@@ -54,11 +55,11 @@ pub fn write(events: &mut Vec<u8>, site: u32, Fields(fields): &Fields) {
     events.extend_from_slice(fields);
 }
 
-/// Removes the first event, and returns its site and its encoded fields for [`fields`]. Returns
-/// `None` if there is no event or it is malformed.
+/// Removes the first event from `events`. Returns the number of its call site, and its encoded
+/// fields, which [`fields`] decodes. Returns `None` if there is no event or it is malformed.
 pub fn read<'a>(events: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
     let site = u32::from_le_bytes(*events.split_off(..4)?.as_array()?);
-    Some((site, text(events)?))
+    Some((site, read_length_prefixed(events)?))
 }
 
 /// Iterates over an event's fields, and stops at the first malformed one.
@@ -66,24 +67,26 @@ pub fn fields(mut fields: &[u8]) -> impl Iterator<Item = (u8, Value<'_>)> {
     std::iter::from_fn(move || field(&mut fields))
 }
 
+/// Removes one field from the start of `rest`, and returns its number and its value. Returns `None`
+/// if the field is malformed.
 fn field<'a>(rest: &mut &'a [u8]) -> Option<(u8, Value<'a>)> {
     let (field, kind) = (*rest.split_off_first()?, *rest.split_off_first()?);
     let value = match kind {
-        NUMBER => Value::Number(word(rest)?),
-        SIGNED => Value::Signed(word(rest)?.cast_signed()),
-        FLAG => Value::Flag(word(rest)? != 0),
-        TEXT => Value::Text(std::str::from_utf8(text(rest)?).ok()?),
+        NUMBER => Value::Number(read_u64(rest)?),
+        SIGNED => Value::Signed(read_u64(rest)?.cast_signed()),
+        FLAG => Value::Flag(read_u64(rest)? != 0),
+        TEXT => Value::Text(std::str::from_utf8(read_length_prefixed(rest)?).ok()?),
         _ => return None,
     };
     Some((field, value))
 }
 
-fn word(rest: &mut &[u8]) -> Option<u64> {
+fn read_u64(rest: &mut &[u8]) -> Option<u64> {
     Some(u64::from_le_bytes(*rest.split_off(..8)?.as_array()?))
 }
 
-fn text<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
-    let length = usize::try_from(word(rest)?).ok()?;
+fn read_length_prefixed<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
+    let length = usize::try_from(read_u64(rest)?).ok()?;
     rest.split_off(..length)
 }
 

@@ -20,11 +20,12 @@ use nix::{
     sys::socket::{ControlMessage, ControlMessageOwned, MsgFlags, recvmsg, sendmsg},
 };
 
-/// The run's connection to a program that forks itself. The program exits when this is dropped.
+/// The test process's connection to a program that forks itself on request. The program exits when
+/// this connection is dropped.
 #[derive(Debug)]
 pub struct ForkServer(UnixStream);
 
-/// The run's handle to a newly forked process, which is a child of the run.
+/// The test process's handle to a newly forked process, which is a child of the test process.
 #[derive(Debug)]
 pub struct Forked {
     /// Its process ID.
@@ -40,9 +41,9 @@ pub struct Forked {
 pub struct Setup {
     /// The seed of all random numbers in the process.
     pub seed: u64,
-    /// The pipe from the run.
+    /// The pipe from the test process.
     pub from: File,
-    /// The pipe to the run.
+    /// The pipe to the test process.
     pub to: File,
 }
 
@@ -77,25 +78,25 @@ impl ForkServer {
 }
 
 /// Makes this process a fork server. The call returns in each forked process, but never in the fork
-/// server, which exits when its run ends.
+/// server, which exits when the test process closes the connection.
 ///
 /// # Errors
-/// If standard input is not a connection to a run.
+/// If standard input is not a connection to a test process.
 pub fn serve_forks() -> io::Result<Setup> {
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     loop {
-        let Some(setup) = next_order(&orders)? else { std::process::exit(0) };
+        let Some(setup) = receive_fork_request(&orders)? else { std::process::exit(0) };
         match fork_for_parent() {
             0 => return Ok(setup),
-            // The fork server closes its pipe ends here, because the run and the new process have
-            // their own.
+            // `setup` is dropped here, which closes the fork server's copies of the pipes. The test
+            // process and the new process have their own copies.
             process => (&orders).write_all(&process.to_le_bytes())?,
         }
     }
 }
 
 #[allow(unsafe_code, reason = "a descriptor received over a socket is a raw number")]
-fn next_order(orders: &UnixStream) -> io::Result<Option<Setup>> {
+fn receive_fork_request(orders: &UnixStream) -> io::Result<Option<Setup>> {
     let mut seed = [0; 8];
     let mut space = cmsg_space!([RawFd; 2]);
     let mut order = [IoSliceMut::new(&mut seed)];
@@ -118,9 +119,10 @@ fn next_order(orders: &UnixStream) -> io::Result<Option<Setup>> {
     Ok(Some(Setup { seed: u64::from_le_bytes(seed), from, to }))
 }
 
-/// Like `fork`, but the new process becomes a child of our parent. The parent is thus told when it
-/// exits, and its process ID cannot be reused before that. Returns 0 in the new process. In the
-/// caller it returns the new process ID, or a negated error code.
+/// Like `fork`, but the new process becomes a child of this process's parent. The parent is
+/// therefore notified when the new process exits, and the process ID cannot be reused before that.
+/// Returns 0 in the new process. In the caller it returns the new process ID, or a negated error
+/// code.
 #[allow(unsafe_code, reason = "the C library has no function for it")]
 fn fork_for_parent() -> i32 {
     let flags = libc::c_long::from(libc::CLONE_PARENT | libc::SIGCHLD);

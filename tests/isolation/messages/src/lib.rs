@@ -1,10 +1,11 @@
 //! The protocol between a run (the process that executes a test) and its servers when each server
 //! has its own process.
 //!
-//! They take turns. The run sends the time and new events ([`Order`]). The process does all the
-//! work that is ready at that time, and replies with the actions that it wants performed, in order,
-//! and the time at which it must be woken ([`Turn`]). Then it blocks. Neither side ever sends out
-//! of turn, so a run is still determined by its seed.
+//! The run and a server's process never work at the same time. The run sends the time and new
+//! events ([`Order`]). The process does all the work that is ready at that time, and replies with
+//! the actions that it wants performed, in order, and the time at which it must be woken
+//! ([`Turn`]). Then it blocks. Each side sends only when the other side is waiting for it, so a run
+//! is still determined by its seed.
 //!
 //! Each message is encoded by `labgob` and prefixed with its length ([`Connection`]). Messages from
 //! a process come from a student's code, so the reader must treat them as untrusted.

@@ -44,8 +44,9 @@ pub struct Configuration {
     pub groups: BTreeMap<u64, Vec<String>>,
 }
 
-/// The arguments of a Lab 4B server other than its endpoints. Those endpoints lead first to its own
-/// group, and then to the controller.
+/// The arguments of a Lab 4B server other than its endpoints. The endpoints are passed in a
+/// separate list, which has those of the server's own group first, and then those of the
+/// controller.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ShardKvArgs {
     /// The labs' `maxraftstate`: the size of Raft's state at which to take a snapshot.

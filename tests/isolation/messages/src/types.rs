@@ -4,22 +4,23 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// A message from the run to a process. It starts a turn, in which the process does all the work
-/// that is ready.
+/// A message from the test process to the process of a server or a clerk. The receiver does all the
+/// work that is ready, and then replies with a [`Turn`].
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Order {
-    /// The run's clock, in nanoseconds. If there are no events, this is the time at which the
-    /// process asked to be woken.
+    /// The test's current time, in nanoseconds. If there are no events, this is the time at which
+    /// the process asked to be woken.
     pub now: u64,
-    /// The events since the run's previous message to this process, in order. If one of them is a
-    /// synchronous call, such as `Start` or `GetState`, it is the last.
+    /// The events since the test process's previous message to this process, in order. A
+    /// synchronous call, such as `Start` or `GetState`, can only be the last event in the list.
     pub events: Vec<Event>,
 }
 
-/// An event that the run delivers to a process.
+/// An event that the test process delivers to the process of a server or a clerk.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Event {
-    /// Tells the process what it hosts. This must be the first event.
+    /// Tells the process whether it hosts a server or a clerk, and gives it its initial state. This
+    /// must be the first event.
     Begin(Box<Assignment>),
     /// A request has arrived. The process replies with an [`Action::Answer`] that has the same ID.
     Request {
@@ -31,16 +32,18 @@ pub enum Event {
         #[serde(with = "labgob::lent")]
         request: Bytes,
     },
-    /// The outcome of a call.
+    /// The outcome of an RPC that the process has sent.
     Reply {
         /// The number of the [`Action::Call`].
         call: u64,
         /// The reply as its sender encoded it, or `None` if the call failed.
         reply: Option<Bytes>,
     },
-    /// The service has received all messages that the server offered on the apply channel.
+    /// The service in the test process has received all messages that the server put on the apply
+    /// channel.
     Taken {
-        /// The change count of the [`Action::Offer`] that contained those messages.
+        /// Identifies the [`Action::Offer`] that contained those messages, by repeating its `turn`
+        /// field.
         turn: u64,
     },
     /// Calls Raft's `Start` with this command. Answered at once by [`Action::Started`].
@@ -90,18 +93,20 @@ pub struct Assignment {
     pub lab: Bytes,
 }
 
-/// What a process hosts.
+/// Whether a process hosts a clerk or a server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Role {
     /// A clerk, which gets all of the process's endpoints.
     Clerk,
-    /// A server, with the storage that its previous incarnation left.
+    /// A server, with the contents of its storage. After a restart, these are the data that the
+    /// server saved before it crashed.
     Server {
         /// The server's ID.
         me: u64,
         /// How many of the endpoints lead to the servers of its own group.
         peers: u64,
-        /// The part of the Raft state that each save replaces, unlike the log records.
+        /// The part of the saved Raft state that is stored apart from the log records. Each save
+        /// replaces it as a whole, whereas log records are kept from one save to the next.
         head: Bytes,
         /// The number of the first stored log record.
         first: u64,
@@ -115,9 +120,9 @@ pub enum Role {
 /// A process's reply to an [`Order`]. After sending it, the process blocks until the next order.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Turn {
-    /// The actions for the run to perform, in order.
+    /// The actions that the test process must perform, in order.
     pub outside: Vec<Action>,
-    /// The trace events among those actions, in the format of [`events`](crate::events).
+    /// The data of each [`Action::Event`] in `outside`, in the format of [`events`](crate::events).
     #[serde(with = "labgob::lent")]
     pub events: Bytes,
     /// When the process must be woken next.
@@ -127,17 +132,18 @@ pub struct Turn {
 /// When a process must be woken next, if no event arrives earlier.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Wake {
-    /// At the time that it requested earlier.
+    /// The wake-up time that the process requested earlier stays in effect.
     #[default]
     AsBefore,
     /// After this many milliseconds. Zero means that a synchronous call interrupted the process, so
     /// it has more work to do.
     After(u32),
-    /// Never.
+    /// The process has no timer, so only an event wakes it.
     Never,
 }
 
-/// An action that a process asks the run to perform, or an answer to the run.
+/// An item in a process's reply to the test process: either an action that the test process must
+/// perform, or the result of a call that the test process made.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Action {
     /// Send a request.
@@ -146,7 +152,7 @@ pub enum Action {
         id: u64,
         /// The number of the endpoint to send the request through.
         end: u64,
-        /// `Service.method`.
+        /// The name of the RPC, in the form `Service.method`.
         method: String,
         /// The request.
         #[serde(with = "labgob::lent")]
@@ -157,22 +163,24 @@ pub enum Action {
     /// Save a change to the storage atomically. The fields are those of `Change` in the crate
     /// `raft`.
     Save {
-        /// The part of the Raft state that each save replaces, unlike the log records.
+        /// The part of the saved Raft state that is stored apart from the log records. Each save
+        /// replaces it as a whole, whereas log records are kept from one save to the next.
         head: Bytes,
         /// The number of the first stored record to keep.
         from: u64,
         /// The number after the last stored record to keep.
         to: u64,
-        /// The records to append after those.
+        /// The records to append after the kept records.
         append: Vec<Bytes>,
         /// The new snapshot, if it changes.
         snapshot: Option<Bytes>,
     },
-    /// Replace the messages that are waiting on the apply channel.
+    /// Replace the messages that are waiting on the test process's copy of the apply channel.
     Offer {
-        /// The channel's change count.
+        /// How many times the server's apply channel has changed so far. It identifies this set of
+        /// messages.
         turn: u64,
-        /// The offered messages, or `None` if the channel is closed.
+        /// The messages that are waiting on the channel, or `None` if the channel is closed.
         messages: Option<Vec<Applied>>,
     },
     /// The reply to a request.
@@ -185,8 +193,9 @@ pub enum Action {
     },
     /// The server's term, and whether it believes it is the leader.
     State(u64, bool),
-    /// Like `State`, but sent unprompted at startup and on every change. A solution need not
-    /// support this.
+    /// The server's term, and whether it believes it is the leader. Unlike `State`, this is sent
+    /// without a request, at startup and on every change. It is sent only if the solution supports
+    /// watching its state, which is optional.
     Changed(u64, bool),
     /// The result of `Start`: the index, the term, and whether the server is the leader.
     Started(u64, u64, bool),
@@ -201,7 +210,8 @@ pub enum Action {
         /// The result, encoded as described in [`service`](crate::service).
         output: Bytes,
     },
-    /// Announces a call site that emits events. It gets the next site number.
+    /// Describes a call site in the code that emits `tracing` events. Call sites are numbered in
+    /// the order in which they are described.
     Site(Site),
     /// An event for the trace and the checks. Its data is the next entry of [`Turn::events`].
     Event,
@@ -219,7 +229,7 @@ pub enum Action {
 /// An `ApplyMsg` from a server to its service.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Applied {
-    /// Index and command.
+    /// The index of a committed log entry, and its command.
     Command(u64, Bytes),
     /// The index and term of the snapshot's last entry, and the snapshot.
     Snapshot(u64, u64, Bytes),

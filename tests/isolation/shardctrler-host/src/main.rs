@@ -35,12 +35,13 @@ impl Clerk for HostedClerk {
     }
 }
 
+/// Converts a configuration to the type that is sent to the test process.
 fn to_message(config: Config) -> Configuration {
     Configuration { num: config.num, shards: config.shards.to_vec(), groups: config.groups }
 }
 
-/// Converts the return type of a solution's methods, which is either `()` or a result with a
-/// configuration.
+/// Converts the result of a clerk's `join`, `leave` or `move_shard` to a `CtrlerOutput`. Depending
+/// on the solution, these methods return either `()` or a `Result` with a configuration.
 trait IntoOutput {
     fn into_output(self) -> CtrlerOutput;
 }

@@ -1,5 +1,5 @@
-//! Checks the command lines that scripts may use. `data/commands.txt` lists all those of the first
-//! release, commit d9b76f1.
+//! Checks that the command lines that scripts may use still work. `data/commands.txt` lists all
+//! command lines of the first release, commit d9b76f1.
 
 use std::{
     collections::BTreeSet,
@@ -8,6 +8,7 @@ use std::{
     process::{Command, Output},
 };
 
+/// The released `make` targets, variables and `lab` commands, one per line.
 const RECORDED: &str = include_str!("../data/commands.txt");
 
 fn root() -> &'static Path {
@@ -19,6 +20,7 @@ fn recorded(kind: &str) -> impl Iterator<Item = &'static str> {
     RECORDED.lines().filter_map(move |line| line.strip_prefix(kind)?.strip_prefix(' '))
 }
 
+/// Returns a program's standard output, followed by its standard error.
 fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
@@ -34,7 +36,7 @@ fn make_has_all_targets_and_variables() {
     for target in recorded("make") {
         assert!(
             rules.lines().any(|line| line.starts_with(&format!("{target}:"))),
-            "make {target} has gone"
+            "`make {target}` no longer exists"
         );
     }
     let files = rules
@@ -48,7 +50,7 @@ fn make_has_all_targets_and_variables() {
     let is_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
     let words: BTreeSet<&str> = text.split(|letter| !is_name(letter)).collect();
     for variable in recorded("variable") {
-        assert!(words.contains(variable), "nothing reads {variable}=");
+        assert!(words.contains(variable), "no makefile reads {variable}=");
     }
 }
 
@@ -60,7 +62,7 @@ fn lab_has_all_commands_and_options() {
     for line in recorded("lab") {
         let (command, option) = line.split_once(' ').unwrap_or((line, ""));
         let row = page.lines().find(|row| row.starts_with(&format!("| `lab {command}` |")));
-        let row = row.unwrap_or_else(|| panic!("lab {command} has gone"));
+        let row = row.unwrap_or_else(|| panic!("`lab {command}` is no longer in the manual"));
         // The options of `lab test` have their own table.
         let place = if command == "test" { &page } else { row };
         assert!(

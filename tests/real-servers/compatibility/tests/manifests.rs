@@ -1,5 +1,5 @@
 //! The grader builds a submission with the reference solution's manifest, so that manifest must
-//! provide every crate that a blank handout offers.
+//! list every dependency that a blank handout lets students use.
 
 use std::{fs, path::Path};
 

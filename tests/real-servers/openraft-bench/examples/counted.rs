@@ -1,5 +1,6 @@
-//! Runs only our puts, with the clock paused, so that callgrind's instruction count does not depend
-//! on the machine's load. The arguments are the number of clients and the puts per client:
+//! Runs puts on our Lab 3 service alone, without openraft and with the clock paused, so that
+//! callgrind's instruction count does not depend on the machine's load. The arguments are the
+//! number of clients and the puts per client:
 //!
 //! ```text
 //! cargo build --release --example counted

@@ -26,6 +26,7 @@ impl Group {
         group
     }
 
+    /// Makes every clerk put its own key `count` times, and waits until all clerks have finished.
     async fn put_each(&mut self, count: usize) {
         let clerks = std::mem::take(&mut self.clerks).into_iter().enumerate();
         let tasks = clerks.map(|(number, mut clerk)| {
@@ -56,6 +57,7 @@ impl Drop for Group {
     }
 }
 
+/// Creates an endpoint to each server, for the caller with this name.
 fn ends(net: &Network, name: &str) -> Vec<End> {
     let end = |to: usize| {
         let name = format!("{name}-{to}");

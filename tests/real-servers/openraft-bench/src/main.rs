@@ -24,16 +24,20 @@ use tokio::runtime::Runtime;
 
 /// How many times each system is measured.
 const ROUNDS: usize = 9;
-/// The total number of puts in one measurement, and the maximum for one client.
+/// The total number of puts in one measurement, unless `PUTS_EACH` limits it.
 const PUTS: usize = 100_000;
+/// The maximum number of puts that one client makes in one measurement.
 const PUTS_EACH: usize = 10_000;
+/// The numbers of concurrent clients that are measured by default.
 const CLIENTS: [usize; 4] = [1, 64, 256, 1024];
 
 fn main() {
     let chosen: Vec<usize> =
         std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
     println!("puts per second of CPU time: ours, openraft's, and openraft's without encoding;");
-    println!("ours divided by each of the others: median (lowest to highest)");
+    println!(
+        "after each openraft column, our rate divided by that rate: median (lowest to highest)"
+    );
     println!(
         "{:>8} {:>9} {:>9} {:>22} {:>9} {:>22}",
         "clients", "ours", "openraft", "", "unencoded", ""
@@ -43,9 +47,10 @@ fn main() {
     }
 }
 
+/// Measures all systems with this number of clients, and prints one row of the table.
 fn compare(clients: usize) {
-    // All systems share one runtime. On a paused runtime, servers would time out and hold
-    // elections.
+    // All systems share one runtime. With separate runtimes, a system's servers would be suspended
+    // while another system is measured, and would then time out and hold elections.
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_time().build().expect("a runtime");
     let mut ours = runtime.block_on(openraft_bench::Group::start(clients));

@@ -19,8 +19,9 @@ use stores::{Fjall, Ours, Redb, Store};
 /// The numbers of records per save, which correspond to the numbers of concurrent clients.
 const BATCHES: [u64; 4] = [1, 16, 64, 256];
 const RECORD_BYTES: usize = 300;
-/// How long each engine runs before the next one takes over, and how many times it runs.
+/// How long each engine runs before the benchmark switches to the next engine.
 const TURN: Duration = Duration::from_millis(700);
+/// How many times each engine runs for each batch size.
 const TURNS: usize = 5;
 /// The number of records that are kept when old ones are discarded.
 const KEPT: u64 = 50_000;
@@ -59,6 +60,8 @@ fn main() -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Saves batches of `batch` records to `store` for the time `TURN`, and adds the results to
+/// `measured`. `next` is the number of the next record.
 fn take_turn(
     store: &mut dyn Store,
     batch: u64,

@@ -15,9 +15,10 @@ pub(crate) trait Store {
     fn forget(&mut self, first: u64) -> anyhow::Result<()>;
 }
 
+/// Placeholder contents for the header that every save writes.
 const HEAD: &[u8] = b"a term, a vote, and where the log begins";
 
-/// The labs' storage.
+/// The storage that the labs' Raft uses.
 pub(crate) struct Ours {
     persister: Persister,
     first: u64,
@@ -28,6 +29,8 @@ impl Ours {
         Ok(Ours { persister: Persister::open(path, "bench")?, first: 1 })
     }
 
+    /// Returns a change that keeps the records from `self.first` up to but excluding `end`, and
+    /// appends `append`.
     fn change(&self, end: u64, append: Vec<Bytes>) -> Change {
         Change { head: Bytes::from_static(HEAD), keep: self.first..end, append, snapshot: None }
     }
@@ -48,7 +51,7 @@ impl Store for Ours {
     }
 }
 
-/// A B-tree.
+/// A store built on redb, which is a B-tree.
 pub(crate) struct Redb(Database);
 
 const RECORDS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("records");
@@ -88,7 +91,7 @@ impl Store for Redb {
     }
 }
 
-/// A log-structured merge tree.
+/// A store built on fjall, which is a log-structured merge tree.
 pub(crate) struct Fjall {
     database: FjallDatabase,
     records: Keyspace,

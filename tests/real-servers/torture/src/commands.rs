@@ -39,7 +39,8 @@ pub struct Request {
 }
 
 impl Request {
-    /// Returns a random request. If `number` is unique, a reply shows which write it has seen.
+    /// Returns a random request that uses `number` as its value. If every request gets a different
+    /// number, a value in a reply identifies the write that stored it.
     pub fn random(rng: &mut SmallRng, hash_tag: String, number: u64) -> Request {
         let count = if rng.random_ratio(1, 4) { TRANSACTION_LENGTH } else { 1 };
         let lines = (0..count).map(|_| {
@@ -65,6 +66,8 @@ impl Request {
     }
 }
 
+/// Returns the command for a template, with `K`, `L` and `N` replaced by the two keys and the
+/// number.
 fn instantiate(line: &str, hash_tag: &str, [key, other]: [&str; 2], number: u64) -> String {
     let words = line.split(' ').map(|word| match word {
         "K" => format!("{{{hash_tag}}}{key}"),
@@ -84,7 +87,7 @@ type Keys = BTreeMap<String, String>;
 impl Model for Redis {
     type State = Keys;
     type Input = Request;
-    /// `None` if the outcome is unknown.
+    /// The server's reply, or `None` if the outcome of the request is unknown.
     type Output = Option<BytesFrame>;
 
     fn init(&self) -> Keys {
@@ -139,6 +142,7 @@ fn describe(answer: &BytesFrame) -> String {
     }
 }
 
+/// Executes one command on `keys`, and returns the reply that Redis would give.
 fn execute(keys: &mut Keys, line: &str) -> BytesFrame {
     let ok = || BytesFrame::SimpleString("OK".into());
     let maybe = |value: Option<String>| {
@@ -183,6 +187,7 @@ fn execute(keys: &mut Keys, line: &str) -> BytesFrame {
     }
 }
 
+/// Adds `number` to the integer value of `key`, and returns the reply that Redis would give.
 fn add(keys: &mut Keys, key: &str, number: i64) -> BytesFrame {
     let value = keys.get(key).map_or("0", String::as_str);
     let Some(old) = value.parse::<i64>().ok().filter(|number| number.to_string() == value) else {
@@ -202,6 +207,8 @@ mod tests {
 
     use super::*;
 
+    /// Checks a history with a single request, which consists of `lines` and was answered with
+    /// `answer`.
     fn verdict(lines: &[&str], answer: BytesFrame) -> Verdict {
         let lines = lines.iter().map(|line| instantiate(line, "x", ["a", "b"], 7)).collect();
         let (input, output) = (Request { hash_tag: "x".into(), lines }, Some(answer));
@@ -215,7 +222,7 @@ mod tests {
 
     /// The model accepts Redis's replies, and rejects those of a command that was executed twice.
     #[test]
-    fn only_the_answers_of_redis_are_possible() {
+    fn the_model_accepts_only_replies_that_redis_would_give() {
         let (two, three) = (BytesFrame::Integer(2), BytesFrame::Integer(3));
         let list =
             |answers: &[&BytesFrame]| BytesFrame::Array(answers.iter().copied().cloned().collect());
@@ -236,7 +243,8 @@ mod tests {
         assert_eq!(verdict(&["INCR K"], three), Verdict::Illegal);
     }
 
-    /// A server's claim that it has not executed a write is checked like any other reply.
+    /// If a server replies that it has not executed a write, a later read must not return that
+    /// write's value.
     #[test]
     fn a_refused_command_has_changed_nothing() {
         let refused = BytesFrame::Error(

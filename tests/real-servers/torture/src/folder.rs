@@ -4,7 +4,8 @@ use std::{fs, io, path::Path};
 
 /// A file that marks a folder as the output of a run.
 const MARK: &str = "torture-run";
-/// The file that marks cargo's target folder, whose contents can always be rebuilt.
+/// The file that marks cargo's target folder. Everything in that folder can be rebuilt, so it is
+/// safe to delete.
 const BUILD_MARK: &str = "CACHEDIR.TAG";
 
 /// Creates `folder`, and removes the output of any earlier run from it.
@@ -47,7 +48,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_output_of_a_run_is_removed() {
+    fn make_empty_deletes_only_the_output_of_an_earlier_run() {
         let above = std::env::temp_dir().join(format!("make-empty-{}", std::process::id()));
         let (folder, old) = (above.join("run"), above.join("run/old"));
         fs::create_dir_all(&folder).unwrap();

@@ -92,6 +92,8 @@ impl Proxies {
         Ok(proxy_address)
     }
 
+    /// Forwards bytes in both directions between the caller's connection `near` and the server's
+    /// connection `far`.
     fn join(self: &Arc<Self>, from: usize, to: usize, near: TcpStream, far: TcpStream) {
         // Without `TCP_NODELAY`, the proxy would add delays of its own. A failure is harmless.
         near.set_nodelay(true).and(far.set_nodelay(true)).ok();

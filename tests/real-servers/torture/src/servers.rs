@@ -28,7 +28,7 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A group of servers on this machine.
 pub struct Servers {
-    /// The group's name. Each server's name is this, followed by its number.
+    /// The group's name. A server's name is the group's name, followed by the server's number.
     pub name: String,
     program: PathBuf,
     folder: PathBuf,
@@ -37,7 +37,8 @@ pub struct Servers {
     peers: Vec<String>,
     /// The addresses through which other groups reach these servers.
     pub external_addresses: Vec<String>,
-    /// The addresses for Redis clients, or nothing if the servers accept none.
+    /// The addresses for Redis clients. The list is empty if the servers do not accept Redis
+    /// clients.
     pub redis: Vec<SocketAddr>,
     running: Vec<Option<Child>>,
     ends: Vec<End>,
@@ -208,7 +209,8 @@ impl Servers {
         Ok(())
     }
 
-    /// Waits until every server votes and has applied all entries that were committed before.
+    /// Waits until every server is a voting member again, and has applied all entries that were
+    /// committed before this call.
     pub async fn wait_until_recovered(&mut self) -> anyhow::Result<()> {
         let (since, mut committed) = (Instant::now(), None);
         loop {

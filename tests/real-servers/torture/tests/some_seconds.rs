@@ -5,7 +5,7 @@ use std::{
     process::{Command, Output},
 };
 
-/// Long enough for about ten faults, including restarts.
+/// The duration of each run, which is long enough for about ten faults, including restarts.
 const MINUTES: &str = "--minutes=0.4";
 
 /// Runs the torture program on the servers that cargo has built next to it. The labs run one after

@@ -46,11 +46,11 @@ const TICK: Duration = Duration::from_millis(10);
 /// The RPCs between Raft servers.
 #[tarpc::service]
 pub trait RaftService {
-    /// §5.2
+    /// The RequestVote RPC (§5.2).
     async fn request_vote(args: VoteArgs) -> VoteReply;
-    /// §5.3
+    /// The AppendEntries RPC (§5.3).
     async fn append_entries(args: AppendArgs) -> AppendReply;
-    /// §7
+    /// The InstallSnapshot RPC (§7).
     async fn install_snapshot(args: SnapshotArgs) -> AppendReply;
 }
 
@@ -64,7 +64,7 @@ struct Shared {
     peer: Mutex<Peer>,
     clients: Vec<RaftServiceClient<RaftEnd>>,
     apply: ApplySender,
-    /// Wakes the applier.
+    /// Wakes the task that sends committed entries to the apply channel.
     changed: Notify,
 }
 
@@ -115,6 +115,7 @@ impl Raft {
         })
     }
 
+    /// Calls `read` on the server's state while holding the lock.
     fn read<T>(&self, read: impl FnOnce(&Peer) -> T) -> T {
         read(&self.shared.peer.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -132,6 +133,7 @@ impl Raft {
         result
     }
 
+    /// Sends one RPC to the server `to`, and handles its reply.
     async fn call(self, to: ServerId, request: Request) {
         let (client, context, term) =
             (&self.shared.clients[to], context::current(), request.term());
@@ -150,6 +152,7 @@ impl Raft {
         }
     }
 
+    /// The task that checks the election and heartbeat timers until the server is killed.
     async fn tick(self) {
         while !self.read(Peer::is_killed) {
             tokio::time::sleep(TICK).await;
@@ -157,6 +160,7 @@ impl Raft {
         }
     }
 
+    /// The task that sends snapshots and committed entries to the apply channel.
     async fn deliver(self) {
         while !self.read(Peer::is_killed) {
             match self.step(Peer::next_to_apply) {

@@ -44,12 +44,13 @@ pub struct SnapshotArgs {
     pub(crate) data: Bytes,
 }
 
-/// The reply to entries or to a snapshot.
+/// The reply to an AppendEntries or InstallSnapshot request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct AppendReply {
     pub(crate) term: Term,
     pub(crate) success: bool,
-    /// The index that the leader should send next. After a success, all earlier entries match.
+    /// The index that the leader should send next. If `success` is true, all entries before that
+    /// index match the leader's.
     pub(crate) next_index: Index,
 }
 

@@ -42,6 +42,7 @@ enum Role {
     Killed,
 }
 
+/// The whole state of one Raft server.
 pub(crate) struct Peer {
     me: ServerId,
     servers: usize,
@@ -52,7 +53,8 @@ pub(crate) struct Peer {
     role: Role,
     commit_index: Index,
     last_applied: Index,
-    /// The time of the next heartbeat for a leader, and of the next election for the others.
+    /// For a leader, the time of its next heartbeat. For any other server, the time at which it
+    /// starts an election.
     deadline: Instant,
     outbox: Vec<(ServerId, Request)>,
 }
@@ -84,6 +86,7 @@ impl Peer {
         }
     }
 
+    /// Returns the current term, and whether this server is the leader.
     pub(crate) fn state(&self) -> (Term, bool) {
         (self.durable.term, matches!(self.role, Role::Leader { .. }))
     }
@@ -122,6 +125,8 @@ impl Peer {
         })
     }
 
+    /// Appends a command if this server is the leader. Returns the last index of the log, the
+    /// current term, and whether this server is the leader.
     pub(crate) fn start(&mut self, command: Bytes) -> (Index, Term, bool) {
         let (term, is_leader) = self.state();
         if is_leader {
@@ -132,6 +137,8 @@ impl Peer {
         (self.last_index(), term, is_leader)
     }
 
+    /// Replaces the log up to `index` by the service's snapshot. Does nothing if `index` has not
+    /// been applied yet or is already in the snapshot.
     pub(crate) fn compact(&mut self, index: Index, snapshot: Bytes) {
         if let Some(term) = self
             .term_at(index)
@@ -141,6 +148,7 @@ impl Peer {
         }
     }
 
+    /// Sends heartbeats or starts an election if the deadline has passed.
     pub(crate) fn tick(&mut self) {
         match self.role {
             _ if Instant::now() < self.deadline => {}
@@ -243,7 +251,8 @@ impl Peer {
         term == self.durable.term
     }
 
-    /// Becomes a follower of `leader` and returns true, unless `term` is outdated.
+    /// Becomes a follower of `leader` and returns `true`. Returns `false` instead if `term` is
+    /// outdated or this server has been killed.
     fn follow(&mut self, term: Term, leader: ServerId) -> bool {
         if !self.is_current(term) {
             return false;
@@ -330,8 +339,8 @@ impl Peer {
         }
     }
 
-    /// Replaces the log up to `base` by a snapshot. Later entries stay only if the log agrees with
-    /// it.
+    /// Replaces the log by a snapshot, up to the entry whose index and term are `base`. Later
+    /// entries are kept only if the log contains that entry.
     fn replace_prefix(&mut self, base: (Index, Term), snapshot: Bytes) {
         let log = if self.term_at(base.0) == Some(base.1) {
             self.after(base.0).to_vec()
@@ -343,6 +352,7 @@ impl Peer {
         self.snapshot = snapshot;
     }
 
+    /// Returns the IDs of all servers except this one.
     fn others(&self) -> impl Iterator<Item = ServerId> + use<> {
         let me = self.me;
         (0..self.servers).filter(move |&server| server != me)

@@ -12,16 +12,19 @@ use crate::{
     request::Request,
 };
 
+/// Returns the labs in this workspace that a part name such as `2A` or `4` selects.
 fn labs_of(part: &str) -> impl Iterator<Item = &'static Lab> {
     labs::present().filter(move |lab| lab.is_named(part))
 }
 
-/// Returns the suites of a part, followed by `more`.
+/// Returns the names of the suite programs that test `part`, followed by the program names in
+/// `more`.
 fn suites_and(part: &str, more: &[&'static str]) -> Vec<&'static str> {
     [&suites(labs_of(part)), more].concat()
 }
 
-/// Returns the suites that may contain `TEST`, followed by `more`.
+/// Returns the names of the suite programs that may contain the test in the variable `TEST`,
+/// followed by the program names in `more`.
 fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static str> {
     let test = request.text("TEST");
     if course::is_my_test(&test) {
@@ -30,8 +33,9 @@ fn suites_of_test_and(request: &Request, more: &[&'static str]) -> Vec<&'static 
     [&suites(labs::of_pattern(Path::new("."), &test).into_iter()), more].concat()
 }
 
-/// Returns the patterns in `TEST`, restricted to `part`, or else `default`. Other labs may have
-/// tests with almost the same names, and their suites are not built.
+/// Returns the test patterns in the variable `TEST`, or `default` if it is unset. Each pattern in
+/// `TEST` gets the prefix `part/`, because otherwise it could match similarly named tests of other
+/// labs, whose suites are not built.
 pub(super) fn patterns(
     request: &Request,
     part: Option<&str>,
@@ -51,7 +55,8 @@ pub(super) fn test_options(request: &Request) -> Result<Vec<OsString>> {
     Ok([&options, &request.args, &["--".into()][..]].concat())
 }
 
-/// Returns whether the request selects tests in the suite of one's own tests.
+/// Returns whether the request may select tests that the user has written, which are in the
+/// separate suite `MY_TESTS`.
 pub(super) fn needs_own_suite(request: &Request) -> bool {
     request.has_arg("--extra") || course::is_my_test(&request.text("TEST"))
 }
@@ -96,6 +101,7 @@ fn check_replacements(request: &Request, part: &str) -> Result {
     Ok(())
 }
 
+/// Builds the programs for `ISOLATE=1`, and returns a `lab test` command that uses them.
 fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -> Result<Command> {
     let hosts: Vec<&str> = labs_of(part).flat_map(|lab| lab.server_programs).copied().collect();
     if hosts.is_empty() {
@@ -114,6 +120,7 @@ fn isolated_test_command(request: &Request, part: &str, more: &[&'static str]) -
     Ok(command)
 }
 
+/// Implements `make test-PART`.
 pub(crate) fn test(request: &Request, part: &str) -> Result {
     test_extra(request, part, part)
 }
@@ -125,6 +132,7 @@ pub(crate) fn test_extra(request: &Request, part: &str, pattern: &str) -> Result
         .replace_process()
 }
 
+/// Implements `make soak-PART`, which runs each test many times.
 pub(crate) fn soak(request: &Request, part: &str) -> Result {
     // MapReduce runs real programs in real time, so it gets far fewer runs.
     let usual = if labs_of(part).any(|lab| !lab.programs.is_empty()) { "20" } else { "1000" };
@@ -140,6 +148,7 @@ pub(crate) fn soak(request: &Request, part: &str) -> Result {
         .replace_process()
 }
 
+/// Implements `make figure2`, which reports on the rules in Figure 2 of the Raft paper.
 pub(crate) fn figure2(request: &Request) -> Result {
     let mut request = request.with_default("PART", "2");
     request.args.splice(..0, ["--figure2".into(), "--extra".into()]);
@@ -147,6 +156,7 @@ pub(crate) fn figure2(request: &Request) -> Result {
     test_command(&request, &part.to_uppercase(), &[])?.arg(part).replace_process()
 }
 
+/// Implements `make watch-PART`.
 pub(crate) fn watch(request: &Request, part: &str) -> Result {
     let run = request.run_option()?;
     // `lab watch` rebuilds the workspace itself, so it would silently ignore a replaced crate.
@@ -156,6 +166,7 @@ pub(crate) fn watch(request: &Request, part: &str) -> Result {
     lab.args(patterns(request, Some(part), Some(part))).replace_process()
 }
 
+/// Implements `make explore-PART`.
 pub(crate) fn explore(request: &Request, part: &str) -> Result {
     let mut lab =
         Build::new(request)?.programs(&suites_and(part, &["lab-search", "lab"]))?.lab("explore");
@@ -175,10 +186,12 @@ pub(crate) fn check_playable(verb: &str, lab: &Lab) -> Result {
     )))
 }
 
+/// Implements `make play-PART`.
 pub(crate) fn play_part(request: &Request, part: &str) -> Result {
     play(&request.with(&[&format!("TEST={part}")]))
 }
 
+/// Implements `make play`.
 pub(crate) fn play(request: &Request) -> Result {
     let test = request
         .require("TEST", "make play TEST=TestName SEED=4711 [SCHEDULE=file], or make play-2A")?;
@@ -195,10 +208,12 @@ pub(crate) fn play(request: &Request) -> Result {
         .replace_process()
 }
 
+/// Implements `make doctor`, which checks that this machine can run the tests.
 pub(crate) fn doctor(request: &Request) -> Result {
     let build = Build::new(request)?;
     let programs = build.programs(&["lab"])?;
-    // Any suite will do for the trial run.
+    // `lab doctor` needs at least one suite for a trial run. Build one only if none has been built
+    // yet.
     let mut files = fs::read_dir(&programs.folder).into_iter().flatten().flatten();
     if !files.any(|file| file.file_name().to_string_lossy().ends_with("-suite")) {
         build.programs(&suites_and("sim", &[]))?;
@@ -206,6 +221,7 @@ pub(crate) fn doctor(request: &Request) -> Result {
     programs.lab("doctor").replace_process()
 }
 
+/// Implements `make hint`.
 pub(crate) fn hint(request: &Request) -> Result {
     request.require("TEST", "make hint TEST=TestBackup2B [LEVEL=2]")?;
     let mut lab = Build::new(request)?.programs(&["lab"])?.lab("hint");
@@ -215,8 +231,10 @@ pub(crate) fn hint(request: &Request) -> Result {
         .replace_process()
 }
 
+/// Implements `make logs`.
 pub(crate) fn logs(request: &Request) -> Result {
-    /// `lab logs` found a wrong event, or its reader closed the pipe. Neither is an error here.
+    /// The exit codes of `lab logs` that do not fail the target: 1 if it found a wrong event, and
+    /// 141 if the program that reads its output closed the pipe.
     const HARMLESS: [u8; 2] = [1, 141];
     let file = request.require("FILE", "make logs FILE=trace.jsonl [ARGS=--first-bad]")?;
     request.check_paths(&["FILE"])?;
@@ -227,6 +245,7 @@ pub(crate) fn logs(request: &Request) -> Result {
     }
 }
 
+/// Implements `make view`.
 pub(crate) fn view(request: &Request) -> Result {
     let file = request.require("FILE", "make view FILE=trace.jsonl [OUT=page.html]")?;
     request.check_paths(&["FILE"])?;
@@ -234,6 +253,8 @@ pub(crate) fn view(request: &Request) -> Result {
     lab.args(request.options(&["OUT"])).args(&request.args).arg("--").arg(file).replace_process()
 }
 
+/// Implements `make why`, which explains why a server is not the leader or has not committed an
+/// entry.
 pub(crate) fn why(request: &Request) -> Result {
     let example = "make why SERVER=2 AT=3.2 TEST=TestName SEED=4711, or FILE=trace.jsonl instead of TEST and SEED";
     request.require("SERVER", example)?;
@@ -252,6 +273,7 @@ pub(crate) fn why(request: &Request) -> Result {
         .replace_process()
 }
 
+/// Implements `make shrink`.
 pub(crate) fn shrink(request: &Request) -> Result {
     let example = "make shrink TEST=TestName SEED=4711, with the name and seed of the failed run";
     let test = request.require("TEST", example)?;
@@ -266,12 +288,14 @@ pub(crate) fn shrink(request: &Request) -> Result {
         .replace_process()
 }
 
+/// Implements `make debug`.
 pub(crate) fn debug(request: &Request) -> Result {
     let test = request.require("TEST", "make debug TEST=TestName [SEED=1]")?;
     let mut lab = Build::of_workspace(request)?.programs(&["lab"])?.lab("debug");
     lab.args(request.options(&["SEED"])).args(&request.args).arg("--").arg(test).replace_process()
 }
 
+/// Implements `make debug-build`.
 pub(crate) fn debug_build(request: &Request) -> Result {
     Build::of_workspace(request)?
         .programs(&["lab"])?
@@ -280,6 +304,7 @@ pub(crate) fn debug_build(request: &Request) -> Result {
         .replace_process()
 }
 
+/// Implements `make scenario`.
 pub(crate) fn scenario(request: &Request) -> Result {
     let mut lab = Build::new(request)?.programs(&playable_suites_and(&["lab"]))?.lab("scenario");
     lab.args(request.options(&["SEED", "OUT"]))

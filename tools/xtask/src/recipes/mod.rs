@@ -1,4 +1,4 @@
-//! What each target does.
+//! The implementations of the `make` targets.
 
 pub(crate) mod lab;
 pub(crate) mod project;
@@ -14,7 +14,7 @@ use xtask::labs;
 fn suites(labs: impl Iterator<Item = &'static Lab>) -> Vec<&'static str> {
     let mut names = Vec::new();
     for name in labs.flat_map(|lab| [&lab.suite].into_iter().chain(lab.programs)) {
-        // The editions share some suites.
+        // Skip duplicates, because labs of different editions can use the same suite.
         if !names.contains(name) {
             names.push(*name);
         }
@@ -22,12 +22,14 @@ fn suites(labs: impl Iterator<Item = &'static Lab>) -> Vec<&'static str> {
     names
 }
 
-/// Returns the suites of all labs in this workspace, followed by `more`.
+/// Returns the names of the suite programs of all labs in this workspace, followed by the program
+/// names in `more`.
 fn all_suites_and(more: &[&'static str]) -> Vec<&'static str> {
     [&suites(labs::present()), more].concat()
 }
 
-/// Returns the suites of the labs that can be shown in the browser, followed by `more`.
+/// Returns the names of the suite programs of the labs that can be shown in the browser, followed
+/// by the program names in `more`.
 fn playable_suites_and(more: &[&'static str]) -> Vec<&'static str> {
     [&suites(labs::present().filter(|lab| lab.is_playable())), more].concat()
 }

@@ -26,14 +26,15 @@ use crate::{
     request::{Request, option},
 };
 
-/// The labs' tests are cargo tests too. `lab test` runs them afterwards, with better reports.
+/// The arguments that make `cargo test` skip the labs' tests. `lab test` runs those tests
+/// afterwards, with better reports.
 const SKIP_LAB_TESTS: [&str; 3] = ["--", "--skip", "::Test"];
 
 /// Returns `cargo test` for all packages that compile on this system.
 fn workspace_tests(build: &Build) -> Command {
     let mut cargo = build.cargo("test");
     cargo.args(["--workspace", "--no-fail-fast"]);
-    // The programs behind ISOLATE=1 use seccomp.
+    // The host programs for ISOLATE=1 use seccomp, so they compile only on Linux.
     cargo.args((!cfg!(target_os = "linux")).then_some("--exclude=*host"));
     cargo
 }
@@ -41,7 +42,8 @@ fn workspace_tests(build: &Build) -> Command {
 /// Runs the tests that need no optional tool and no network except crates.io.
 pub(crate) fn test(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
-    // The integration tests of the tools start browsers, cargo and package managers.
+    // Leave out the integration tests under `tests` and `tools`, because they start browsers, cargo
+    // and package managers.
     let is_tool = |source: &Path| {
         ["tests", "tools"].iter().any(|tools| source.starts_with(build.metadata.root.join(tools)))
     };
@@ -52,6 +54,7 @@ pub(crate) fn test(request: &Request) -> Result {
     test_all_labs(&build, request)
 }
 
+/// Implements `make check-workspace`: runs all cargo tests, and then all tests of all labs.
 pub(crate) fn check_workspace(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
     workspace_tests(&build).args(SKIP_LAB_TESTS).run()?;
@@ -75,6 +78,7 @@ fn test_all_labs(build: &Build, request: &Request) -> Result {
     lab.args(options).args(patterns).replace_process()
 }
 
+/// Implements `make test-all`: runs `check-workspace`, and then the slow checks.
 pub(crate) fn test_all(request: &Request) -> Result {
     refuse_replacements(request)?;
     let is_present =
@@ -87,13 +91,15 @@ pub(crate) fn test_all(request: &Request) -> Result {
     request.with(&["TEST=", "RUN=", "ARGS="]).make(&checks)
 }
 
+/// Implements `make check-explore`: explores the scenarios of Labs 2 to 4 with one fault.
 pub(crate) fn check_explore(request: &Request) -> Result {
     let mut lab =
         Build::new(request)?.programs(&playable_suites_and(&["lab-search", "lab"]))?.lab("explore");
     lab.args(["--faults=1", "--seconds=120", "2", "3", "4"]).replace_process()
 }
 
-/// One step of `make test-fixtures`: `make TARGETS SOLUTIONS SETTINGS`.
+/// One step of `make test-fixtures`. It runs `make` with these targets, the variables in
+/// `solutions` that select alternative solutions, and the other variables in `settings`.
 struct Fixture {
     targets: &'static [&'static str],
     solutions: &'static [&'static str],
@@ -103,12 +109,13 @@ struct Fixture {
 }
 
 const CLASSIC_RAFT: &[&str] = &["RAFT=classic"];
-/// The classic services run on the reference Raft, because the classic Raft saves its whole log on
-/// every change.
+/// The variables that select the alternative "classic" services. They are tested on the reference
+/// Raft, because the classic Raft saves its whole log on every change.
 const CLASSIC_SERVICES: &[&str] = &["KVRAFT=classic", "SHARDCTRLER=classic", "SHARDKV=classic"];
 
-/// The lab pages promise that the tests need only a solution's interface. These solutions share
-/// nothing else with the reference. `RAFT=stand-in` is tested by `make check-handout`.
+/// The steps of `make test-fixtures`. They check the documentation's promise that the tests need
+/// only a solution's interface, by testing solutions that share nothing else with the reference.
+/// `RAFT=stand-in` is tested by `make check-handout`.
 const FIXTURES: &[Fixture] = &[
     Fixture {
         targets: &["test-2", "explore-2"],
@@ -122,7 +129,7 @@ const FIXTURES: &[Fixture] = &[
         settings: &["FAULTS=1"],
         runs: "10",
     },
-    // The classic shardkv does not solve challenge 2.
+    // Leave out the tests of Lab 4B's second challenge, which the classic shardkv does not solve.
     Fixture {
         targets: &["test-4B"],
         solutions: CLASSIC_SERVICES,
@@ -134,15 +141,19 @@ const FIXTURES: &[Fixture] = &[
     },
 ];
 
+/// Implements `make test-fixtures`: runs the labs' tests on the alternative solutions.
 pub(crate) fn test_fixtures(request: &Request) -> Result {
     request.with(CLASSIC_RAFT).with(CLASSIC_SERVICES).make(&["lint-others"])?;
     for Fixture { targets, solutions, settings, runs } in FIXTURES {
         request.with_default("RUNS", runs).with(solutions).with(settings).make(targets)?;
     }
-    // These tests call make themselves, and choose their own number of runs.
+    // The tests in `verdicts` call make themselves and choose their own number of runs, so they
+    // must not inherit `RUNS`.
     slow_test(&Build::of_workspace(request)?, "verdicts").env_remove("RUNS").replace_process()
 }
 
+/// Implements `make lint-others`: checks the formatting, lints and unit tests of the alternative
+/// solutions.
 pub(crate) fn lint_others(request: &Request) -> Result {
     let others = replacements(request)?;
     if others.is_empty() {
@@ -159,6 +170,7 @@ pub(crate) fn lint_others(request: &Request) -> Result {
     build.cargo("test").args(&packages).arg("--quiet").replace_process()
 }
 
+/// Implements `make verify`: checks formatting, lints and documentation.
 pub(crate) fn verify(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
     let mut flags = vec!["--workspace".to_owned(), "--quiet".to_owned()];
@@ -180,6 +192,7 @@ pub(crate) fn verify(request: &Request) -> Result {
         .replace_process()
 }
 
+/// Implements `make fix`: applies the fixes of clippy and rustfmt.
 pub(crate) fn fix(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
     let flags =
@@ -197,6 +210,7 @@ pub(crate) fn bench(request: &Request) -> Result {
     }
 }
 
+/// Implements `make bench-build`: compares build times with an earlier commit.
 pub(crate) fn bench_build(request: &Request) -> Result {
     refuse_replacements(request)?;
     let base = request.require("BASE", "make bench-build BASE=commit [ROUNDS=3]")?;
@@ -219,7 +233,7 @@ pub(crate) fn docs(request: &Request) -> Result {
     })?;
     for part in labs::present().filter(|lab| lab.is_playable()).flat_map(|lab| lab.parts) {
         let mut play = programs.lab("play");
-        // On the first page that readers see, they can combine two faults.
+        // The page of part 2A, which readers see first, lets them combine two faults.
         play.args((*part == "2A").then_some("--faults=2"));
         let schedule = PathBuf::from(format!("docs/pages/{part}.schedule"));
         play.args(schedule.exists().then(|| option("schedule", schedule)));
@@ -239,8 +253,8 @@ pub(crate) fn docs(request: &Request) -> Result {
     Ok(())
 }
 
-/// Returns an mdBook 0.5, and installs it in the target folder if there is none. The book's
-/// preprocessor does not understand the input of other versions.
+/// Returns the path of an mdBook 0.5 executable, after installing it in the target folder if none
+/// is found. The book's preprocessor works only with that version.
 fn mdbook(build: &Build) -> Result<PathBuf> {
     let own = build.target_dir.join("mdbook");
     let is_suitable = |program: &PathBuf| {

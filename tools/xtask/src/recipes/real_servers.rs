@@ -8,12 +8,14 @@ use crate::{
     request::{Request, option},
 };
 
-/// All features that the labs' tests do not build.
+/// The cargo features that enable the real servers and their tests. They are off when the labs'
+/// tests are built.
 pub(super) const REAL_FEATURES: &str = "torture/real,kvraft/read-index,shardkv/programs-tests";
 const TORTURE_FEATURES: &str = "--features=torture/real,kvraft/read-index";
 /// The default of `BASE` for `check-compat`; see docs/src/compatibility.md.
 const LATEST_RELEASE: &str = "1494174";
 
+/// Implements `make cluster`: starts real servers on this machine.
 pub(crate) fn cluster(request: &Request) -> Result {
     let names = ["kvserver", "ctrlerd", "shardserver", "kvctl"];
     let flags = ["--release", "--features=shardkv/programs,kvraft/read-index"];
@@ -21,6 +23,7 @@ pub(crate) fn cluster(request: &Request) -> Result {
     kvctl.arg("cluster").args(request.options(&["LAB", "DATA"])).replace_process()
 }
 
+/// Implements `make torture`: injects faults into real servers, and checks the clients' history.
 pub(crate) fn torture(request: &Request) -> Result {
     let names: &[&str] = if request.text("LAB") == "4" {
         &["torture", "ctrlerd", "shardserver"]
@@ -54,7 +57,8 @@ pub(crate) fn bench_cluster(request: &Request) -> Result {
 
 pub(crate) fn test_cluster(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
-    // One call for all packages, because every other set of features recompiles the dependencies.
+    // Test all packages in one cargo call, because each different set of features would recompile
+    // the dependencies.
     let tests = || {
         let mut cargo = build.cargo("test");
         let packages = [
@@ -91,12 +95,14 @@ pub(crate) fn test_cluster(request: &Request) -> Result {
     tests().arg("--quiet").replace_process()
 }
 
+/// Implements `make test-disk`: tests the on-disk storage.
 pub(crate) fn test_disk(request: &Request) -> Result {
     let mut cargo = Build::of_workspace(request)?.cargo("test");
     cargo.args(["--package=raft-storage", "--package=raft", "--features=raft/faults"]);
     cargo.args(["--", "--quiet"]).replace_process()
 }
 
+/// Implements `make check-disks`: runs the labs' tests on simulated disks.
 pub(crate) fn check_disks(request: &Request) -> Result {
     refuse_replacements(request)?;
     // `Test.*` leaves out the scenarios, whose timing assumes that a save takes no time.
@@ -105,16 +111,19 @@ pub(crate) fn check_disks(request: &Request) -> Result {
     request.with(&["DISK=1", "FAULTS=1", "ARGS="]).make(&["explore-2", "explore-3"])
 }
 
+/// Implements `make check-compat`: compares the public interfaces with an earlier commit.
 pub(crate) fn check_compat(request: &Request) -> Result {
     let mut script = Command::new("tests/real-servers/compatibility/interfaces.sh");
     script.arg(Build::of_workspace(request)?.target_dir.join("compat"));
     script.arg(request.get("BASE").unwrap_or(LATEST_RELEASE.as_ref())).replace_process()
 }
 
+/// Implements `make bench-peers`: compares our puts per second with openraft's.
 pub(crate) fn bench_peers(request: &Request) -> Result {
     run_separate_workspace(request, "openraft-bench", "peers")
 }
 
+/// Implements `make bench-engines`: compares our log with other storage engines.
 pub(crate) fn bench_engines(request: &Request) -> Result {
     run_separate_workspace(request, "storage-engines", "engines")
 }

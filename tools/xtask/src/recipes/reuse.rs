@@ -20,15 +20,16 @@ use crate::{
     request::Request,
 };
 
-/// The folders below the profile's folder that may hold compiled crates. The fingerprints come
-/// last, because cargo rebuilds a crate that has none, which repairs an interrupted copy.
+/// The subfolders of `target/debug` that may hold compiled crates. `.fingerprint` is copied last:
+/// cargo rebuilds every crate without a fingerprint, so an interrupted copy does no harm.
 const FOLDERS: [&str; 3] = ["deps", "build", ".fingerprint"];
 
 pub(crate) fn run(request: &Request) -> Result {
     let other = request.require("FROM", "make reuse FROM=folder")?;
     let invalid =
         || Failure::usage("FROM=folder must be another copy of this workspace that has run a test");
-    // These variables are meant for this workspace. The other one was built with its own settings.
+    // Remove the environment variables that set cargo's output folders. They apply to this
+    // workspace, but the other workspace was built with its own settings.
     let mut cargo = cargo::command();
     cargo
         .env_remove("CARGO_TARGET_DIR")
@@ -57,7 +58,8 @@ pub(crate) fn run(request: &Request) -> Result {
     Ok(())
 }
 
-/// Returns the names, with underscores, that only packages from a registry have in a lock file.
+/// Returns the names of the packages in a lock file that come from a registry, with hyphens
+/// replaced by underscores. Leaves out any name that a workspace package has too.
 fn third_party_names(lock: &str) -> HashSet<String> {
     let names = |is_third_party: bool| -> HashSet<String> {
         let packages = lock
@@ -69,7 +71,8 @@ fn third_party_names(lock: &str) -> HashSet<String> {
     &names(true) - &names(false)
 }
 
-/// Returns whether `path` is `NAME`, `NAME-HASH`, `NAME-HASH.d` or `libNAME-HASH.rlib` and so on.
+/// Returns whether `path` is a build artifact of one of the packages in `names`. Artifacts have
+/// names such as `NAME`, `NAME-HASH`, `NAME-HASH.d` and `libNAME-HASH.rlib`.
 fn belongs_to(names: &HashSet<String>, path: &Path) -> bool {
     // A file without an extension is a test executable, whatever its name.
     if path.is_file() && path.extension().is_none() {
@@ -102,7 +105,8 @@ fn copy_crates(from: &Path, to: &Path, names: &HashSet<String>) -> io::Result<()
     Ok(())
 }
 
-/// Copies a file or a folder. Cargo compares the modification times of its artifacts.
+/// Copies a file or a folder, and preserves the files' modification times, because cargo compares
+/// them to decide what to rebuild.
 fn copy_with_times(from: &Path, to: &Path) -> io::Result<()> {
     if from.is_dir() {
         fs::create_dir(to)?;

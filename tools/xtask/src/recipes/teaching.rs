@@ -13,7 +13,8 @@ use crate::{
 
 pub(crate) fn hand_in(request: &Request) -> Result {
     request.check_paths(&["POLICY"])?;
-    // The archive alone needs no suite, unless there is a policy whose test names must be checked.
+    // With `--only-archive`, the suites need not be built, unless there is a policy file whose test
+    // names must be checked against them.
     let has_policy = request.get("POLICY").is_some()
         || request.has_arg("--policy")
         || Path::new("policy.toml").exists();
@@ -33,7 +34,8 @@ pub(crate) fn handout(request: &Request) -> Result {
     let out = request.require("OUT", example)?;
     request.check_paths(&["POLICY"])?;
     let mut options = request.options(&["LAB", "PART", "STYLE", "POLICY"]);
-    // Here `KVRAFT=course` selects what is handed out. It does not name a crate to build with.
+    // For this target, `KVRAFT=course` selects which Lab 3 the handout includes. It does not name a
+    // replacement crate, so it is removed before the build.
     let build = if request.text("KVRAFT") == "course" {
         options.extend(request.options(&["KVRAFT"]));
         Build::new(&request.with(&["KVRAFT="]))?
@@ -48,7 +50,8 @@ pub(crate) fn handout(request: &Request) -> Result {
     command.arg("handout").args(options).arg("--").arg(out).replace_process()
 }
 
-/// Builds the staff's program and the suites. A policy may give points for the staff's own tests.
+/// Builds `lab-staff`, `lab`, `lab-search` and the suites. With `POLICY`, also builds the suite
+/// `MY_TESTS`, because a policy may give points for tests that the staff has added there.
 fn staff_programs(request: &Request) -> Result<Programs> {
     let mut names = all_suites_and(&["lab-staff", "lab", "lab-search"]);
     names.extend(request.get("POLICY").map(|_| MY_TESTS));
@@ -92,9 +95,11 @@ pub(super) fn slow_test(build: &Build, name: &str) -> Command {
     cargo
 }
 
+/// Implements `make check-grade`: runs the slow tests of grading.
 pub(crate) fn check_grade(request: &Request) -> Result {
-    /// These tests grade other Rafts than the reference. All tests share one scratch build, so
-    /// mixing them with the rest would compile each Raft again and again.
+    /// The test modules that grade Raft solutions other than the reference. They run separately,
+    /// because all grading tests share one build folder, and mixing them with the other tests would
+    /// compile each Raft again and again.
     const OTHER_RAFTS: [&str; 3] = ["class::", "isolated::", "reasons::"];
     let build = Build::of_workspace(request)?;
     note(
@@ -104,12 +109,14 @@ pub(crate) fn check_grade(request: &Request) -> Result {
     slow_test(&build, "grade").arg("--test-threads=1").args(OTHER_RAFTS).replace_process()
 }
 
+/// Implements `make check-zoo`: runs the slow tests that use mutants.
 pub(crate) fn check_zoo(request: &Request) -> Result {
     let build = Build::of_workspace(request)?;
     note("Testing some mutants. This takes half a minute, and several minutes the first time.");
     slow_test(&build, "zoo").replace_process()
 }
 
+/// Implements `make check-handout`: builds and tests every handout.
 pub(crate) fn check_handout(request: &Request) -> Result {
     let mut cargo = slow_test(&Build::of_workspace(request)?, "handout_builds");
     cargo.arg("--nocapture").env("PARTS", request.text("PARTS")).replace_process()

@@ -14,7 +14,8 @@ use crate::{
     request::Request,
 };
 
-/// Where the course's books are, if the user has them next to the workspace.
+/// The folder with the course's input texts (a set of books), if the user has put them next to the
+/// workspace.
 const COURSE_BOOKS: &str = "../shared/corpus";
 
 pub(crate) fn run(request: &Request) -> Result {
@@ -36,7 +37,8 @@ pub(crate) fn run(request: &Request) -> Result {
         .current_dir(&folder)
         .run();
     for mut worker in workers {
-        // The coordinator's exit status is the result of the job, however the workers end.
+        // Only the coordinator's exit status decides whether the job succeeded. The workers' exit
+        // statuses are ignored.
         if job.is_err() {
             worker.kill().ok();
         }
@@ -44,7 +46,10 @@ pub(crate) fn run(request: &Request) -> Result {
     }
     job?;
 
-    print(format_args!("the most frequent words (all of them: {}/mr-out-*):", folder.display()));
+    print(format_args!(
+        "the most frequent words (the full result is in {}/mr-out-*):",
+        folder.display()
+    ));
     most_frequent(&folder)
         .map_err(|error| file_error(&folder, &error))?
         .into_iter()
@@ -52,6 +57,8 @@ pub(crate) fn run(request: &Request) -> Result {
     Ok(())
 }
 
+/// Returns the folder with the input texts: `CORPUS` if it is set, or else the course's books, or
+/// else newly generated sample texts.
 fn corpus(request: &Request, build: &Build) -> Result<PathBuf> {
     if let Some(folder) = request.get("CORPUS") {
         return Ok(folder.into());
@@ -85,6 +92,7 @@ fn inputs(corpus: &Path) -> Result<Vec<PathBuf>> {
 
 /// Returns the ten lines of the job's output with the highest counts.
 fn most_frequent(folder: &Path) -> io::Result<Vec<String>> {
+    /// The number of words to show.
     const SHOWN: usize = 10;
     let count = |line: &str| line.rsplit(' ').next().and_then(|count| count.parse::<u64>().ok());
     let mut lines = Vec::new();

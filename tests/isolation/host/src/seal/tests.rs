@@ -148,7 +148,7 @@ fn a_sealed_thread_cannot_make_forbidden_calls() {
     let sealed = std::thread::spawn(move || {
         seal()?;
         if !refused(libc::SYS_getppid) {
-            return Ok(vec!["is not sealed at all".to_owned()]);
+            return Ok(vec!["the system call filter is not active".to_owned()]);
         }
         let all = ATTEMPTS
             .iter()

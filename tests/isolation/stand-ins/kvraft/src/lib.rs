@@ -1,5 +1,5 @@
 //! Proxies for Lab 3 servers and clerks that run in their own processes. The neighbouring crate
-//! `raft` does the work.
+//! `raft` starts those processes and communicates with them.
 
 #![warn(clippy::disallowed_methods)]
 

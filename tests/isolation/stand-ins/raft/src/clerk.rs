@@ -9,7 +9,7 @@ use crate::process::{MakeEnd, Process, Setup};
 ///
 /// Many tests have only one clerk, which could pass them without any server by keeping all values
 /// itself. Therefore, before its first read after a write, the clerk is replaced by a new process
-/// that remembers nothing. The servers see this as one more client.
+/// that remembers nothing. The servers see the new process as one more client.
 #[derive(Debug)]
 pub struct Clerk {
     from: Origin,
@@ -30,7 +30,8 @@ impl std::fmt::Debug for Origin {
     }
 }
 
-/// Whether the clerk's process could remember its own writes.
+/// Whether the clerk's process has written nothing yet (`Empty`), could remember values that it has
+/// written (`Written`), or has already been replaced once (`Lost`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Memory {
     Empty,
@@ -46,7 +47,7 @@ impl Origin {
 }
 
 impl Clerk {
-    /// Starts a clerk of this program.
+    /// Starts a clerk in a new process of the executable `program`.
     pub fn new(program: &'static str, ends: &[End], make_end: Option<MakeEnd>) -> Self {
         let from = Origin { program, ends: ends.to_vec(), make_end };
         Clerk { process: from.start(), from, memory: Memory::Empty }

@@ -1,10 +1,11 @@
 //! CPU affinity for the processes of a run.
 //!
-//! On the virtual clock only one of them is awake at a time. If all share one CPU, a turn (one
-//! exchange of messages with a process) takes two thirds of the CPU time, because the next process
-//! need not be woken on another CPU and finds its data in the cache. But another run may be using
-//! that CPU while a different one is idle. So now and then the run is unpinned for one turn, which
-//! lets the kernel move it to an idle CPU. Each of the other processes follows at its next turn.
+//! On the virtual clock only one of these processes is awake at a time. If all share one CPU, a
+//! turn (one exchange of messages with a process) takes only two thirds of the CPU time that it
+//! takes otherwise, because the next process need not be woken on another CPU and finds its data in
+//! the cache. But another run may be using that CPU while a different one is idle. So now and then
+//! the run is unpinned for one turn, which lets the kernel move it to an idle CPU. Each of the
+//! other processes follows at its next turn.
 
 use std::cell::Cell;
 
@@ -15,18 +16,20 @@ use nix::{
 };
 use tokio::runtime::{Handle, RuntimeFlavor};
 
-/// The test process is unpinned from its CPU once per this many exchanges with other processes,
-/// which take about ten milliseconds.
+/// The test process is unpinned from its CPU each time it has exchanged this many messages with
+/// other processes. That many exchanges take about ten milliseconds.
 const TURNS: u32 = 500;
 
 thread_local! {
     static RUN: Cell<Run> = const { Cell::new(Run { turns: 0, at: None }) };
 }
 
+/// Where the test process is pinned, and how many exchanges of messages remain until it is
+/// unpinned.
 #[derive(Clone, Copy)]
 struct Run {
     turns: u32,
-    /// The CPU that the run is pinned to.
+    /// The CPU that the test process is pinned to, or `None` while it is unpinned.
     at: Option<usize>,
 }
 
@@ -50,40 +53,43 @@ fn is_virtual() -> bool {
     Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread
 }
 
-/// Pins a process to the run's CPU, unless `pinned_cpu` shows that it is already there. Call this
-/// before each message to the process.
+/// Pins a process to the CPU that the test process uses, unless `pinned_cpu` shows that it is
+/// already there. Call this before each message to the process.
 pub(crate) fn pin_to_run_cpu(process: u32, pinned_cpu: &mut Option<usize>) {
     if !is_virtual() {
         return;
     }
     let mut run = RUN.get();
     if run.turns == 0 {
-        // If this is not permitted, the run is merely slower.
+        // Unpin the test process. If the system does not permit that, the test is merely slower.
         bind(Pid::from_raw(0), &allowed_cpus());
         run = Run { turns: TURNS, at: None };
     } else if run.at.is_none() {
         run.at = sched_getcpu().ok();
-        run.at.iter().for_each(|place| bind(Pid::from_raw(0), &only(*place)));
+        run.at.iter().for_each(|place| bind(Pid::from_raw(0), &single_cpu_set(*place)));
     }
     run.turns -= 1;
     RUN.set(run);
     if run.at.is_some() && *pinned_cpu != run.at {
-        run.at.iter().for_each(|place| bind(Pid::from_raw(process.cast_signed()), &only(*place)));
+        run.at
+            .iter()
+            .for_each(|place| bind(Pid::from_raw(process.cast_signed()), &single_cpu_set(*place)));
         *pinned_cpu = run.at;
     }
 }
 
+/// Restricts a process to these CPUs. Errors are ignored.
 fn bind(process: Pid, places: &CpuSet) {
     sched_setaffinity(process, places).ok();
 }
 
-fn only(place: usize) -> CpuSet {
+fn single_cpu_set(place: usize) -> CpuSet {
     let mut places = CpuSet::new();
     places.set(place).ok();
     places
 }
 
-/// Returns the CPUs that the run was allowed to use when it started.
+/// Returns the CPUs that the test process was allowed to use when it started.
 fn allowed_cpus() -> CpuSet {
     thread_local! {
         static ALL: CpuSet = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();

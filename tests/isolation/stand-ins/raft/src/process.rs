@@ -71,7 +71,8 @@ impl fmt::Debug for Process {
 }
 
 impl Process {
-    /// Starts a program with these arguments. If that is not possible, the run fails.
+    /// Starts a program with these arguments. If the program cannot be started, the current test
+    /// fails.
     pub fn start(program: &str, setup: Setup) -> Process {
         let Setup { ends, storage, make_end, lab } = setup;
         let spawned = Spawned::new(program, rand::random());
@@ -107,13 +108,14 @@ impl Process {
         Process { handle: Arc::new(Handle(shared)) }
     }
 
-    /// Calls a method of the lab's interface in the process, and waits until it returns. Returns
-    /// the answer, or `None` if the call has none or the process has been killed.
+    /// Makes a synchronous call such as `Start` in the process, and waits until it returns. Returns
+    /// the call's result, or `None` if the method has no result or the process has been killed.
     pub fn ask(&self, event: Event) -> Option<Action> {
         self.handle.0.ask(&mut self.handle.0.lock(), event)
     }
 
-    /// Like `ask`, but returns `None` if the process is busy, because it may never finish.
+    /// Like `ask`, but returns `None` at once if the process is busy. Waiting for it could block
+    /// forever, because its code may be stuck.
     pub fn ask_if_free(&self, event: Event) -> Option<Action> {
         let mut turn_state = self.handle.0.turn_state.try_lock().ok()?;
         self.handle.0.ask(&mut turn_state, event)
@@ -172,8 +174,8 @@ impl Process {
     }
 }
 
-/// Returns the answer, or waits forever if the process was killed. The caller must not learn that
-/// no answer will come.
+/// Returns the answer, or waits forever if the process was killed, because a caller must not be
+/// able to tell a crashed process from a slow one.
 async fn or_never<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
     match answer {
         Ok(answer) => answer,
@@ -181,6 +183,7 @@ async fn or_never<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
     }
 }
 
+/// Returns the role of a server, including the current contents of its storage.
 fn role(storage: &Storage) -> Role {
     let RaftState { head, first, records } = storage.persister.raft_state();
     Role::Server {

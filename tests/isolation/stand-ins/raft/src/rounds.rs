@@ -4,8 +4,8 @@
 //! that has work to do. Once all of the run's tasks have finished their work for the current
 //! moment, every process that has new events or a due timer gets a turn. The run then performs
 //! their actions, in the order in which the processes were started. Switching processes costs as
-//! much as the work in a turn, because the CPU's caches go cold. In a round, the same code runs
-//! several times in a row.
+//! much as the work in a turn, because the CPU's caches go cold. Rounds reduce that cost, because
+//! the processes run the same code one after the other.
 
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
@@ -44,6 +44,8 @@ pub(crate) fn wake_scheduler() {
     ROUND_REQUESTED.notify_one();
 }
 
+/// The scheduler task. Whenever a process has a new event or an expired timer, it waits until the
+/// test's other tasks are idle, and then runs every process that has work to do.
 async fn run_rounds() {
     loop {
         let alarm = alarm();
@@ -55,8 +57,8 @@ async fn run_rounds() {
         processes::at_rest().await;
         // Discard any pending notification, because the processes are about to run anyway.
         ROUND_REQUESTED.notified().now_or_never();
-        // Copy the list, so that a process that is killed or started during the round does not
-        // change it.
+        // Copy the list of processes, because a process may be killed or started while the others
+        // run.
         let running = running().clone();
         run_turns(&running);
     }

@@ -27,15 +27,15 @@ use crate::cpu_affinity;
 /// The environment variable that names the directory of the host programs. The default is this
 /// program's directory.
 const FOLDER: &str = "LAB_HOSTS";
-/// The environment variables that a host program inherits. The stubs in a handout read the lab part
-/// from `LAB_PART`.
+/// The environment variables that a host program inherits. `LAB_PART` names the part of the lab
+/// that is being tested, and the unimplemented functions in a handout read it.
 const VARIABLES: [&str; 1] = ["LAB_PART"];
 
-/// The programs that have been started, by their names.
+/// The fork server of each host program that has been started, by the program's name.
 static FORK_SERVERS: Mutex<BTreeMap<String, ForkServer>> = Mutex::new(BTreeMap::new());
 
-/// Killed processes that have not been reaped yet. Waiting for one would take time proportional to
-/// its memory.
+/// Killed processes that have not been reaped yet. They are reaped later, because the time that a
+/// process takes to exit is proportional to its memory.
 static UNREAPED: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
 /// A running process.
@@ -81,7 +81,7 @@ impl Spawned {
 
     /// Describes how the process ended, after it stopped answering.
     pub(crate) fn describe_exit(mut self) -> String {
-        // It may still be exiting, so wait for it.
+        // The process may still be exiting, so wait for it.
         let end = self.end().and_then(|process| waitpid(process, None).ok());
         match end {
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
@@ -94,11 +94,11 @@ impl Spawned {
         }
     }
 
-    /// Kills the process unless that has been done already. Its process ID stays reserved until it
-    /// is reaped.
+    /// Kills the process and returns its ID, which stays reserved until the process is reaped.
+    /// Returns `None` if this method has been called before.
     fn end(&mut self) -> Option<Pid> {
         let process = Pid::from_raw(self.process.take()?.cast_signed());
-        // A process that has ended already cannot be killed.
+        // Ignore an error, because the process may have exited already.
         kill(process, Signal::SIGKILL).ok();
         drop(self.counted.take());
         Some(process)
@@ -130,6 +130,7 @@ fn start(program: &str) -> io::Result<ForkServer> {
     Ok(fork_server)
 }
 
+/// Returns the directory that contains the host programs.
 fn folder() -> io::Result<PathBuf> {
     match env::var_os(FOLDER).filter(|folder| !folder.is_empty()) {
         Some(folder) => Ok(folder.into()),

@@ -1,4 +1,5 @@
-//! A single turn: sending events to a process, and performing the actions that it requests.
+//! One exchange of messages with a process, which is called a turn. The test process sends it
+//! events, and then performs the actions that it requests in its reply.
 
 use std::{
     collections::BTreeMap,
@@ -22,15 +23,16 @@ use tokio::{
 
 use crate::{ApplyMsg, ApplySender, Persister, Term, process::MakeEnd, rounds, spawned::Spawned};
 
-/// The run's state for one process.
+/// The state that the test process keeps for the process of one server or clerk.
 pub(crate) struct Shared {
-    /// Identifies this start of a server in the run's events.
+    /// A number that is unique to this start of a server. Trace events carry it in their field
+    /// `life`. It is 0 for a clerk.
     pub(crate) incarnation: u64,
     pub(crate) turn_state: Mutex<TurnState>,
     pub(crate) persister: Option<Persister>,
     pub(crate) apply: Option<ApplySender>,
     pub(crate) make_end: Option<MakeEnd>,
-    /// The changes of its term and role, if the process reports them.
+    /// Publishes each change of the server's term and role, if its process reports them.
     pub(crate) changes: OnceLock<watch::Sender<(Term, bool)>>,
     /// Signals that new messages are waiting on the apply channel.
     pub(crate) offered: Notify,
@@ -42,7 +44,8 @@ pub(crate) struct TurnState {
     /// The process, or `None` once it has been killed.
     pub(crate) spawned: Option<Spawned>,
     pub(crate) ends: Vec<End>,
-    /// The callers that wait for the answer to a request, and for the output of an operation.
+    /// The callers that wait for the reply to an RPC request, by ID. `operations` holds the callers
+    /// that wait for the output of a clerk's operation.
     pub(crate) requests: BTreeMap<u64, oneshot::Sender<Vec<u8>>>,
     pub(crate) operations: BTreeMap<u64, oneshot::Sender<Bytes>>,
     next: u64,
@@ -52,10 +55,11 @@ pub(crate) struct TurnState {
     pub(crate) wake: Option<Instant>,
     /// The call sites that emit events, each with its crate and its field names.
     sites: Vec<(String, Vec<&'static str>)>,
-    /// The apply channel's change count, as the process last reported it.
+    /// How many times the server's apply channel has changed, as its process last reported.
     turn: u64,
     pub(crate) state: (Term, bool),
-    /// When the process reported `state` in answer to `GetState`, if it has not run since.
+    /// The time at which the process answered `GetState` with `state`. It is reset to `None`
+    /// whenever the process runs again.
     asked: Option<Instant>,
 }
 
@@ -63,7 +67,7 @@ pub(crate) struct TurnState {
 /// blocked, so only the passing of time could change its answer.
 const STATE_CACHE_DURATION: Duration = Duration::from_millis(20);
 
-/// The run's clock, in nanoseconds since its first process was started.
+/// Returns the test's current time, in nanoseconds since the first server or clerk was started.
 fn now() -> u64 {
     static START: OnceLock<Instant> = OnceLock::new();
     START.get_or_init(Instant::now).elapsed().as_nanos() as u64
@@ -87,7 +91,8 @@ impl TurnState {
         (self.spawned.is_some() && holds).then_some(self.state)
     }
 
-    /// Whether there is anything to send to the process.
+    /// Returns whether the process is alive and must run now, because it has pending events or its
+    /// wake-up time has come.
     pub(crate) fn is_due(&self) -> bool {
         self.spawned.is_some()
             && (!self.pending_events.is_empty()
@@ -106,8 +111,8 @@ impl Shared {
         rounds::wake_scheduler();
     }
 
-    /// Sends the process its queued events and `question`, performs its actions, and returns its
-    /// answer.
+    /// Sends the process its queued events, followed by the synchronous call `question`. Performs
+    /// the actions that the process requests, and returns the result of the call, if there is one.
     pub(crate) fn ask(
         self: &Arc<Self>,
         turn_state: &mut TurnState,
@@ -131,7 +136,8 @@ impl Shared {
         }
     }
 
-    /// Waits for the process's reply, performs its actions, and returns its answer if there is one.
+    /// Waits for the process's reply, and performs the actions that it requests. Returns the result
+    /// of a synchronous call such as `Start`, if the reply contains one.
     pub(crate) fn end_turn(self: &Arc<Self>, turn_state: &mut TurnState) -> Option<Action> {
         let Ok(Turn { outside, events, wake }) = turn_state.spawned.as_mut()?.end_turn() else {
             Self::report_exit(turn_state);
@@ -145,6 +151,7 @@ impl Shared {
         answer
     }
 
+    /// Fails the test because the process has stopped answering, and reports how the process ended.
     fn report_exit(turn_state: &mut TurnState) {
         let how = turn_state.spawned.take().map(Spawned::describe_exit).unwrap_or_default();
         processes::fail(
@@ -155,7 +162,8 @@ impl Shared {
         );
     }
 
-    /// Performs one action, or returns it if it is an answer.
+    /// Performs one action that the process has requested. If the action is the result of a
+    /// synchronous call such as `Start`, returns it to the caller.
     fn handle(
         self: &Arc<Self>,
         turn_state: &mut TurnState,
@@ -176,7 +184,7 @@ impl Shared {
             }
             Action::Offer { turn, messages } => self.offer(turn_state, turn, messages),
             Action::Answer { id, reply } => {
-                // The network may have stopped waiting.
+                // The send fails if the simulated network no longer waits for this reply.
                 drop(turn_state.requests.remove(&id).map(|waits| waits.send(reply.into())));
             }
             Action::Done { id, output } => {
@@ -209,6 +217,8 @@ impl Shared {
         None
     }
 
+    /// Sends a process's RPC over the simulated network, and queues the outcome as an event for the
+    /// process.
     fn call(
         self: &Arc<Self>,
         turn_state: &TurnState,
@@ -227,6 +237,8 @@ impl Shared {
         });
     }
 
+    /// Replaces the messages that are waiting on the test process's copy of the apply channel.
+    /// Closes the channel if `messages` is `None`.
     fn offer(&self, turn_state: &mut TurnState, turn: u64, messages: Option<Vec<Applied>>) {
         let Some(apply) = &self.apply else { return };
         turn_state.turn = turn;
@@ -236,21 +248,22 @@ impl Shared {
             Some(messages) if messages.is_empty() => {}
             Some(messages) => {
                 // This fails only if the channel is closed because the server has been killed.
-                apply.offer(messages.into_iter().map(message)).ok();
+                apply.offer(messages.into_iter().map(to_apply_msg)).ok();
                 self.offered.notify_one();
             }
         }
     }
 
-    /// Forwards the next trace event in `events` to the run.
+    /// Removes the next trace event from `events`, and passes it to the simulator, which checks and
+    /// records it.
     fn forward_event(&self, turn_state: &TurnState, events: &mut &[u8]) {
         let Some((site, fields)) = events::read(events) else { return };
         let Some((target, names)) = turn_state.sites.get(site as usize) else { return };
         let fields = events::fields(fields).filter_map(|(field, cell)| {
             let name = *names.get(usize::from(field))?;
             let value = match cell {
-                // Each process sees only one incarnation, but the checks count incarnations across
-                // the run.
+                // The field `life` numbers the starts of servers. A process can count only its own
+                // start, but the checks need a number that is unique in the test.
                 Cell::Number(_) if name == "life" => Value::Number(self.incarnation),
                 Cell::Number(number) => Value::Number(number),
                 Cell::Signed(number) => Value::Signed(number),
@@ -295,7 +308,7 @@ impl Shared {
     }
 }
 
-fn message(applied: Applied) -> ApplyMsg {
+fn to_apply_msg(applied: Applied) -> ApplyMsg {
     match applied {
         Applied::Command(index, command) => ApplyMsg::Command { index, command },
         Applied::Snapshot(index, term, snapshot) => ApplyMsg::Snapshot { index, term, snapshot },

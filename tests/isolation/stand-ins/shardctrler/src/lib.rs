@@ -1,5 +1,5 @@
 //! Proxies for Lab 4A servers and clerks that run in their own processes. The neighbouring crate
-//! `raft` does the work.
+//! `raft` starts those processes and communicates with them.
 
 #![warn(clippy::disallowed_methods)]
 
@@ -107,18 +107,22 @@ impl Clerk {
         self.operate(&CtrlerOperation::Move(shard as u64, gid)).await
     }
 
+    /// Executes an operation in the clerk's process. Returns `Ok(None)` if the solution's method
+    /// returns no configuration.
     async fn operate(&mut self, operation: &CtrlerOperation) -> Result<Option<Config>, String> {
         let encoded = labgob::encode(operation).expect("numbers and texts can be encoded");
         let output = match operation {
             CtrlerOperation::Query(_) => self.clerk.read(encoded).await,
             _ => self.clerk.write(encoded).await,
         };
-        let output: CtrlerOutput =
-            labgob::decode(&output).map_err(|error| format!("it cannot be read: {error}"))?;
+        let output: CtrlerOutput = labgob::decode(&output)
+            .map_err(|error| format!("the clerk's result cannot be decoded: {error}"))?;
         output?.map(read).transpose()
     }
 }
 
+/// Converts a configuration received from the clerk's process. Fails if it has the wrong number of
+/// shards.
 fn read(config: Configuration) -> Result<Config, String> {
     let Configuration { num, shards, groups } = config;
     let shards =

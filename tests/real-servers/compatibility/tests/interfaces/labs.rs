@@ -18,6 +18,7 @@ use tarpc::{context, server::Serve};
 
 const SERVERS: usize = 3;
 
+/// Runs `work` to completion on a runtime with a paused clock.
 pub(crate) fn run<T>(work: impl Future<Output = T>) -> T {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
@@ -36,6 +37,7 @@ pub(crate) fn ends(net: &Network, owner: &str, servers: &[String]) -> Vec<End> {
     servers.iter().map(end).collect()
 }
 
+/// Returns the names of the servers of a group.
 fn names(group: &str) -> Vec<String> {
     (0..SERVERS).map(|id| format!("{group}-{id}")).collect()
 }
@@ -45,6 +47,7 @@ trait Hello {
     async fn hello(name: String) -> String;
 }
 
+/// A server for the `Hello` service, which replies with a greeting.
 #[derive(Clone)]
 struct Polite;
 
@@ -112,8 +115,8 @@ fn raft_agrees_on_a_command_and_saves_a_snapshot() {
         };
         let (index, term, leads) = leader.start(b"command".to_vec());
         assert!(index == 1 && term >= 1 && leads);
-        // Wait for all servers before killing any. A new leader could not commit the entry
-        // (§5.4.2).
+        // Wait until all servers have applied the entry before killing any of them. Otherwise a new
+        // leader might be elected, and it could not commit an entry of an earlier term (§5.4.2).
         for (_, receiver, _) in &servers {
             let applied = receiver.recv().await;
             assert_eq!(

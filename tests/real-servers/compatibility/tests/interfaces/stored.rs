@@ -10,7 +10,9 @@ use shardkv::{SHARD, ShardKv};
 
 use crate::labs::{ends, run};
 
+/// The tag of the part of Raft's saved state that is stored apart from the log entries.
 const HEAD: u32 = 0x1fd7_5963;
+/// The tag of an entry of Raft's log.
 const ENTRY: u32 = 0xf7ba_bb56;
 const KV_ENTRY: u32 = 0xa929_e68f;
 const KV_SESSIONS: u32 = 0xe853_dda9;
@@ -22,10 +24,12 @@ const GROUP_ENTRY: u32 = 0x5f13_96ef;
 const GROUP_STATE: u32 = 0x3426_2f15;
 const SHARD_CONTENTS: u32 = 0x6f08_2225;
 
+/// Returns the tag in the first four bytes of `bytes`.
 fn first(bytes: &[u8]) -> u32 {
     u32::from_le_bytes(*bytes.first_chunk().expect("a tag"))
 }
 
+/// Converts a tag to a number.
 fn tag(tag: Option<Tag>) -> Option<u32> {
     tag.map(|tag| u32::from_le_bytes(tag.bytes()))
 }
@@ -59,7 +63,7 @@ fn the_tags_in_a_log_are_unchanged() {
     assert_eq!(tag(Some(SHARD)), Some(SHARD_CONTENTS));
 }
 
-/// Checks the snapshots of services without keys or clients.
+/// Checks the type tags in the snapshots of services that have no keys or clients yet.
 #[test]
 fn the_tags_in_snapshots_are_unchanged() {
     // The first tag is followed by one byte, the length of the empty session table.

@@ -40,10 +40,11 @@ type Servers = Arc<Mutex<BTreeMap<u64, (Server, Channel)>>>;
 /// How much work the store does for a put.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Work {
-    /// Only what the library needs. Nothing is encoded, and a retried put would be executed twice.
+    /// Only the work that openraft itself requires. Nothing is encoded, and a retried put would be
+    /// executed twice.
     Minimal,
-    /// What a real service needs. Requests, replies and log entries are encoded, clients call over
-    /// a channel, and each put is executed exactly once.
+    /// The work that a real service must do. Requests, replies and log entries are encoded, clients
+    /// call over a channel, and each put is executed exactly once.
     Full,
 }
 
@@ -105,6 +106,7 @@ impl Store for Group {
 }
 
 impl Group {
+    /// Makes every client put its own key `count` times, and waits until all clients have finished.
     async fn put_each(&mut self, count: u64) {
         let (work, serials) = (self.work, self.serial + 1..=self.serial + count);
         self.serial += count;
@@ -153,6 +155,7 @@ impl Display for Put {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Done;
 
+/// The types with which openraft is configured.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Types;
 
@@ -184,6 +187,7 @@ struct Log {
     stored: Arc<Mutex<Stored>>,
 }
 
+/// The contents of a server's log storage.
 #[derive(Debug, Default)]
 struct Stored {
     /// The encoded entries that a real server would write to disk.

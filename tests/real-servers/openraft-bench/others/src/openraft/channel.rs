@@ -18,6 +18,7 @@ pub(super) enum Call {
 pub(super) struct Channel(mpsc::UnboundedSender<(Vec<u8>, oneshot::Sender<Vec<u8>>)>);
 
 impl Channel {
+    /// Opens a connection to `server`, and spawns the task that answers its calls.
     pub(super) fn to(server: Server) -> Channel {
         let (sender, mut calls) = mpsc::unbounded_channel::<(Vec<u8>, oneshot::Sender<Vec<u8>>)>();
         tokio::spawn(async move {
@@ -39,6 +40,7 @@ impl Channel {
     }
 }
 
+/// Decodes a call, executes it on `server`, and returns the encoded reply.
 async fn answer(server: &Server, call: &[u8]) -> Vec<u8> {
     let encoded = match labgob::decode(call).expect("a whole call") {
         Call::Append(request) => {

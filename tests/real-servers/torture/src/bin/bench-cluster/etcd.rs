@@ -116,8 +116,8 @@ impl Connection {
         self.call("/etcdserverpb.KV/Range", &field(1, key.as_bytes())).await.map(drop)
     }
 
-    /// Returns whether this server is the leader. The reply's header holds the server's own ID, and
-    /// field 4 holds the leader's.
+    /// Returns whether this server is the leader. In the reply to a status request, the header
+    /// holds the server's own ID, and field 4 holds the leader's ID.
     async fn leads(&self) -> anyhow::Result<bool> {
         let answer = self.call("/etcdserverpb.Maintenance/Status", &[]).await?;
         let header = bytes_field(&answer, 1).context("a header")?;
@@ -157,6 +157,7 @@ impl Connection {
 
 // A minimal encoder and decoder for Protocol Buffers.
 
+/// Encodes `bytes` as a length-delimited Protocol Buffers field with this number.
 fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
     let mut out = vec![number << 3 | 2];
     let mut length = bytes.len();
@@ -174,6 +175,7 @@ enum Value<'a> {
     Bytes(&'a [u8]),
 }
 
+/// Returns the value of the first field with the number `wanted` in a Protocol Buffers message.
 fn find(mut message: &[u8], wanted: u64) -> Option<Value<'_>> {
     loop {
         let tag = varint(&mut message)?;
@@ -207,6 +209,7 @@ fn bytes_field(message: &[u8], wanted: u64) -> Option<&[u8]> {
     }
 }
 
+/// Removes a variable-length integer from the start of `message`, and returns it.
 fn varint(message: &mut &[u8]) -> Option<u64> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {

@@ -118,6 +118,8 @@ pub(crate) async fn measure(
     Ok(Measurement { micros, time: since.elapsed(), written: 0 })
 }
 
+/// Sends requests to our servers until the time `until`. Returns the latency of each request, in
+/// microseconds.
 async fn ask_ours(mut clerk: KvClerk, kind: Kind, until: Instant) -> anyhow::Result<Vec<u32>> {
     let (value, mut micros) = ("x".repeat(VALUE_BYTES), Vec::new());
     while Instant::now() < until {
@@ -131,6 +133,8 @@ async fn ask_ours(mut clerk: KvClerk, kind: Kind, until: Instant) -> anyhow::Res
     Ok(micros)
 }
 
+/// Sends requests to etcd until the time `until`. Returns the latency of each request, in
+/// microseconds.
 async fn ask_etcd(connection: Connection, kind: Kind, until: Instant) -> anyhow::Result<Vec<u32>> {
     let (value, mut micros) = ("x".repeat(VALUE_BYTES), Vec::new());
     while Instant::now() < until {
@@ -148,12 +152,12 @@ fn random_key() -> String {
     format!("key-{:08}", rand::random_range(0..KEYS))
 }
 
-/// Returns as soon as a put has succeeded.
+/// Sends a put to our servers, and returns as soon as it has succeeded.
 pub(crate) async fn first_success(ends: &[End]) {
     KvClerk::new(ends).put("after", "the leader").await;
 }
 
-/// Returns as soon as a put to etcd has succeeded. Tries the remaining servers in turn.
+/// Sends a put to each of these etcd servers in turn, and returns as soon as one put has succeeded.
 pub(crate) async fn first_success_of_etcd(addresses: &[SocketAddr]) {
     const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
     for address in addresses.iter().cycle() {

@@ -32,17 +32,17 @@ struct Arguments {
     /// The numbers of clients to measure
     #[arg(long, value_delimiter = ',', default_values_t = [1, 16, 64, 256, 1024])]
     clients: Vec<usize>,
-    /// How long each system is under load in each round
+    /// How long each system is under load in each measurement
     #[arg(long, default_value_t = 3.0)]
     seconds: f64,
-    /// The number of rounds
+    /// How many times each system is measured
     #[arg(long, default_value_t = 3)]
     rounds: usize,
     /// Measure only how long a server takes to restart, for each of these numbers of keys
     #[arg(long, value_delimiter = ',', value_name = "KEYS")]
     recovery: Vec<usize>,
-    /// Measure only the longest client latency, during a snapshot and next to values of 32 MiB, for
-    /// each of these numbers of keys
+    /// Measure only the longest client latency, both during a snapshot and while another client
+    /// writes values of 32 MiB, for each of these numbers of keys
     #[arg(long, value_delimiter = ',', value_name = "KEYS", conflicts_with = "recovery")]
     waits: Vec<usize>,
     /// The folder for the data of both systems
@@ -107,6 +107,8 @@ async fn until_there_is_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<
     tokio::time::timeout(Duration::from_secs(30), both).await.context("no leader within 30 s")
 }
 
+/// Measures both systems with this operation and number of clients, and prints the results as table
+/// rows.
 async fn compare(
     arguments: &Arguments,
     kind: Kind,
@@ -159,7 +161,7 @@ async fn fail_over(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
     etcd.kill(leader)?;
     load::first_success_of_etcd(&others).await;
     println!(
-        "from killing the leader to the next put: ours {} ms, etcd {} ms",
+        "time from killing the leader to the next successful put: ours {} ms, etcd {} ms",
         this.as_millis(),
         since.elapsed().as_millis()
     );
@@ -177,6 +179,7 @@ fn written(pids: &[u32]) -> anyhow::Result<u64> {
     pids.iter().map(|pid| proc_field(*pid, "io", "write_bytes:")).sum()
 }
 
+/// Returns the number after `name` in the file `/proc/PID/FILE`.
 fn proc_field(pid: u32, file: &str, name: &str) -> anyhow::Result<u64> {
     let text = fs::read_to_string(Path::new("/proc").join(pid.to_string()).join(file))?;
     let line = text

@@ -38,6 +38,7 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
     Ok(())
 }
 
+/// Puts a value for each key number in `keys`, using many clients at once.
 async fn fill(servers: &Servers, keys: std::ops::Range<usize>) -> anyhow::Result<()> {
     let (ends, value) = (servers.ends(), "x".repeat(VALUE_BYTES));
     let clients = (0..CLIENTS).map(|client| {

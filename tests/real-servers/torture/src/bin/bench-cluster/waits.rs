@@ -32,18 +32,20 @@ const CLIENTS: usize = 16;
 const VALUE_BYTES: usize = 100;
 /// The number of keys in each `MSET` that fills the store.
 const FILL_KEYS: usize = 1000;
-/// Just under the limit of 32 MiB for a whole command.
+/// The size of a large value. It is just under the limit of 32 MiB for a whole command.
 const LONG_BYTES: usize = (32 << 20) - 1024;
 /// The number of large values that are written, one after the other.
 const LONG_VALUES: usize = 8;
 /// The servers' `--log-bytes-max`.
 const LOG_BYTES_MAX: u64 = 64 << 20;
-/// A server that takes no snapshot within this time has crashed or hangs.
+/// The longest time to wait for a snapshot. A server that takes none within this time has crashed
+/// or hangs.
 const SNAPSHOT_MAX: Duration = Duration::from_secs(600);
 /// How often to poll the servers' status.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Fills three servers, and takes the measurements at each number of keys.
+/// Starts three servers. For each number in `keys`, fills them with that many keys, and prints the
+/// longest latencies.
 pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
     let mut servers = Servers::new("waits", server, out, SERVERS, None).await?;
     servers.redis = (0..SERVERS).map(|_| free_address()).collect::<anyhow::Result<_>>()?;
@@ -51,7 +53,7 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
     (0..SERVERS).try_for_each(|server| servers.start(server, &[]))?;
     servers.wait_until_recovered().await?;
     println!(
-        "| keys | longest wait at a snapshot | next to values of 32 MiB | slowest of these values |"
+        "| keys | longest wait at a snapshot | longest wait during 32 MiB writes | slowest 32 MiB write |"
     );
     println!("| --- | --- | --- | --- |");
     let mut filled = 0;
@@ -113,10 +115,12 @@ async fn next_snapshots(servers: &Servers) -> anyhow::Result<()> {
     let known = ask(&servers.ends()).await;
     let committed =
         known.iter().flatten().map(|server| server.commit_index).max().context("no server")?;
-    // A log ends at or after `commit_index`, so it starts no earlier than that minus its length.
+    // A server's snapshot covers at least the index `commit_index - log_entries`. Once that index
+    // exceeds `committed`, the snapshot must have been started after this call.
     until_all(servers, |server| server.commit_index > committed + server.log_entries).await
 }
 
+/// Waits until the status of every server satisfies `holds`. Fails after `SNAPSHOT_MAX`.
 async fn until_all(servers: &Servers, holds: impl Fn(&ServerStatus) -> bool) -> anyhow::Result<()> {
     let (ends, since) = (servers.ends(), Instant::now());
     while !ask(&ends).await.iter().all(|server| server.as_ref().is_some_and(&holds)) {

@@ -24,8 +24,8 @@ use crate::cluster::Connections;
 pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(3);
 /// The number of keys in use at any time.
 pub(crate) const KEYS: u32 = 6;
-/// The longest pause between two calls of a client. Calls must overlap the faults, but their rate
-/// does not matter.
+/// The longest pause between two calls of a client. It is short, so that calls are in progress when
+/// a fault happens. The exact rate of calls does not matter.
 pub(crate) const THINK_TIME_MAX: Duration = Duration::from_millis(15);
 /// Some calls are abandoned after this time. Such a call may still take effect, and its client
 /// continues with a new identity.
@@ -42,7 +42,7 @@ pub(crate) struct Recorder {
     pub(crate) unknown: AtomicUsize,
     /// The logical clock that orders all events.
     pub(crate) stamps: Stamps,
-    /// The real time of each stamp, in microseconds since the start.
+    /// The real time of each timestamp of the logical clock, in microseconds since the start.
     micros: Mutex<Vec<u64>>,
     answers: AtomicU64,
     /// Set when the clients should finish.
@@ -50,7 +50,8 @@ pub(crate) struct Recorder {
 }
 
 impl Recorder {
-    /// Returns the next stamp, and records its real time.
+    /// Returns the next timestamp of the logical clock, and records the real time that has passed
+    /// since `since`.
     pub(crate) fn stamp(&self, since: Instant) -> u64 {
         let mut micros = self.micros.lock().unwrap_or_else(PoisonError::into_inner);
         micros.push(since.elapsed().as_micros() as u64);
@@ -65,6 +66,7 @@ impl Recorder {
     /// Waits until some more calls have been answered, so that a busy machine still makes progress
     /// between faults. The wait is limited, because the keys' shards may have no owner.
     pub(crate) async fn wait_for_progress(&self) {
+        /// The number of answers to wait for.
         const COUNT: u64 = 20;
         const WAIT_MAX: Duration = Duration::from_secs(15);
         let (before, since) = (self.answers(), Instant::now());
@@ -78,7 +80,8 @@ impl Recorder {
         println!("{:7.1} s  {:8} answers  {what}", since.elapsed().as_secs_f64(), self.answers());
     }
 
-    /// Returns the real time of each stamp.
+    /// Returns the real time of each timestamp of the logical clock, in microseconds since the
+    /// start.
     pub(crate) fn micros(&self) -> Vec<u64> {
         self.micros.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -138,7 +141,8 @@ impl Client {
     fn random_input(&self, rng: &mut SmallRng, count: u64) -> Input {
         let key = rng.random_range(0..KEYS);
         let op = match rng.random_range(0..10) {
-            // A client that only reads keeps calling a deposed leader, which exposes stale reads.
+            // Every fourth client only reads. Such a client keeps calling a deposed leader as long
+            // as that leader answers, which exposes stale reads.
             _ if self.number.is_multiple_of(4) => Op::Get,
             0..3 => Op::Get,
             3..5 if key.is_multiple_of(2) => Op::Put,

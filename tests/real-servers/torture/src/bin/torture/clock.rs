@@ -1,5 +1,6 @@
 //! Makes a server's wall clock jump, which must have no effect because the servers use only the
-//! monotonic clock. [`Pause`](crate::schedule::Fault::Pause) makes the monotonic clock jump.
+//! monotonic clock. Jumps of the monotonic clock are tested by the fault
+//! [`Pause`](crate::schedule::Fault::Pause).
 
 use std::{
     fs,

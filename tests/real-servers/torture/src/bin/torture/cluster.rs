@@ -15,7 +15,7 @@ use crate::{clients::Recorder, clock, nemesis::Nemesis};
 
 /// The number of servers in a group.
 const SERVERS: usize = 3;
-/// A small limit, so that the servers take snapshots often.
+/// The log size at which a server takes a snapshot. It is small, so that snapshots are frequent.
 const LOG_BYTES_MAX: usize = 30_000;
 /// The IDs of Lab 4's groups.
 pub(crate) const GIDS: [Gid; 2] = [1, 2];
@@ -70,7 +70,8 @@ pub(crate) async fn groups(
 pub(crate) enum Connections {
     /// The servers of the only group.
     Lab3(Vec<End>),
-    /// The controller's servers, and all other servers by their addresses in the configurations.
+    /// The controller's servers, and a map from the address that a configuration lists for a
+    /// group's server to the endpoint for that server.
     Lab4(Vec<End>, Arc<HashMap<String, End>>),
 }
 

@@ -19,8 +19,10 @@ use crate::clients::Recorder;
 
 /// The pause before each move.
 const PAUSE: Duration = Duration::from_secs(90);
+/// The polling interval while this task waits.
 const STEP: Duration = Duration::from_millis(100);
-/// The number of keys, with ten megabytes each. More and smaller values would cause more snapshots.
+/// The number of keys, with ten megabytes each. Using more keys with smaller values would cause
+/// more snapshots.
 const KEYS: usize = 10;
 const VALUE_BYTES: usize = 10 << 20;
 /// The bandwidth of the slow network, which is 100 Mbit/s.
@@ -30,7 +32,7 @@ const BYTES_PER_SECOND: u64 = 12_500_000;
 pub(crate) struct LargeShardMover {
     pub(crate) clerk: AnyClerk,
     pub(crate) controller: Clerk,
-    /// The links of all groups.
+    /// The network proxies of each group.
     pub(crate) proxies: Vec<Arc<Proxies>>,
     pub(crate) recorder: Arc<Recorder>,
     pub(crate) since: Instant,
@@ -78,19 +80,21 @@ impl LargeShardMover {
         self.recorder.is_over.load(Ordering::Relaxed)
     }
 
+    /// Sets each of the large shard's keys to `value(key)`.
     async fn put(&mut self, value: impl Fn(usize) -> String) {
         for key in 0..KEYS {
             self.ask(Command::Put { key: name(key), value: value(key) }).await;
         }
     }
 
+    /// Executes a command, counts it as an answered call, and returns its output.
     async fn ask(&mut self, command: Command) -> String {
         let answer = self.clerk.submit(command).await;
         self.recorder.count_answer();
         answer
     }
 
-    /// Moves the shard to another group, waiting until there is one.
+    /// Moves the large shard to another group. If no other group has joined, waits until one has.
     async fn move_away(&mut self) -> anyhow::Result<()> {
         let shard = key2shard(&stored_key(&name(0), kvraft::real_server::slot(&name(0))));
         while !self.is_over() {
@@ -111,6 +115,8 @@ fn name(key: usize) -> String {
     format!("{{large}}{key}")
 }
 
+/// Returns a value of about `VALUE_BYTES` bytes that is unique to this key and this repetition of
+/// the move.
 fn value(round: usize, key: usize) -> String {
     let text = format!("{round}.{key} ");
     text.repeat(VALUE_BYTES / text.len())

@@ -67,13 +67,13 @@ struct Arguments {
     out: PathBuf,
 }
 
-/// Once the faults have ended, some call must be answered within this time.
+/// Once the faults have ended, at least one client must get an answer within this time.
 const SETTLE_MAX: Duration = Duration::from_secs(60);
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
     let runtime = tokio::runtime::Runtime::new().expect("the runtime starts");
-    // However the run ends, dropping its tasks kills the servers.
+    // The servers are killed however the test ends, because dropping its tasks kills them.
     let outcome = runtime.block_on(async {
         let mut terminate = signal(SignalKind::terminate())?;
         tokio::select! {
@@ -94,6 +94,7 @@ fn main() -> ExitCode {
     }
 }
 
+/// Runs the whole test. Returns whether the clients' histories are linearizable.
 async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     let Arguments { programs, lab, minutes, seed, clients, out } = arguments;
     println!(

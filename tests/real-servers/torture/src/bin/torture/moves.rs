@@ -13,15 +13,15 @@ use tokio::sync::Mutex;
 
 use crate::clients::Recorder;
 
-/// The longest time between two changes.
+/// The longest pause between two configuration changes.
 const PAUSE_MAX: Duration = Duration::from_secs(2);
 
-/// Makes `groups` join, and then applies random changes until the test is over. At the end, all
-/// groups are present.
+/// Makes `groups` join, and then makes random joins, leaves and moves until the test is over. At
+/// the end, all groups that have left join again.
 ///
-/// This task holds `config_lock` whenever a group is absent. The task that moves a large shard
-/// takes the same lock, so it finds all groups present, and no changes pile up behind its slow
-/// transfer.
+/// This task holds `config_lock` from the time a group leaves until all groups have joined again.
+/// The task that moves a large shard takes the same lock, so it finds all groups present, and no
+/// changes pile up behind its slow transfer.
 pub(crate) async fn run(
     mut clerk: Clerk,
     groups: BTreeMap<Gid, Vec<String>>,
@@ -43,7 +43,8 @@ pub(crate) async fn run(
         let (&gid, servers) =
             groups.iter().nth(rng.random_range(0..groups.len())).expect("there are groups");
         let at = recorder.stamp(since);
-        // While all groups are absent, the shards have no owner and their clients wait.
+        // If all groups have left, the shards have no owner, and the clients wait until a group
+        // joins again.
         let text = if let Some(servers) = absent.remove(&gid) {
             clerk.join(BTreeMap::from([(gid, servers)])).await?;
             format!("group {gid} joins")

@@ -26,22 +26,25 @@ use crate::{
 const SLOW_MAX: Duration = Duration::from_millis(100);
 /// How long a follower is cut off before the leader is killed, in [`Fault::Usurp`].
 const FOLLOWER_LAG: Duration = Duration::from_millis(100);
-/// A follower that hears nothing from its leader for this long has started an election.
+/// The time after which a follower that hears nothing from its leader is certain to have started an
+/// election.
 const ELECTION_MAX: Duration = Duration::from_millis(1500);
-/// After a quiet period of at least this length, wait for the clients to make progress. After a
-/// shorter period, the next fault is meant to hit servers that are still recovering.
+/// If the pause before a fault is at least this long, the fault is also delayed until the clients
+/// have made progress. After a shorter pause, the fault is meant to hit servers that are still
+/// recovering.
 const LONG_QUIET_PERIOD: Duration = Duration::from_millis(500);
 
-/// If a server with a failed disk has not exited after this time, force it to write something.
+/// If a server with a failed disk has not exited after this time, the test forces it to write to
+/// the disk, so that it notices the failure.
 const IDLE_MAX: Duration = Duration::from_secs(1);
 
 /// One group of servers, and the means to inject faults into it.
 pub(crate) struct Nemesis {
     /// The servers.
     pub(crate) servers: Servers,
-    /// The links between them.
+    /// The proxies for the network links between the servers.
     pub(crate) proxies: Arc<Proxies>,
-    /// The shared history, whose logical clock dates the faults.
+    /// The shared history. Its logical clock provides the timestamps of the faults.
     pub(crate) recorder: Arc<Recorder>,
     /// When the run started.
     pub(crate) since: Instant,
@@ -85,6 +88,7 @@ impl Nemesis {
         self.start_with(server, &[])
     }
 
+    /// Like `start`, with additional command-line flags for the server.
     fn start_with(&mut self, server: usize, flags: &[&str]) -> anyhow::Result<()> {
         let chance = self.seed.wrapping_add(self.servers.starts as u64);
         let mut variables = vec![("FORGETFUL_DISK", chance.to_string())];
@@ -102,10 +106,12 @@ impl Nemesis {
         (0..self.servers.count()).try_for_each(|server| self.start(server))
     }
 
+    /// Returns the path of the file from which libfaketime reads the server's clock offset.
     fn clock_file(&self, server: usize) -> PathBuf {
         self.servers.data(server).with_extension("clock")
     }
 
+    /// Sets the offset of a server's wall clock, such as `+5h`.
     fn set_clock(&self, server: usize, ahead: &str) -> std::io::Result<()> {
         fs::write(self.clock_file(server), ahead)
     }
@@ -203,7 +209,8 @@ impl Nemesis {
         self.start(server)
     }
 
-    /// Injects [`Fault::OldCopy`]. The replaced directory becomes the old copy for the next time.
+    /// Injects [`Fault::OldCopy`] by swapping the server's data directory with an older copy. The
+    /// next such fault restores the directory that this one has swapped out.
     async fn restore_old_copy(&mut self, server: usize, lasts: Duration) -> anyhow::Result<()> {
         let data = self.servers.data(server);
         let (old, new) = (data.with_extension("old"), data.with_extension("new"));
@@ -213,7 +220,8 @@ impl Nemesis {
             self.start(server)?;
             tokio::time::sleep(lasts).await;
         }
-        // The other servers must be running and have all their data.
+        // Before this server loses its recent data, the other servers must be running and have all
+        // of theirs.
         self.servers.wait_until_recovered().await?;
         self.servers.kill(server)?;
         fs::rename(&data, &new)?;

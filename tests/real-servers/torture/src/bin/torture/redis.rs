@@ -21,7 +21,8 @@ use torture::commands::{Request, is_refused};
 
 use crate::clients::{CALL_TIMEOUT, KEY_LIFETIME, KEYS, Recorder, THINK_TIME_MAX};
 
-/// The size of each client's range of values, which keeps all values unique.
+/// How many numbers are reserved for each client to write as values. The clients' ranges do not
+/// overlap, so all values are unique.
 const NUMBERS: u64 = 1_000_000;
 /// After this many writes with an unknown outcome, switch to new keys. Each such write may take
 /// effect at any later time or never, which makes the history expensive to check.
@@ -59,8 +60,8 @@ impl RedisClient {
         }
         let hash_tags: BTreeSet<String> =
             self.recorder.requests().iter().map(|request| request.input.hash_tag.clone()).collect();
-        // Other clients may still be adding keys, so choose each key's reader by the key's name,
-        // not by its position in the set.
+        // Each key must be read by one client. Other clients may still be adding keys, which shifts
+        // the positions in the set, so assign keys to clients by their names.
         let is_ours = |hash_tag: &String| {
             hash_tag.bytes().map(usize::from).sum::<usize>() % programs == self.number
         };
@@ -79,7 +80,8 @@ impl RedisClient {
         let answer = ask(&mut stream, &input);
         let answer =
             if is_patient { Ok(answer.await) } else { timeout(CALL_TIMEOUT, answer).await };
-        // After a timeout, drop the connection, so that a late reply is not mistaken for the next.
+        // The connection is kept only if a reply has arrived. After a timeout it is dropped, so
+        // that a late reply is not mistaken for the reply to the next request.
         if let Ok(Ok(answer)) = answer {
             self.stream = Some(stream);
             if !matches!(&answer, BytesFrame::Error(text) if text.starts_with("UNCERTAIN ")) {

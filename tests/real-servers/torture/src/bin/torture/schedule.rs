@@ -13,7 +13,7 @@ pub(crate) enum Victim {
     Server(usize),
 }
 
-/// A fault, which lasts for the duration of its step.
+/// A kind of fault. The `Step` that contains it specifies how long it lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fault {
     /// `kill -9`. The disk loses its unsynced writes, as in a power failure.
@@ -38,16 +38,17 @@ pub(crate) enum Fault {
     NewDisk,
     /// The server restarts from an older copy of its data directory.
     OldCopy,
-    /// Exposes a leader that counts its own unsynced entries towards a majority. One follower is
-    /// cut off and falls behind. Then the leader is killed and restarted, and the other follower is
-    /// cut off. The remaining two form a majority, which must have every acknowledged write.
+    /// Detects a leader that counts its own unsynced entries towards a majority. First one follower
+    /// is cut off and falls behind. Then the leader is killed and restarted, the first follower is
+    /// reconnected, and the other follower is cut off. The old leader and the first follower now
+    /// form a majority, which must have every acknowledged write.
     Usurp,
 }
 
-/// One step of the schedule: a quiet period, followed by a fault.
+/// One step of the schedule: a period without faults, followed by a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Step {
-    /// The length of the quiet period.
+    /// How long to wait before the fault is injected.
     pub(crate) quiet: Duration,
     /// The fault to inject.
     pub(crate) fault: Fault,
@@ -70,6 +71,7 @@ impl fmt::Display for Step {
 
 /// Returns the endless schedule for a seed.
 pub(crate) fn steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
+    /// Each fault, with its relative frequency.
     const FAULTS: [(Fault, u32); 12] = [
         (Fault::Kill, 8),
         (Fault::Usurp, 6),

@@ -1,4 +1,4 @@
-//! Checks that the histories are linearizable, and writes a page for each.
+//! Checks that the histories are linearizable, and writes an HTML page for each history.
 
 use std::{collections::HashSet, path::Path, time::Duration};
 
@@ -9,11 +9,12 @@ use torture::commands::Redis;
 
 use crate::nemesis::Nemesis;
 
-/// A run of half an hour has millions of operations and even more states, which take seconds to
-/// check.
+/// The limits for the linearizability checker. They are high, because a run of half an hour has
+/// millions of operations and even more states, which take seconds to check.
 const BUDGET: Budget = Budget { states: 1 << 26, memory: 4 << 30, wall: Duration::from_secs(600) };
 
-/// Checks the histories of the clerks and of the Redis clients, and prints the result.
+/// Checks the histories of the clerks and of the Redis clients, and prints the result. Returns
+/// whether both are linearizable.
 pub(crate) fn check_histories(
     groups: &[Nemesis],
     moves: Vec<Annotation>,
@@ -52,7 +53,8 @@ pub(crate) fn check_histories(
     Ok(is_linearizable(&Redis, &requests, &faults, &out.join("redis.html"), caption)? && clerks)
 }
 
-/// Checks a history, and writes a page that shows the failing key, or else the last key.
+/// Returns whether a history is linearizable. Also writes an HTML page with the operations on the
+/// key that failed the check, or on the last key if no key is to blame.
 fn is_linearizable<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
@@ -62,14 +64,15 @@ fn is_linearizable<M: Model>(
 ) -> anyhow::Result<bool> {
     let report = check(model, history, &BUDGET);
     println!("linearizable: {}", report.verdict);
-    // The search stops at the first illegal key, so later keys may be undecided.
+    // The checker stops at the first key whose history is not linearizable, so later keys may have
+    // no verdict. Show the first key whose verdict equals the overall verdict.
     let shown_part =
         report.parts.iter().find(|part| part.verdict == report.verdict).or(report.parts.last());
     if let Some(part) = shown_part {
         let shown: Vec<_> = part.operations.iter().map(|&index| history[index].clone()).collect();
         let key = part.key.as_deref().unwrap_or_default();
         caption.title = format!("Key “{key}” during the torture test");
-        // Show only the faults from the key's first call to its last.
+        // Show only the faults that happened between the first and the last call on this key.
         let stamps: HashSet<u64> = shown.iter().map(|operation| operation.call).collect();
         let (first, last) = (stamps.iter().min().copied(), stamps.iter().max().copied());
         let is_near = |fault: &&&Annotation| fault.until >= first && Some(fault.at) <= last;
