@@ -97,7 +97,7 @@ fn isolates(lab: Lab) -> bool {
 
 /// Returns the programs that each host one server of these labs.
 pub(super) fn hosts(labs: &[Lab]) -> Vec<&'static str> {
-    let isolated = labs.iter().filter(|lab| lab.supports_isolation());
+    let isolated = labs.iter().filter(|lab| isolates(**lab));
     isolated.flat_map(|lab| lab.row().server_programs).copied().collect()
 }
 

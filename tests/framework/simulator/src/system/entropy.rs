@@ -40,6 +40,7 @@ pub fn is_seedable() -> bool {
 }
 
 /// Fills the buffer from the thread's stream. Returns `false` if the thread has no stream.
+#[cfg_attr(not(any(target_os = "linux", target_os = "macos")), expect(dead_code))]
 pub(super) fn fill(buffer: *mut c_void, length: usize) -> bool {
     STREAM
         .try_with(|stream| {
