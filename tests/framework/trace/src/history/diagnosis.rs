@@ -102,7 +102,11 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
         call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
     });
     let reads: Vec<&Call<'_>> = reads.collect();
-    let mut diagnosis = match reads.iter().rev().find_map(|read| evidence.wrong_read(read)) {
+    let wrong_read = reads.iter().rev().find_map(|read| evidence.wrong_read(read)).or_else(|| {
+        let read = reads.last().filter(|_| says(&["Get("]))?;
+        Some(evidence.uncommitted_before(read)?.about(read))
+    });
+    let mut diagnosis = match wrong_read {
         None if is_stuck || (reads.is_empty() && !file.is_empty()) => evidence.hang()?,
         found => found?,
     };

@@ -4,8 +4,10 @@
 use super::{
     Diagnosis, Moment,
     calls::{Call, fields_text},
-    contents::{Entry, contains, contains_string, group_of},
-    evidence::{Evidence, Findings, Restore, group_name, server_name, snapshot_name},
+    contents::{Entry, Transfer, contains, contains_string, group_of},
+    evidence::{
+        ENTRY_OVERHEAD_MAX, Evidence, Findings, Restore, group_name, server_name, snapshot_name,
+    },
     lost::DISTINCTIVE_LENGTH,
 };
 
@@ -131,12 +133,16 @@ impl Evidence<'_> {
         findings: &mut Findings,
     ) -> Option<String> {
         let (first, last) = (*entries.first()?, *entries.last()?);
-        if group_of(first.server) != group_of(last.server) {
+        // The shard may also have left the group and come back between the two entries.
+        if group_of(first.server) != group_of(last.server)
+            || self.arrival(write, first, last).is_some()
+        {
             let own =
                 entries.iter().filter(|entry| group_of(entry.server) == group_of(last.server));
             return self.unrecognized_after_move(write, first, last, own.count(), findings);
         }
         let (server, until) = self.first_witness(write, read, findings)?;
+        let merged = self.merged_sessions(write, first, last);
         let is_between = |restore: &&Restore<'_>| {
             let snapshot = restore.snapshot;
             restore.at < until
@@ -155,6 +161,16 @@ impl Evidence<'_> {
             let is_inherited = restores
                 .iter()
                 .any(|restore| !restore.is_restart && restore.at > last.at && restore.at <= until);
+            if let Some(entry) = merged.filter(|_| !is_inherited) {
+                let what = "a shard that carries this client's ID";
+                findings.add(entry.at, self.describe_entry(entry, what));
+                return Some(format!(
+                    "the request was applied as entry {} and again as entry {}, and entry {} brought another \
+                     group's record of the client in between. A group must keep the newer of the two records \
+                     when it merges session tables, and check the table when an entry is applied.",
+                    first.index, last.index, entry.index
+                ));
+            }
             let is_later = |call: &&Call<'_>| {
                 call.client == write.client && call.at > write.at && call.at < last.at
             };
@@ -200,8 +216,48 @@ impl Evidence<'_> {
         ))
     }
 
-    /// Diagnoses a write that two groups have committed, one in entry `first` and the other in
-    /// entry `last`. `count` is the number of entries for this write in the second group's log.
+    /// Returns an entry between `first` and `last` that installs another group's record of the
+    /// client. Such an entry contains the client's ID, is too large to be one of its requests, and
+    /// follows a message with that ID from another group.
+    fn merged_sessions(
+        &self,
+        write: &Call<'_>,
+        first: &Entry<'_>,
+        last: &Entry<'_>,
+    ) -> Option<&Entry<'_>> {
+        let id = self.id_of(write)?;
+        let arrived = self.contents.transfers.iter().find(|transfer| {
+            group_of(transfer.to) == group_of(last.server) && id.is_in(&transfer.bytes)
+        })?;
+        let request_size = write.attempts.first()?.bytes;
+        self.contents.log(last.server)?.committed().find(|entry| {
+            (first.index + 1..last.index).contains(&entry.index)
+                && entry.at >= arrived.at
+                && entry.bytes.len() > request_size + ENTRY_OVERHEAD_MAX
+                && id.is_in(&entry.bytes)
+                && !contains_string(&entry.bytes, &write.value)
+        })
+    }
+
+    /// Returns the first message between the entries `first` and `last` that brought the write's
+    /// shard, with the write, to the group of `last`.
+    fn arrival(
+        &self,
+        write: &Call<'_>,
+        first: &Entry<'_>,
+        last: &Entry<'_>,
+    ) -> Option<&Transfer<'_>> {
+        let marker = self.marker(write)?;
+        self.contents.transfers.iter().find(|transfer| {
+            (first.at..last.at).contains(&transfer.at)
+                && group_of(transfer.to) == group_of(last.server)
+                && contains_string(&transfer.bytes, write.key)
+                && contains(&transfer.bytes, marker.as_bytes())
+        })
+    }
+
+    /// Diagnoses a write that was committed in entry `first`, and again in entry `last` after its
+    /// shard had moved. `count` is the number of entries for this write in the last group's log.
     fn unrecognized_after_move(
         &self,
         write: &Call<'_>,
@@ -211,14 +267,8 @@ impl Evidence<'_> {
         findings: &mut Findings,
     ) -> Option<String> {
         let (shard, marker) = (self.shards.of_key(write.key), self.marker(write)?);
-        let (source, destination) = (group_name(first.server), group_name(last.server));
-        let transfer = self.contents.transfers.iter().find(|transfer| {
-            (first.at..last.at).contains(&transfer.at)
-                && group_of(transfer.to) == group_of(last.server)
-                && contains_string(&transfer.bytes, write.key)
-                && contains(&transfer.bytes, marker.as_bytes())
-        });
-        let Some(transfer) = transfer else {
+        let destination = group_name(last.server);
+        let Some(transfer) = self.arrival(write, first, last) else {
             // No transfer carried the write, so the first group must have rejected it, and the
             // second group produced both copies.
             return (count > 1).then(|| format!(
@@ -226,12 +276,13 @@ impl Evidence<'_> {
                  Duplicates must be detected when an entry is applied."
             ));
         };
+        let source = group_name(transfer.from);
         let moved =
             format!("shard {shard} goes from {} to {} with the write", transfer.from, transfer.to);
         let Some(id) = self.id_of(write) else {
             findings.add(transfer.at, moved);
             return Some(format!(
-                "{source} applied the write, and {destination} also applied the retry after it got the shard. \
+                "{destination} applied the retry after it had got the shard with the write from {source}. \
                  The session table must move with the shard, and be checked when an entry is applied."
             ));
         };
@@ -246,6 +297,25 @@ impl Evidence<'_> {
             ));
         }
         findings.add(transfer.at, format!("{moved}, but without the client's ID {}", id.text));
+        // If no message has ever carried the ID, that is a bug whatever the snapshots contain.
+        let is_ever_sent = self.contents.transfers.iter().any(|message| id.is_in(&message.bytes));
+        let restores = self.restores(transfer.from);
+        let forgetful = restores.iter().rfind(|restore| {
+            (first.at..transfer.at).contains(&restore.at)
+                && contains(&restore.snapshot.bytes, marker.as_bytes())
+                && !id.is_in(&restore.snapshot.bytes)
+        });
+        if let Some(restore) = forgetful.filter(|_| is_ever_sent) {
+            findings.add(
+                restore.at,
+                format!("{}, which has the write but lacks that ID", restore.describe()),
+            );
+            return Some(format!(
+                "{} restored a snapshot without the client's ID, and then sent the shard without it. The \
+                 session table must be part of the snapshot.",
+                transfer.from
+            ));
+        }
         Some(format!(
             "{destination} got the shard without the client's ID, so it could not recognize the retry. The \
              session table must move with the shard."

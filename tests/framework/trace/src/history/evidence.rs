@@ -16,7 +16,7 @@ use super::{
 use crate::{Message, Messages, Trace, What, cut, gid_of};
 
 /// How much larger than a client's request its log entry may be.
-const ENTRY_OVERHEAD_MAX: usize = 64;
+pub(super) const ENTRY_OVERHEAD_MAX: usize = 64;
 
 /// The maximum time, in microseconds, from a request's arrival at a leader until the leader sends
 /// its log entry. Later entries are not attributed to the request. Even a leader that is cut off is

@@ -168,6 +168,13 @@ impl<'e> Hang<'e> {
                 };
             }
         }
+        // Between groups, a silent server may be waiting for another one. `follow_groups` finds that.
+        let is_calling = evidence.has_shards() && self.unanswered(owner).is_some();
+        if let Some(end) =
+            leader.filter(|_| !is_calling).and_then(|leader| self.silent_service(leader, &attempts))
+        {
+            return end;
+        }
         let asked: BTreeSet<&str> = attempts.iter().map(|attempt| attempt.to).collect();
         if let Some(leader) = leader.filter(|leader| {
             asked.len() == 1 && attempts.len() > 3 && last.to != "nobody" && last.to != *leader
@@ -182,6 +189,35 @@ impl<'e> Hang<'e> {
             return self.follow_groups(owner);
         }
         self.follow_raft("0").unwrap_or_else(|| self.follow_commits())
+    }
+
+    /// Checks whether the leader's Raft still works, while its service neither answers these
+    /// attempts nor passes anything to Raft.
+    fn silent_service(&mut self, leader: &str, attempts: &[&Attempt<'_>]) -> Option<End> {
+        let evidence = self.evidence;
+        let mut arrived =
+            attempts.iter().filter(|attempt| attempt.to == leader && attempt.delivered.is_some());
+        let first = arrived.clone().next()?.delivered?;
+        let last_entry = evidence.contents.log(leader)?.entries.last();
+        let is_silent = first.micros + STUCK_AFTER <= evidence.end.micros
+            && arrived.all(|attempt| attempt.replied.is_none())
+            && last_entry.is_none_or(|entry| entry.at < self.recently)
+            && evidence.has_round_trip(leader, first.event..evidence.end.event);
+        if !is_silent {
+            return None;
+        }
+        let name = server_name(leader);
+        if let Some(entry) = last_entry {
+            self.findings.add(entry.at, evidence.describe_entry(entry, "its last command"));
+        }
+        self.state(format!(
+            "requests keep reaching the leader, {name}, which still exchanges Raft messages"
+        ));
+        self.findings.blocked.push(leader.to_owned());
+        Some(End(Some(format!(
+            "the service on {name} is blocked: it neither replies to requests nor adds them to the log. Its \
+             handlers wait for a lock that is never released, or for a task that has stopped or waits itself."
+        ))))
     }
 
     /// Diagnoses a call whose request has not been sent to a reachable server during the second
@@ -389,15 +425,56 @@ impl<'e> Hang<'e> {
             if let Some(start) = cycle {
                 let names: Vec<String> =
                     chain[start..].iter().map(|gid| format!("group {gid}")).collect();
-                let rule = if waits[start..].iter().all(|wait| wait.is_blocked) {
-                    "A server must not hold a lock, or stop applying entries, while it waits for an RPC."
-                } else {
-                    "A group must answer requests for a shard even while it waits for other shards."
-                };
+                let rule = self.rule_for_deadlock(&chain[start..], &waits[start..]);
                 let cycle = names[1..].join(", which waits for ");
                 return End(Some(format!("deadlock: {} waits for {cycle}. {rule}", names[0])));
             }
         }
+    }
+
+    /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next one,
+    /// in the way that the entry of `waits` at the same position describes.
+    fn rule_for_deadlock(&self, cycle: &[u64], waits: &[Wait]) -> String {
+        if waits.iter().all(|wait| wait.is_blocked) {
+            return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
+        }
+        // A group can never catch up with one that is ahead of it and keeps refusing its request.
+        let refused = cycle.iter().zip(waits).find(|(waiter, wait)| {
+            wait.reply.is_some() && self.configuration(**waiter) < self.configuration(wait.gid)
+        });
+        match refused {
+            Some((waiter, Wait { gid, .. })) => format!(
+                "Group {gid} is in a later configuration than group {waiter}, and keeps refusing its request. A \
+                 request from an older configuration must get a reply that lets the sender finish."
+            ),
+            None => {
+                "A group must answer requests for a shard even while it waits for other shards."
+                    .into()
+            }
+        }
+    }
+
+    /// Returns a cause if the leader of group `gid` has restored a snapshot that was taken in
+    /// configuration `num`, and the group has sent no request to another group since then.
+    fn idle_since_restore(&mut self, gid: u64, num: u64) -> Option<String> {
+        let evidence = self.evidence;
+        let logged = evidence.logged_configurations(&member(gid));
+        let (_, entry) = logged.iter().find(|(logged, _)| *logged == num)?;
+        let restores = evidence.restores(self.leader(&member(gid))?.server);
+        let restore = restores.iter().rfind(|restore| {
+            let snapshot = restore.snapshot;
+            snapshot.index.map_or(snapshot.at > entry.at, |index| index >= entry.index)
+        })?;
+        if evidence.sent_since(restore.at.event).iter().any(|message| Self::leaves(gid, message)) {
+            return None;
+        }
+        self.findings
+            .add(restore.at, format!("{}, taken after configuration {num}", restore.describe()));
+        Some(format!(
+            "group {gid} has called no other group since its leader restored a snapshot, although configuration \
+             {num} is not finished. A snapshot must contain the transfers that are in progress, and a server must \
+             resume them after restoring it."
+        ))
     }
 
     /// Returns whether no server of the group is running when the run fails.
@@ -780,6 +857,19 @@ impl<'e> Hang<'e> {
                  keep a shard, also in its snapshots, until the new owner has committed it."
             )));
         }
+        if wait.reply.is_none() {
+            let mut groups = [gid, waiter].into_iter();
+            if let Some(cause) = groups.find_map(|gid| self.idle_since_restore(gid, moved)) {
+                return End(Some(cause));
+            }
+            if evidence.shards.all().all(|shard| evidence.shards.owner(moved, shard) != gid) {
+                return End(Some(format!(
+                    "configuration {moved} takes all shards from group {gid}, but neither group tries to move \
+                     shard {shard} to group {waiter}. A group that has left is listed only in the previous \
+                     configuration, and must still hand over its shards."
+                )));
+            }
+        }
         End(Some(match &wait.reply {
             Some(reply) => format!(
                 "group {waiter} still lacks shard {shard} and keeps asking, but group {gid} replies {reply}. The old \
@@ -867,6 +957,10 @@ impl<'e> Hang<'e> {
                     leader.since,
                     format!("{} is the leader of term {}", leader.server, leader.term),
                 );
+            }
+            if let Some(cause) = has_transfers.then(|| self.idle_since_restore(gid, num)).flatten()
+            {
+                return End(Some(cause));
             }
             let rule = if has_transfers {
                 format!(

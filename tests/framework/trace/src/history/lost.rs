@@ -14,6 +14,14 @@ use crate::gid_of;
 /// A text of this length is unlikely to appear in a payload by chance.
 pub(super) const DISTINCTIVE_LENGTH: usize = 5;
 
+/// How many writes are examined when a diagnosis compares them with each other.
+const WRITES_COMPARED: usize = 20;
+
+/// Returns a reply without its numbers, such as terms and indexes, which differ from call to call.
+fn without_digits(reply: &str) -> String {
+    reply.replace(|c: char| c.is_ascii_digit(), "")
+}
+
 /// A committed write that is missing from the value that a read returned.
 struct LostWrite<'e> {
     evidence: &'e Evidence<'e>,
@@ -110,6 +118,16 @@ impl<'e> Evidence<'e> {
                     .to_owned(),
             );
         };
+        if let Some(success) = self.success_reply().filter(|_| call.is_write())
+            && without_digits(success) != without_digits(attempt.reply)
+        {
+            return Some(format!(
+                "the clerk returned after the reply {}, but committed writes are answered with {}. It must \
+                 retry until a server reports success.",
+                shown(attempt.reply),
+                shown(success)
+            ));
+        }
         let others =
             self.calls.iter().flat_map(|call| call.attempts.iter().map(move |one| (call, one)));
         let alike =
@@ -125,6 +143,44 @@ impl<'e> Evidence<'e> {
                 shown(attempt.reply)
             )
         })
+    }
+
+    /// Returns the reply with which the first committed writes of the run ended, if they all got
+    /// the same reply, apart from numbers.
+    fn success_reply(&self) -> Option<&'e str> {
+        let is_committed = |call: &&Call<'_>| {
+            self.entries_of(call).last().is_some_and(|entry| {
+                entry.committed.is_some() && call.answered_by() == Some(entry.server)
+            })
+        };
+        let writes = self.calls.iter().filter(|call| call.is_write()).take(WRITES_COMPARED);
+        let mut replies =
+            writes.filter(is_committed).filter_map(|call| Some(call.last_reply()?.reply));
+        let first = replies.next()?;
+        replies.all(|reply| without_digits(reply) == without_digits(first)).then_some(first)
+    }
+
+    /// Diagnoses a read that the test rejects although some order of the calls explains it. That
+    /// happens if the test knows when a write must take effect, and the write never did.
+    pub(super) fn uncommitted_before(&self, read: &Call<'_>) -> Option<Diagnosis> {
+        let is_replaced = |write: &&Call<'_>| {
+            let entries = self.entries_of(write);
+            let log = |entry: &Entry<'_>| self.contents.log(entry.server);
+            !entries.is_empty()
+                && entries
+                    .iter()
+                    .all(|entry| log(entry).and_then(|log| log.replacement(entry)).is_some())
+        };
+        let writes = self.calls.iter().rev().filter(|call| {
+            call.is_write() && call.key == read.key && call.has_ended(read.at.event)
+        });
+        let write = writes.take(WRITES_COMPARED).find(is_replaced)?;
+        let mut findings = Findings::default();
+        self.describe_call(write, &mut findings);
+        let cause = self.uncommitted_write(write, &mut findings);
+        self.describe_read(read, "that the test did not expect", &mut findings);
+        let summary = format!("{} returned, but was never committed", write.operation());
+        Some(Diagnosis::new(summary, findings, cause))
     }
 
     /// Checks whether a write was acknowledged without being committed.
@@ -144,7 +200,7 @@ impl<'e> Evidence<'e> {
         let (server, replied) = (server_name(attempt.to), attempt.replied?);
         let Some(entry) = entries.last() else {
             return Some(format!(
-                "{server} acknowledged the write, but had sent no log entry with it. A write may be \
+                "the call returned, but {server} had sent no log entry with the write. A write may be \
                  acknowledged only after it has been committed and applied."
             ));
         };
@@ -152,7 +208,7 @@ impl<'e> Evidence<'e> {
             && !self.has_round_trip(attempt.to, attempt.delivered?.event..replied.event);
         if is_early && !is_committed {
             return Some(format!(
-                "{server} acknowledged the write before any other server had confirmed its entry. A handler \
+                "the call returned before any other server had confirmed the entry of {server}. A handler \
                  must wait until the entry is committed and applied."
             ));
         }
@@ -163,7 +219,7 @@ impl<'e> Evidence<'e> {
         }
     }
 
-    /// Returns the cause for a server that reported success although `entry` was not committed.
+    /// Returns the cause for a call that ended with a reply although `entry` was not committed.
     /// Returns `None` if the entry may have been committed after all.
     fn answered_without_commit(
         &self,
@@ -180,15 +236,30 @@ impl<'e> Evidence<'e> {
                 message.from == server && message.method.to_lowercase().contains("append")
             });
             return is_announced.then(|| format!(
-                "{name} reported success although entry {index} was not committed. A handler may report \
-                 success only after its own command has been applied, and never after a timeout."
+                "the call returned after a reply from {name}, although entry {index} was not committed. {}",
+                self.rule_for_replies(server, replied)
             ));
         };
         findings.add(other.at, self.describe_entry(other, "another command"));
         Some(format!(
-            "{name} reported success, but its entry {index} was never committed: another command took that \
-             index. A handler may report success only if the command applied at its index is its own."
+            "the call returned after a reply from {name}, but its entry {index} was never committed: another \
+             command took that index. {}",
+            self.rule_for_replies(server, replied)
         ))
+    }
+
+    /// Returns the rule that is broken if a call without a committed entry ends with this reply.
+    /// The clerk may be at fault too, unless the reply is known to mean success.
+    fn rule_for_replies(&self, server: &str, replied: Moment) -> String {
+        let mut attempts = self.calls.iter().flat_map(|call| &call.attempts);
+        let attempt = attempts.find(|one| one.to == server && one.replied == Some(replied));
+        let is_success = attempt.zip(self.success_reply()).is_some_and(|(attempt, success)| {
+            without_digits(attempt.reply) == without_digits(success)
+        });
+        let clerk = if is_success { "" } else { ", and a clerk must retry after any other reply" };
+        format!(
+            "A handler may report success only after its own command has been applied at its index{clerk}."
+        )
     }
 
     /// Returns a cause if a read was answered without a committed log entry, and without the server
@@ -576,6 +647,9 @@ impl<'e> LostWrite<'e> {
             findings.add(*at, format!("shard {shard} goes from {from} to {to} {copy} the write"));
             return None;
         }
+        if let Some(cause) = self.moved_on_without_shard(since, findings) {
+            return Some(cause);
+        }
         if let Some((num, logged, _)) = self.configuration(reader, |entry| entry.at < at) {
             findings
                 .add(logged.at, evidence.describe_entry(logged, &format!("configuration {num}")));
@@ -592,6 +666,35 @@ impl<'e> LostWrite<'e> {
         Some(format!(
             "{group} served shard {shard} although no message had brought it the shard's data. The new owner \
              must wait for the data, and the old owner must keep the data until it has arrived."
+        ))
+    }
+
+    /// Checks whether, after `since`, a group that was to receive the shard committed a later
+    /// configuration before the shard's data had reached it.
+    fn moved_on_without_shard(&self, since: Moment, findings: &mut Findings) -> Option<String> {
+        let (evidence, shard) = (self.evidence, self.evidence.shards.of_key(self.write.key));
+        let (left, _) = self.departure(self.entry).filter(|(_, left)| left.at == since)?;
+        let step = evidence.shards.moves(shard).into_iter().find(|step| step.num >= left)?;
+        let logged = evidence.logged_configurations(&format!("server-{}-0", step.to));
+        let (_, given) = logged.iter().find(|(num, _)| *num == step.num)?;
+        let (later, taken) =
+            logged.iter().find(|(num, entry)| *num > step.num && entry.at < self.reader.1)?;
+        // Any message from the old owner may have been the shard, sent after its keys were deleted.
+        let has_got_a_message = evidence.contents.transfers.iter().any(|message| {
+            (since.min(given.at)..taken.at).contains(&message.at)
+                && [message.from, message.to].map(gid_of) == [Some(step.from), Some(step.to)]
+        });
+        if has_got_a_message {
+            return None;
+        }
+        for (num, entry) in [(step.num, given), (*later, taken)] {
+            findings.add(entry.at, evidence.describe_entry(entry, &format!("configuration {num}")));
+        }
+        Some(format!(
+            "group {} committed configuration {later} before it had got shard {shard} from group {}, as \
+             configuration {} requires, and the shard was then served without its data. A group must finish \
+             a configuration's transfers before it takes the next one, or still wait for them afterwards.",
+            step.to, step.from, step.num
         ))
     }
 

@@ -142,7 +142,7 @@ impl Evidence<'_> {
 
     /// Diagnoses snapshots that still have the values of shards that belong to other groups.
     pub(super) fn kept_shards(&self) -> Option<Diagnosis> {
-        let (mut findings, mut groups) = (Findings::default(), Vec::new());
+        let (mut findings, mut groups, mut clean) = (Findings::default(), Vec::new(), Vec::new());
         for server in self.trace.servers() {
             let (Some(gid), Some(snapshot)) =
                 (gid_of(&server), self.snapshots_of(&server).next_back())
@@ -156,16 +156,40 @@ impl Evidence<'_> {
                     && contains(&snapshot.bytes, call.value.as_bytes())
             });
             let keys: Vec<&str> = foreign.map(|call| call.key).collect();
-            if let Some(key) = keys.first().filter(|_| !groups.contains(&gid)) {
+            if keys.is_empty() {
+                clean.push(snapshot);
+            }
+            let is_first_of_group = groups.iter().all(|(other, _)| *other != gid);
+            if let Some(key) = keys.first().filter(|_| is_first_of_group) {
                 let (name, count) = (snapshot_name(snapshot), keys.len());
                 let text = format!(
                     "{server} has saved its last {name}, with {count} values of other groups' shards, including a value of key '{key}'"
                 );
                 findings.add(snapshot.at, text);
-                groups.push(gid);
+                groups.push((gid, snapshot));
             }
         }
         let summary = "snapshots have values of shards that belong to other groups".to_owned();
+        // Servers that have applied the same entries must have the same state.
+        let differing = groups.iter().find_map(|(gid, kept)| {
+            let other = clean.iter().find(|other| {
+                gid_of(other.server) == Some(*gid)
+                    && other.index.is_some()
+                    && other.index <= kept.index
+            })?;
+            Some((kept.server, other))
+        });
+        if let Some((keeper, other)) = differing {
+            let (server, name) = (other.server, snapshot_name(other));
+            findings
+                .add(other.at, format!("{server} has saved its last {name}, without such values"));
+            let cause = format!(
+                "{server} has deleted the shards that its group gave away, but {keeper} has not, although it \
+                 has applied at least the same entries. A shard must be deleted by a log entry, so that every \
+                 server deletes it."
+            );
+            return Some(Diagnosis::new(summary, findings, Some(cause)));
+        }
         let cause = "a group still stores values of shards that it has given away. It must delete a shard once the \
                      new owner has it, keep no copies in saved replies, and then take a snapshot.";
         (!groups.is_empty()).then(|| Diagnosis::new(summary, findings, Some(cause.to_owned())))

@@ -403,3 +403,108 @@ fn servers_that_get_different_states_from_one_log_are_diagnosed() {
     );
     names(&script.read("0", "firstthird"), "server 0 and server 2 got different states");
 }
+
+/// Adds an attempt of the current call whose entry 2 on server 0 is replaced by one of server 1.
+fn replace_entry(script: &mut Script, reply: &str) {
+    let (call, command) = (script.request("0"), script.command());
+    script.entry("0", &command, false);
+    script.payload("entry", "1", b"other", json!({"index": 2, "term": 2, "prev_term": 1}));
+    script.log("1", 2, 2, (2, 2)).reply(call, Some(reply)).returns("").indexes.insert("1", 2);
+}
+
+#[test]
+fn a_clerk_that_takes_a_timeout_for_success_is_blamed_and_not_the_server() {
+    let mut script = single();
+    replace_entry(script.call("Append", "second"), "Timeout");
+    names(&script.read("1", "first"), "the clerk returned after the reply `Timeout`");
+}
+
+#[test]
+fn a_put_that_was_never_committed_is_found_although_the_history_is_linearizable() {
+    let mut script = single();
+    script.add(call(0, "client 1", "Put", "other"));
+    replace_entry(script.call("Put", "second"), "Ok");
+    names(&script.read("1", "other"), "another command took that index");
+}
+
+#[test]
+fn a_shard_that_returns_without_its_session_table_is_diagnosed() {
+    let (mut script, shard) = (sharded(), state("firstsecond", false));
+    script.call("Append", "second").attempt(A, None).configure(2, 101, &[A, B]).transfer(&shard);
+    script.configure(3, 100, &[A, B]).payload("message", B, &shard, json!({"to": A}));
+    script.entry(A, &shard, true).attempt(A, Some("Ok")).returns("");
+    names(&script.read(A, "firstsecondsecond"), "must move with the shard");
+}
+
+#[test]
+fn a_session_table_that_overwrites_a_newer_one_is_diagnosed() {
+    let (mut script, other_shard) = (sharded(), [vec![0; 100], encoded_number(ID)].concat());
+    script.call("Append", "second").attempt(A, None);
+    script.payload("message", B, &other_shard, json!({"to": A})).entry(A, &other_shard, true);
+    script.attempt(A, Some("Ok")).returns("");
+    names(&script.read(A, "firstsecondsecond"), "must keep the newer of the two records");
+}
+
+#[test]
+fn a_group_that_moves_on_without_a_shard_is_diagnosed() {
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]).configure(3, 101, &[A, B]);
+    names(&script.read(B, ""), "group 101 committed configuration 3 before it had got shard 8");
+}
+
+/// The first case has a snapshot of a leader that has deleted the shard outside the log.
+#[test]
+fn a_shard_that_only_one_server_deletes_is_diagnosed() {
+    for (index, cause) in [(4, "deleted by a log entry"), (5, "a group still stores")] {
+        let mut script = sharded();
+        script.start("server-100-1").configure(2, 101, &[A, B]);
+        script.snapshot(A, index, b"empty").snapshot("server-100-1", 4, &state("first", true));
+        names(&script.fail("snapshot + persisted Raft state are too big"), cause);
+    }
+}
+
+#[test]
+fn a_service_that_is_silent_while_its_raft_works_is_diagnosed() {
+    let mut script = single();
+    script.call("Get", "").millis += 100_000;
+    let call = script.request("0");
+    script.reply(call, None).heartbeat("0").millis += 2_000;
+    let diagnosis = script.fail("test took longer than 120 seconds");
+    names(&diagnosis, "the service on server 0 is blocked");
+    assert_eq!(diagnosis.blocked, ["0"]);
+}
+
+#[test]
+fn a_transfer_that_stops_at_a_restart_is_distinguished_from_one_that_never_starts() {
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]);
+    names(&script.hang(B), "A group that has left is listed only in the previous configuration");
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]).snapshot(B, 2, b"state").start(B);
+    names(&script.hang(B), "A snapshot must contain the transfers that are in progress");
+}
+
+#[test]
+fn a_deadlock_over_a_request_from_an_older_configuration_is_diagnosed() {
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]).transfer(&state("first", true)).configure(3, 101, &[B]);
+    script.call("Get", "").millis += 100_000;
+    for (from, to) in [(A, B), (B, A), ("client 0", B)] {
+        let call = script.send(from, to, "request");
+        script.reply(call, Some("NotReady"));
+    }
+    script.heartbeat(A).heartbeat(B);
+    names(
+        &script.fail("test took longer than 120 seconds"),
+        "A request from an older configuration",
+    );
+}
+
+/// The group may have logged configuration 3 in a form that the diagnosis does not recognize.
+#[test]
+fn ownership_is_not_blamed_if_the_group_has_heard_that_the_shard_returns() {
+    let mut script = sharded();
+    script.configure(2, 101, &[A, B]).configure(3, 100, &[]).add(hears(0, A, 3));
+    let diagnosis = script.write(A, "Append", "second").read(A, "first");
+    assert!(!diagnosis.to_string().contains("Ownership"), "{diagnosis}");
+}
