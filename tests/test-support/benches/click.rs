@@ -9,13 +9,13 @@
 use test_support::{Stage, on_each};
 
 /// The number of clicks that are measured for each part.
-const CLICKS: usize = 21;
+const MEASURED_CLICKS: usize = 21;
 
 fn main() {
     on_each(&["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"], |stage, part| {
-        let times = (0..CLICKS).map(|_| {
-            let times = timed(stage, &[".server.leader", "#acts button"]);
-            timed(stage, &["#undo"]);
+        let times = (0..MEASURED_CLICKS).map(|_| {
+            let times = click_and_measure_ms(stage, &[".server.leader", "#acts button"]);
+            click_and_measure_ms(stage, &["#undo"]);
             times
         });
         let (whole, run): (Vec<_>, Vec<_>) = times.unzip();
@@ -25,7 +25,7 @@ fn main() {
 
 /// Clicks these elements in order. Returns the milliseconds from the last click to the new picture,
 /// and how many of them `lab play` spent on rerunning the simulation.
-fn timed(stage: &mut Stage, clicks: &[&str]) -> (u64, u64) {
+fn click_and_measure_ms(stage: &mut Stage, clicks: &[&str]) -> (u64, u64) {
     stage.visit.ask("delete document.body.dataset.latency");
     clicks.iter().for_each(|selector| stage.visit.click(selector));
     stage.visit.wait_for("document.body.dataset.latency");

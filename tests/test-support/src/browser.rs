@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 /// The time limit for a browser to start, load a page and print it. It usually needs a second.
-const PATIENCE: Duration = Duration::from_secs(180);
+const PAGE_LOAD_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// Returns the browser that the environment variable `CHROMIUM` names, or else the first browser on
 /// the `PATH` that can be started.
-fn browser() -> Option<PathBuf> {
+fn find_browser() -> Option<PathBuf> {
     let named = std::env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
     let starts = |program: &PathBuf| {
@@ -25,12 +25,12 @@ fn browser() -> Option<PathBuf> {
 }
 
 /// Returns the browser. If there is none, prints a note and returns `None`.
-pub(crate) fn browser_for(page: &str) -> Option<PathBuf> {
-    let found = browser();
+pub(crate) fn find_browser_or_note_skip(page: &str) -> Option<PathBuf> {
+    let found = find_browser();
     if found.is_none() {
         // Write to standard error directly, because the test runner would hide the output of
         // `eprintln`.
-        let skipped = "SKIPPED: no chromium, chromium-browser or google-chrome on the path, nor CHROMIUM set; not loaded:";
+        let skipped = "SKIPPED: no browser was found (install chromium, chromium-browser or google-chrome, or set CHROMIUM), so this page was not tested:";
         writeln!(std::io::stderr(), "{skipped} {page}").expect("stderr");
     }
     found
@@ -38,7 +38,7 @@ pub(crate) fn browser_for(page: &str) -> Option<PathBuf> {
 
 /// Returns the options of a headless browser that keeps its profile in `directory`. If `TMPDIR`
 /// points there too, it leaves no files elsewhere.
-pub(crate) fn arguments(directory: &Path) -> Vec<String> {
+pub(crate) fn headless_arguments(directory: &Path) -> Vec<String> {
     let quiet = [
         "--headless",
         "--disable-gpu",
@@ -59,11 +59,11 @@ pub(crate) fn arguments(directory: &Path) -> Vec<String> {
 /// Loads a page, passing the options in `more` to the browser. Returns the DOM after the scripts
 /// have run, and the browser's log. If there is no browser, prints a note and returns `None`.
 pub fn load(page: &Path, directory: &Path, more: &[&str]) -> Option<(String, String)> {
-    let program = browser_for(&page.display().to_string())?;
+    let program = find_browser_or_note_skip(&page.display().to_string())?;
     let (dom, log) = (directory.join("dom"), directory.join("log"));
     let file = |path| std::fs::File::create(path).expect("a file in a temporary directory");
     let mut child = Command::new(program)
-        .args(arguments(directory))
+        .args(headless_arguments(directory))
         .args(["--enable-logging=stderr", "--window-size=1400,900", "--dump-dom"])
         .args(more)
         .arg(format!("file://{}", page.display()))
@@ -78,7 +78,7 @@ pub fn load(page: &Path, directory: &Path, more: &[&str]) -> Option<(String, Str
         if let Some(status) = child.try_wait().expect("a child of ours") {
             break status;
         }
-        if begin.elapsed() > PATIENCE {
+        if begin.elapsed() > PAGE_LOAD_TIMEOUT {
             child.kill().expect("a child of ours");
         }
         std::thread::sleep(Duration::from_millis(20));

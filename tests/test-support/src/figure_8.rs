@@ -5,7 +5,7 @@ use super::stage::Stage;
 
 /// Returns a JavaScript expression for the property `what` of a server, at the simulated time that
 /// the page currently shows.
-fn known(server: &str, what: &str) -> String {
+fn server_property_expression(server: &str, what: &str) -> String {
     format!("serverAt(data.lanes.findIndex((lane) => lane.name === '{server}'), stage.now).{what}")
 }
 
@@ -28,20 +28,23 @@ pub fn figure_8(stage: &mut Stage) -> String {
     let (s2, rest) = others.split_first().expect("there are four");
     // Figure 8 (a): S1 replicates an entry to S2 only, and both crash.
     rest.iter().for_each(|server| stage.server(server, ": crash"));
-    stage.steps_until(&known(&rest[2], "isDown"));
+    stage.steps_until(&server_property_expression(&rest[2], "isDown"));
     stage.server(&s1, &format!(" on {s1}"));
-    stage.steps_until(&known(s2, "length > 0"));
+    stage.steps_until(&server_property_expression(s2, "length > 0"));
     stage.server(&s1, ": crash");
     stage.server(s2, ": crash");
     // Figure 8 (b): S5 is elected, appends an entry that no other server receives, and crashes.
     rest.iter().for_each(|server| stage.server(server, ": restart"));
     stage.visit.click("#election");
     let s5 = stage.leader();
-    assert!(rest.contains(&s5), "{s5} is the leader, but one of {rest:?} was expected");
+    assert!(
+        rest.contains(&s5),
+        "server {s5} is the leader, but one of the servers {rest:?} was expected"
+    );
     stage.server(&s5, ": cut");
-    stage.steps_until(&known(&s5, "isCut"));
+    stage.steps_until(&server_property_expression(&s5, "isCut"));
     stage.server(&s5, &format!(" on {s5}"));
-    stage.steps_until(&known(&s5, "length > 0"));
+    stage.steps_until(&server_property_expression(&s5, "length > 0"));
     stage.server(&s5, ": crash");
     // Figure 8 (c): S1 and S2 restart, and one of them is elected.
     stage.server(&s1, ": restart");
@@ -50,7 +53,7 @@ pub fn figure_8(stage: &mut Stage) -> String {
     let leader = stage.leader();
     assert!(
         [&s1, s2].contains(&&leader),
-        "{leader} is the leader, but does not have the old entry"
+        "server {leader} was elected, but lacks the log entry that the first leader appended"
     );
     stage.text("#outcome")
 }

@@ -13,10 +13,10 @@ use xtask::cargo;
 /// Builds all programs, and returns the folder in which cargo has put them.
 pub fn folder() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
-    FOLDER.get_or_init(build)
+    FOLDER.get_or_init(build_all_programs)
 }
 
-fn build() -> PathBuf {
+fn build_all_programs() -> PathBuf {
     let programs = build::programs(suites::all_crates().chain([
         "own-suite",
         "lab",

@@ -10,8 +10,8 @@ pub fn saved(text: &str) -> Vec<(&'static str, Vec<u8>)> {
         ("with a byte order mark", marked.clone().into()),
         ("UTF-16, low byte first", wide(u16::to_le_bytes)),
         ("UTF-16, high byte first", wide(u16::to_be_bytes)),
-        ("lines as Windows ends them", text.replace('\n', "\r\n").into()),
-        ("lines that end with CR alone", text.replace('\n', "\r").into()),
+        ("with CRLF line endings", text.replace('\n', "\r\n").into()),
+        ("with CR line endings", text.replace('\n', "\r").into()),
         ("with blank lines", format!("\n{}\n \t\r\n", text.replace('\n', "\n\n")).into()),
         ("without a last line end", text.trim_end().into()),
     ]

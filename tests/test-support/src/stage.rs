@@ -79,17 +79,17 @@ impl Stage {
     /// Like [`Stage::open`], for any address, such as that of a saved page.
     pub fn at(address: &str) -> Option<Stage> {
         let mut stage = Stage { visit: Visit::to(address, (1280, 800))? };
-        stage.begins();
+        stage.wait_until_ready();
         Some(stage)
     }
 
     /// Opens another page in the same browser.
     pub fn go(&mut self, address: &str) {
         self.visit.go(address);
-        self.begins();
+        self.wait_until_ready();
     }
 
-    fn begins(&mut self) {
+    fn wait_until_ready(&mut self) {
         self.visit.wait_for("document.body.dataset.stage === 'ready'");
         self.assert_no_errors();
     }
@@ -114,7 +114,12 @@ impl Stage {
              const look = () => (({condition}) ? done(true) : isBuilding() || left-- ? requestAnimationFrame(look) : done(false)); look(); }})"
         );
         let is_shown = self.visit.ask(&frames);
-        assert_eq!(is_shown, true, "never true: {condition}\n{}", self.text("body"));
+        assert_eq!(
+            is_shown,
+            true,
+            "this condition never became true on the page: {condition}\n{}",
+            self.text("body")
+        );
     }
 
     /// Returns the text of the first element that matches `selector`.
@@ -145,7 +150,7 @@ impl Stage {
         self.assert_no_errors();
         assert!(
             !self.holds("answer.never.includes(latest(order.lines).text)"),
-            "the clicked fault had no effect in the run"
+            "the fault was chosen in the menu, but the run never reached it"
         );
     }
 
@@ -171,7 +176,7 @@ impl Stage {
             }
             self.visit.click(selector);
         }
-        panic!("still false after 200 clicks: {condition}");
+        panic!("this condition is still false after 200 clicks: {condition}");
     }
 
     /// Returns the name of the server that is shown as the leader, or an empty string.

@@ -15,11 +15,11 @@ use nix::{sys::stat::Mode, unistd::mkfifo};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::browser::{arguments, browser_for};
+use super::browser::{find_browser_or_note_skip, headless_arguments};
 
 /// A shell command that starts the browser with the two DevTools pipes on file descriptors 3 and 4,
 /// where the browser expects them.
-const WITH_PIPES: &str = r#"exec "$@" 3<"$ORDERS" 4>"$ANSWERS""#;
+const START_WITH_PIPES_SCRIPT: &str = r#"exec "$@" 3<"$ORDERS" 4>"$ANSWERS""#;
 
 /// An open page. Dropping it kills the browser.
 pub struct Visit {
@@ -45,7 +45,7 @@ impl Visit {
     /// Opens `address` in a window of this size. If there is no browser, prints a note and returns
     /// `None`.
     pub fn to(address: &str, (width, height): (u32, u32)) -> Option<Visit> {
-        let program = browser_for(address)?;
+        let program = find_browser_or_note_skip(address)?;
         let folder = tempfile::tempdir().expect("a temporary directory");
         let pipe = |name: &str| {
             let place = folder.path().join(name);
@@ -60,9 +60,9 @@ impl Visit {
         };
         let (to, from) = (open(&orders), open(&answers));
         let browser = Command::new("sh")
-            .args(["-c", WITH_PIPES, "sh"])
+            .args(["-c", START_WITH_PIPES_SCRIPT, "sh"])
             .arg(program)
-            .args(arguments(folder.path()))
+            .args(headless_arguments(folder.path()))
             .args([
                 "--remote-debugging-pipe",
                 &format!("--window-size={width},{height}"),
@@ -85,11 +85,12 @@ impl Visit {
             loaded: HashSet::new(),
             _folder: folder,
         };
-        let target = visit.call("Target.createTarget", json!({ "url": "about:blank" }));
+        let target = visit.call_devtools("Target.createTarget", json!({ "url": "about:blank" }));
         let how = json!({ "targetId": target["targetId"], "flatten": true });
-        visit.session = Some(visit.call("Target.attachToTarget", how)["sessionId"].clone());
-        visit.call("Page.enable", json!({}));
-        visit.call("Page.setLifecycleEventsEnabled", json!({ "enabled": true }));
+        visit.session =
+            Some(visit.call_devtools("Target.attachToTarget", how)["sessionId"].clone());
+        visit.call_devtools("Page.enable", json!({}));
+        visit.call_devtools("Page.setLifecycleEventsEnabled", json!({ "enabled": true }));
         visit.go(address);
         Some(visit)
     }
@@ -97,7 +98,7 @@ impl Visit {
     /// Navigates to another page.
     #[track_caller]
     pub fn go(&mut self, address: &str) {
-        let begun = self.call("Page.navigate", json!({ "url": address }));
+        let begun = self.call_devtools("Page.navigate", json!({ "url": address }));
         assert!(begun["errorText"].is_null(), "{address}: {}", begun["errorText"]);
         let loader = begun["loaderId"].as_str().expect("another page has a loader").to_owned();
         // Wait for this particular page, because the previous one may still be loading.
@@ -120,9 +121,9 @@ impl Visit {
     }
 
     /// Sends a command and waits for its result.
-    fn call(&mut self, method: &str, parameters: Value) -> Value {
+    fn call_devtools(&mut self, method: &str, parameters: Value) -> Value {
         self.send(method, parameters);
-        self.answer(method)
+        self.wait_for_result(method)
     }
 
     /// Sends a command.
@@ -136,7 +137,7 @@ impl Visit {
     }
 
     /// Waits for the result of the last command.
-    fn answer(&mut self, method: &str) -> Value {
+    fn wait_for_result(&mut self, method: &str) -> Value {
         let number = self.last;
         let answer = loop {
             let said = self.receive();
@@ -153,14 +154,14 @@ impl Visit {
     pub fn prefers(&mut self, preferences: &[(&str, &str)]) {
         let wish = |(name, value): &(&str, &str)| json!({ "name": format!("prefers-{name}"), "value": value });
         let features: Vec<Value> = preferences.iter().map(wish).collect();
-        self.call("Emulation.setEmulatedMedia", json!({ "features": features }));
+        self.call_devtools("Emulation.setEmulatedMedia", json!({ "features": features }));
     }
 
     /// Emulates a missing network, and a CPU that is `slower` times slower.
     pub fn throttle(&mut self, is_offline: bool, slower: u32) {
         let none = json!({ "offline": is_offline, "latency": 0, "downloadThroughput": -1, "uploadThroughput": -1 });
-        self.call("Network.emulateNetworkConditions", none);
-        self.call("Emulation.setCPUThrottlingRate", json!({ "rate": slower }));
+        self.call_devtools("Network.emulateNetworkConditions", none);
+        self.call_devtools("Emulation.setCPUThrottlingRate", json!({ "rate": slower }));
     }
 
     /// Presses a key, given by its JavaScript name, such as `Tab`, `Enter` or `u`.
@@ -179,7 +180,7 @@ impl Visit {
             let text = if kind == "keyDown" { text } else { "" };
             let how =
                 json!({ "type": kind, "key": key, "text": text, "windowsVirtualKeyCode": code });
-            self.call("Input.dispatchKeyEvent", how);
+            self.call_devtools("Input.dispatchKeyEvent", how);
         }
     }
 
@@ -192,7 +193,7 @@ impl Visit {
     pub fn drag(&mut self, from: (f64, f64), to: (f64, f64)) {
         for (kind, (x, y)) in [("mousePressed", from), ("mouseMoved", to), ("mouseReleased", to)] {
             let how = json!({ "type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1 });
-            self.call("Input.dispatchMouseEvent", how);
+            self.call_devtools("Input.dispatchMouseEvent", how);
         }
     }
 
@@ -204,7 +205,7 @@ impl Visit {
             places.map(|(finger, (x, y))| json!({ "id": finger, "x": x, "y": y })).collect()
         };
         // Without touch emulation, the browser would not turn taps into clicks.
-        self.call("Emulation.setTouchEmulationEnabled", json!({ "enabled": true }));
+        self.call_devtools("Emulation.setTouchEmulationEnabled", json!({ "enabled": true }));
         let steps = [("Start", points(0)), ("Move", points(1)), ("End", json!([]))];
         for (step, points) in steps {
             let how = json!({ "type": format!("touch{step}"), "touchPoints": points });
@@ -212,14 +213,14 @@ impl Visit {
         }
         // Do not wait between the steps of a tap, or a busy machine would turn it into a long
         // press.
-        self.answer("Input.dispatchTouchEvent");
+        self.wait_for_result("Input.dispatchTouchEvent");
     }
 
     /// Evaluates a JavaScript expression on the page. A `Promise` is awaited.
     #[track_caller]
     pub fn ask(&mut self, expression: &str) -> Value {
         let how = json!({ "expression": expression, "awaitPromise": true, "returnByValue": true });
-        let answer = self.call("Runtime.evaluate", how);
+        let answer = self.call_devtools("Runtime.evaluate", how);
         assert!(
             answer["exceptionDetails"].is_null(),
             "{expression}: {}",
@@ -239,7 +240,10 @@ impl Visit {
         if self.ask(&frames) != true {
             let seen = self
                 .ask("`${location}, ${document.readyState}:\\n${document.body.innerText.slice(0, 3000)}`");
-            panic!("never true: {condition}\n{}", seen.as_str().unwrap_or_default());
+            panic!(
+                "this condition never became true on the page: {condition}\n{}",
+                seen.as_str().unwrap_or_default()
+            );
         }
     }
 
@@ -247,30 +251,30 @@ impl Visit {
     /// covers it.
     #[track_caller]
     pub fn click(&mut self, selector: &str) {
-        let (x, y) = self.middle_of(selector);
+        let (x, y) = self.centre_of_element(selector);
         for kind in ["mousePressed", "mouseReleased"] {
             let how = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
-            self.call("Input.dispatchMouseEvent", how);
+            self.call_devtools("Input.dispatchMouseEvent", how);
         }
     }
 
     /// Like [`Visit::click`], with a finger.
     #[track_caller]
     pub fn tap(&mut self, selector: &str) {
-        let place = self.middle_of(selector);
+        let place = self.centre_of_element(selector);
         self.touch(&[[place, place]]);
     }
 
     /// Scrolls the first element that matches `selector` into view, and returns the coordinates of
     /// its centre.
     #[track_caller]
-    fn middle_of(&mut self, selector: &str) -> (f64, f64) {
+    fn centre_of_element(&mut self, selector: &str) -> (f64, f64) {
         let place = self.ask(&format!(
             "(() => {{ const one = document.querySelector({}); if (!one) return null; one.scrollIntoView({{ block: 'nearest' }});
              const box = one.getBoundingClientRect(); return [box.x + box.width / 2, box.y + box.height / 2]; }})()",
             json!(selector)
         ));
         let [x, y] = [0, 1].map(|at| place[at].as_f64());
-        x.zip(y).unwrap_or_else(|| panic!("there is no {selector}"))
+        x.zip(y).unwrap_or_else(|| panic!("no element on the page matches {selector}"))
     }
 }

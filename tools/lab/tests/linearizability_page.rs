@@ -98,7 +98,7 @@ fn the_page_marks_the_first_bad_operation() {
 const READER: &str = r#"<script>
 const middle = (box) => ({ clientX: box.left + box.width / 2, clientY: box.top + box.height / 2, bubbles: true, cancelable: true });
 const note = (name, text) => { document.body.dataset[name] = text; };
-hover(new PointerEvent("pointermove", middle(element("first-bad").getBoundingClientRect())));
+updateTooltip(new PointerEvent("pointermove", middle(element("first-bad").getBoundingClientRect())));
 note("tip", tip.textContent);
 const before = view.scale;
 element("zoom-in").click();

@@ -127,7 +127,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     );
     let back = attribute(&body, "back");
     assert_eq!(back, format!("3A-TestFixtureStale3A-1-history.html#t={moment:.6}"));
-    let script = "note('cursor', moment(view.cursor));";
+    let script = "note('cursor', formatTime(view.cursor));";
     let Some(body) = read(&history, &back[back.find('#').expect("a moment")..], script, &[]) else {
         return;
     };

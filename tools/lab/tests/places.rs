@@ -102,7 +102,7 @@ fn a_task_is_found_however_it_was_started() {
 fn a_wait_that_nothing_can_wake_is_reported_as_such() {
     contains(
         &expect(1, &["test", "TestFixtureHang"]),
-        &["    the test waits for something that can never wake it\n"],
+        &["    the test waits for a future that will never wake its task\n"],
     );
 }
 
@@ -143,7 +143,10 @@ fn the_full_backtrace_is_printed_on_request() {
     );
     // `RUST_BACKTRACE=1` must not print the whole stack, because many users always have it set.
     let (usual, without) = (run("1"), run("0"));
-    contains(&usual, &["    called from ", "    the whole stack: RUST_BACKTRACE=full\n"]);
+    contains(
+        &usual,
+        &["    called from ", "    to see the whole stack, set RUST_BACKTRACE=full\n"],
+    );
     assert!(usual.lines().nth(2).is_some_and(|line| line.starts_with("--- FAIL")), "{usual}");
     assert!(!usual.contains("panicking.rs") && !without.contains("stack"), "{usual}{without}");
 }
@@ -153,7 +156,9 @@ fn a_server_without_a_status_method_is_reported_as_unknown_not_busy() {
     let text = expect(1, &["test", "TestFixtureNoStatus2A"]);
     contains(
         &text,
-        &["    server 0: state unknown without the optional status() [disconnected]\n"],
+        &[
+            "    server 0: state unknown because Raft lacks the optional method status() [disconnected]\n",
+        ],
     );
     assert!(!text.contains("busy"), "{text}");
 }

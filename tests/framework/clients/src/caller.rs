@@ -31,11 +31,11 @@ impl Caller {
         answer: impl Future<Output = String>,
     ) -> String {
         client_calls(&self.name, op, key, value);
-        record_whole(sim, key, value);
+        record_long_value_in_full(sim, key, value);
         let call = self.log.as_ref().map_or(0, |(log, _)| log.stamp());
         let output = answer.await;
         client_returns(&self.name, op, key, &output);
-        record_whole(sim, key, &output);
+        record_long_value_in_full(sim, key, &output);
         self.pace.count(sim);
         if let Some((log, client)) = &self.log {
             log.add(*client, call, op, [key, value, &output]);
@@ -46,7 +46,7 @@ impl Caller {
 
 /// Adds a long value to the trace in full, because call and return events keep only the last
 /// characters of a value.
-fn record_whole(sim: &Sim, key: &str, value: &str) {
+fn record_long_value_in_full(sim: &Sim, key: &str, value: &str) {
     if value.len() >= trace::VALUE_CHARACTERS {
         sim.record_payload(Payload::Value { key }, value.as_bytes());
     }

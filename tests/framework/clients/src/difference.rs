@@ -1,7 +1,7 @@
 //! Finds the first difference between two long strings.
 
 /// Strings up to this length are easy to compare by eye, so they get no explanation.
-const SHORT_LENGTH: usize = 40;
+const SHORT_STRING_LENGTH_MAX: usize = 40;
 
 /// How many characters are shown, starting at the first difference.
 const SHOWN_CHARACTERS: usize = 20;
@@ -10,7 +10,7 @@ const SHOWN_CHARACTERS: usize = 20;
 /// short.
 pub fn difference(wanted: &str, got: &str) -> String {
     let (wanted, got): (Vec<char>, Vec<char>) = (wanted.chars().collect(), got.chars().collect());
-    if wanted.len().max(got.len()) <= SHORT_LENGTH {
+    if wanted.len().max(got.len()) <= SHORT_STRING_LENGTH_MAX {
         return String::new();
     }
     let same = wanted.iter().zip(&got).take_while(|(one, other)| one == other).count();
@@ -22,7 +22,9 @@ pub fn difference(wanted: &str, got: &str) -> String {
         }
     };
     let (wanted, got) = (from_there(&wanted), from_there(&got));
-    format!("the first {same} characters are the same; then expected {wanted}, received {got}\n")
+    format!(
+        "the first {same} characters of both values are equal; after them, expected {wanted}, received {got}\n"
+    )
 }
 
 #[cfg(test)]
@@ -33,12 +35,13 @@ mod tests {
     fn the_first_difference_is_reported() {
         let long = "abcdefghij".repeat(5);
         assert_eq!(difference("short", "other"), "");
-        let message =
-            "the first 50 characters are the same; then expected \"x\", received nothing\n";
+        let message = "the first 50 characters of both values are equal; after them, expected \"x\", received nothing\n";
         assert_eq!(difference(&format!("{long}x"), &long), message);
         let message = difference(&format!("é{long}"), &long);
         assert!(
-            message.starts_with("the first 0 characters are the same; then expected \"éabc"),
+            message.starts_with(
+                "the first 0 characters of both values are equal; after them, expected \"éabc"
+            ),
             "{message}"
         );
     }

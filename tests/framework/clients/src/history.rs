@@ -14,7 +14,7 @@ use trace::view_page;
 use super::moments::Timestamps;
 
 /// How many characters of an operation a failure message shows.
-const SHOWN_MAX: usize = 160;
+const SHOWN_CHARACTERS_MAX: usize = 160;
 
 /// The operations of a history that is still being recorded.
 type Operations<M> = Vec<Operation<<M as Model>::Input, <M as Model>::Output>>;
@@ -138,16 +138,16 @@ impl<M: Model> Log<M> {
         match report.verdict {
             Verdict::Ok => {}
             Verdict::Illegal => {
-                let micros = self.moments.micros(sim);
+                let micros = self.moments.times_in_micros(sim);
                 let bad = report.first_bad().map(|bad| &operations[bad]);
                 let message = bad
-                    .map(|bad| self.describe_misfit(bad, &operations, &micros))
+                    .map(|bad| self.describe_illegal_operation(bad, &operations, &micros))
                     .unwrap_or_default();
-                self.write_page(sim, title, &operations, &report, micros);
+                self.write_history_page(sim, title, &operations, &report, micros);
                 sim.fail(format!("history is not linearizable{message}"));
             }
             Verdict::Unknown => {
-                let message = unknown(operations.len(), &report);
+                let message = undecided_history_message(operations.len(), &report);
                 if sim.checks().is_strict() {
                     sim.fail_at(FailureKind::Harness, message, std::panic::Location::caller());
                 }
@@ -161,7 +161,7 @@ impl<M: Model> Log<M> {
     /// Records in the trace which operation cannot be linearized and when it ran, and returns the
     /// same information as lines for the failure message. These include the last write before the
     /// operation, because that write's value is usually what the operation should have seen.
-    fn describe_misfit(
+    fn describe_illegal_operation(
         &self,
         bad: &Operation<M::Input, M::Output>,
         all: &[Operation<M::Input, M::Output>],
@@ -175,7 +175,7 @@ impl<M: Model> Log<M> {
         };
         let (client, since, until) = (bad.client, at(bad.call), at(bad.ret));
         let described = |one: &Operation<M::Input, M::Output>| {
-            shorten_to_end(&self.model.describe_operation(&one.input, &one.output))
+            keep_last_characters(&self.model.describe_operation(&one.input, &one.output))
         };
         let op = described(bad);
         tracing::trace!(target: "tests", topic = "TEST", client = client as u64, op, since, until, "not linearizable");
@@ -202,7 +202,7 @@ impl<M: Model> Log<M> {
 
     /// Writes the history page next to the trace. An error such as a full disk does not fail the
     /// run.
-    fn write_page(
+    fn write_history_page(
         &self,
         sim: &Sim,
         title: &str,
@@ -228,15 +228,15 @@ impl<M: Model> Log<M> {
 
 /// Keeps only the last characters of a long text, because values that grow by appending differ at
 /// the end.
-fn shorten_to_end(text: &str) -> String {
-    match text.chars().count().checked_sub(SHOWN_MAX) {
+fn keep_last_characters(text: &str) -> String {
+    match text.chars().count().checked_sub(SHOWN_CHARACTERS_MAX) {
         Some(left_out @ 1..) => ["… ".to_owned(), text.chars().skip(left_out).collect()].concat(),
         _ => text.to_owned(),
     }
 }
 
 /// Returns the message for a search that ended without a verdict.
-fn unknown(operations: usize, report: &Report) -> String {
+fn undecided_history_message(operations: usize, report: &Report) -> String {
     let why = report.stopped_by.map(|limit| limit.to_string()).unwrap_or_default();
     let states = report.states_explored;
     format!(
@@ -290,7 +290,11 @@ mod tests {
             log.add(client, call, op, [key, value, output]);
         }
         let operations = log.operations.lock().clone();
-        let message = log.describe_misfit(&operations[3], &operations, &log.moments.micros(&sim));
+        let message = log.describe_illegal_operation(
+            &operations[3],
+            &operations,
+            &log.moments.times_in_micros(&sim),
+        );
         let [read, written] = message.trim().split('\n').collect::<Vec<_>>()[..] else {
             panic!("{message}")
         };

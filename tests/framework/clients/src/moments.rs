@@ -23,7 +23,7 @@ impl Timestamps {
 
     /// Returns the time of each timestamp, starting with timestamp 1, in microseconds since the
     /// start of the run. These times match those in the trace.
-    pub(super) fn micros(&self, sim: &Sim) -> Vec<u64> {
+    pub(super) fn times_in_micros(&self, sim: &Sim) -> Vec<u64> {
         let (now, since_start) = (Instant::now(), sim.now());
         self.0
             .lock()

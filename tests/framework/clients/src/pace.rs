@@ -6,7 +6,7 @@ use tokio::time::Instant;
 /// The number of calls within one instant at which a clerk fails the run. A clerk that contacts a
 /// server never completes this many calls in one instant, even if half of all network hops take no
 /// time.
-const CALLS_AT_ONCE_MAX: u32 = 10_000;
+const CALLS_PER_INSTANT_MAX: u32 = 10_000;
 
 /// Counts the calls that a clerk has completed at the current instant.
 #[derive(Default)]
@@ -26,9 +26,11 @@ impl Pace {
             *self = Pace { moment: now, calls: 0 };
         }
         self.calls += 1;
-        let message =
-            "calls of a clerk returned while no time passed, so it cannot have contacted a server";
-        sim.check(self.calls < CALLS_AT_ONCE_MAX, format_args!("{CALLS_AT_ONCE_MAX} {message}"));
+        let message = "calls of a clerk returned while no time passed, so the clerk must be answering without contacting a server";
+        sim.check(
+            self.calls < CALLS_PER_INSTANT_MAX,
+            format_args!("{CALLS_PER_INSTANT_MAX} {message}"),
+        );
     }
 }
 
@@ -45,7 +47,7 @@ mod tests {
         let (sim, mut pace) = (Sim::unwatched(1), Pace::default());
         for _ in 0..2 {
             tokio::time::advance(std::time::Duration::from_millis(1)).await;
-            (1..CALLS_AT_ONCE_MAX).for_each(|_| pace.count(&sim));
+            (1..CALLS_PER_INSTANT_MAX).for_each(|_| pace.count(&sim));
         }
         assert!(catch_unwind(AssertUnwindSafe(|| pace.count(&sim))).is_err());
     }

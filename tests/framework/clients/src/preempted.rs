@@ -11,25 +11,25 @@ use tokio::{
 
 /// How many unlocks of Raft's mutex are tried as preemption points. A handler that polls Raft
 /// unlocks the mutex again and again, but it has called `Start` within this many unlocks.
-const UNLOCKS_MAX: usize = 6;
+const PREEMPTION_POINTS_MAX: usize = 6;
 /// How many calls are timed to learn how long a call takes.
-const SAMPLES: usize = 4;
+const TIMED_CALL_COUNT: usize = 4;
 /// An upper bound on how much the time to commit a command varies because of network delays.
-const JITTER: Duration = Duration::from_millis(15);
+const COMMIT_TIME_JITTER_MAX: Duration = Duration::from_millis(15);
 /// Extra time for a preempted handler to reply. It is longer than the pause of a handler that polls
 /// for its result, but shorter than a handler's usual timeout.
-const GRACE: Duration = Duration::from_millis(250);
+const REPLY_GRACE_PERIOD: Duration = Duration::from_millis(250);
 
 /// A leader whose handlers can be preempted, in a group with a reliable network.
 pub struct PreemptedLeader {
     sim: Sim,
     name: String,
     get_state: Box<dyn Fn() -> (u64, bool) + Send + Sync>,
-    next: Arc<Lock<Option<Plan>>>,
+    next: Arc<Lock<Option<PreemptionPlan>>>,
 }
 
 /// How to preempt the next handler.
-struct Plan {
+struct PreemptionPlan {
     /// The handler is preempted after its `nth` unlock of Raft's mutex.
     nth: usize,
     pause: Duration,
@@ -52,7 +52,7 @@ impl PreemptedLeader {
         let asked = get_state.clone();
         let preemption = sim.preemption(move || _ = asked());
         let next = Arc::default();
-        let handlers = preempting(sim.clone(), services, preemption, Arc::clone(&next));
+        let handlers = preempting_service(sim.clone(), services, preemption, Arc::clone(&next));
         net.add_server(&name, Server::new().with(raft).with(handlers));
         PreemptedLeader { sim: sim.clone(), name, get_state: Box::new(get_state), next }
     }
@@ -69,15 +69,15 @@ impl PreemptedLeader {
         // The first call is not timed, because messages to the replaced server are lost.
         let mut client = call(client).await;
         let mut slowest = Duration::ZERO;
-        for _ in 0..SAMPLES {
+        for _ in 0..TIMED_CALL_COUNT {
             let start = Instant::now();
             client = call(client).await;
             slowest = slowest.max(start.elapsed());
         }
-        for nth in 1..=UNLOCKS_MAX {
+        for nth in 1..=PREEMPTION_POINTS_MAX {
             let was_preempted;
             (was_preempted, client) =
-                tokio::join!(biased; self.preempt(what, nth, slowest), call(client));
+                tokio::join!(biased; self.preempt_next_handler(what, nth, slowest), call(client));
             if !was_preempted {
                 break;
             }
@@ -87,21 +87,21 @@ impl PreemptedLeader {
 
     /// Preempts the next handler after its `nth` unlock of Raft's mutex. Returns `false` if the
     /// handler finished before that unlock, or if it did not reply because leadership changed.
-    async fn preempt(&self, what: &str, nth: usize, slowest: Duration) -> bool {
+    async fn preempt_next_handler(&self, what: &str, nth: usize, slowest: Duration) -> bool {
         let ((began, has_begun), (ended, has_ended)) = (oneshot::channel(), oneshot::channel());
-        let (pause, before) = (slowest + JITTER, (self.get_state)());
-        let limit = pause + 2 * slowest + GRACE;
-        *self.next.lock() = Some(Plan { nth, pause, began, ended });
+        let (pause, before) = (slowest + COMMIT_TIME_JITTER_MAX, (self.get_state)());
+        let limit = pause + 2 * slowest + REPLY_GRACE_PERIOD;
+        *self.next.lock() = Some(PreemptionPlan { nth, pause, began, ended });
         if timeout(limit, has_begun).await.is_err() {
             self.sim.skip(format!(
-                "the clerk did not contact the previous leader, server {}",
+                "no handler could be preempted, because the clerk sent no request to server {}, which was the leader",
                 self.name
             ));
         }
         match timeout(limit, has_ended).await {
             Ok(was_preempted) => was_preempted.unwrap_or(false),
             Err(_) if before.1 && (self.get_state)() == before => {
-                self.fail(what, [pause, limit, slowest])
+                self.fail_for_missing_reply(what, [pause, limit, slowest])
             }
             // After an election, a handler is allowed to wait indefinitely.
             Err(_) => false,
@@ -110,23 +110,23 @@ impl PreemptedLeader {
 
     /// Fails the run because a preempted handler did not reply. `times` holds the length of the
     /// preemption, the time allowed for the reply, and the duration of the slowest normal call.
-    fn fail(&self, what: &str, times: [Duration; 3]) -> ! {
+    fn fail_for_missing_reply(&self, what: &str, times: [Duration; 3]) -> ! {
         let [pause, limit, slowest] = times.map(|time| time.as_millis());
         self.sim.fail(format!(
             "the handler of a {what} on server {} missed its result: the command was applied before the handler began to wait for it\n\
-             its thread was preempted for {pause} ms after a call into Raft, and it has not answered after {limit} ms; other calls take {slowest} ms\n\
-             hold the service's lock from before Start() until the handler is in the table of waiters",
+             the test paused the handler's thread for {pause} ms after a call into Raft, and the handler has not replied within {limit} ms; a normal call takes up to {slowest} ms\n\
+             to fix this, hold the service's lock from before Start() until the handler has registered to wait for its result",
             self.name
         ))
     }
 }
 
 /// Forwards requests to `services`, and preempts a handler if `next` holds a plan for it.
-fn preempting(
+fn preempting_service(
     sim: Sim,
     services: Server,
     preemption: Preemption,
-    next: Arc<Lock<Option<Plan>>>,
+    next: Arc<Lock<Option<PreemptionPlan>>>,
 ) -> Service {
     let (services, preemption) = (Arc::new(services), Arc::new(preemption));
     Service::elsewhere(move |service, request| {
@@ -135,14 +135,16 @@ fn preempting(
             let handler = services.try_dispatch(&service, tarpc::context::current(), request);
             handler.unwrap_or_else(|error| panic!("labrpc: {error}")).await
         };
-        let Some(Plan { nth, pause, began, ended }) = next.lock().take() else {
+        let Some(PreemptionPlan { nth, pause, began, ended }) = next.lock().take() else {
             return Box::pin(handler);
         };
         let (sim, preemption) = (sim.clone(), preemption.clone());
         Box::pin(async move {
             began.send(()).ok();
             let meanwhile = async {
-                sim.scene(format!("the handler is preempted after unlock {nth} of Raft's mutex"));
+                sim.scene(format!(
+                    "the test pauses the RPC handler after its unlock number {nth} of Raft's mutex"
+                ));
                 sleep(pause).await;
             };
             let preempted = preemption.run(nth, handler, meanwhile).await;

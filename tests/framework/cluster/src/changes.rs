@@ -6,7 +6,7 @@ use raft::Status;
 /// A trace event that describes one change of a server's status. If the change concerns log
 /// entries, they are those from index `from` to `index`, inclusive.
 #[derive(Debug, PartialEq)]
-struct Change {
+struct StatusChange {
     topic: &'static str,
     name: &'static str,
     from: Option<u64>,
@@ -15,7 +15,7 @@ struct Change {
 
 /// Emits a trace event for each difference between two statuses of a server. `before` is `None` if
 /// the server has just started.
-pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
+pub(crate) fn trace_status_changes(server: &str, before: Option<&Status>, now: &Status) {
     if before == Some(now) {
         return;
     }
@@ -25,7 +25,7 @@ pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
     // Use an incarnation number that no server has, so that the invariant checks ignore these
     // events. The events are incomplete, because much may have happened between two samples.
     let life = u64::MAX;
-    for Change { topic, name, from, index } in changes(before, now) {
+    for StatusChange { topic, name, from, index } in status_changes(before, now) {
         let entry_term = (topic == "LOG").then_some(last_term);
         tracing::trace!(target: "tests", topic, server, life, role, term, voted_for, commit, log, from, index, entry_term, "{name}");
     }
@@ -33,15 +33,15 @@ pub(crate) fn report(server: &str, before: Option<&Status>, now: &Status) {
 
 /// Writes an event with a role and a term that were inferred from messages. The event has no vote,
 /// commit index or log, so pages show those as unknown.
-pub(crate) fn report_inferred(server: &str, (role, term): (&'static str, u64)) {
+pub(crate) fn trace_inferred_role(server: &str, (role, term): (&'static str, u64)) {
     let topic = if role == "leader" { "LEADER" } else { "TERM" };
     tracing::trace!(target: "tests", topic, server, role, term, "{role}");
 }
 
 /// Lists the differences between a server's previous and current status.
-fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
+fn status_changes(before: Option<&Status>, now: &Status) -> Vec<StatusChange> {
     let was = |number: fn(&Status) -> u64| before.map_or(0, number);
-    let plain = |topic, name| Change { topic, name, from: None, index: None };
+    let plain = |topic, name| StatusChange { topic, name, from: None, index: None };
     let mut changes = Vec::new();
     if before.is_none_or(|before| (before.term, before.role) != (now.term, now.role)) {
         changes.push(plain(if now.role == "leader" { "LEADER" } else { "TERM" }, now.role));
@@ -54,7 +54,12 @@ fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
     let mut moved = |topic, name, number: fn(&Status) -> u64, is_replaced: bool| {
         let (old, new) = (was(number), number(now));
         if old != new || is_replaced {
-            changes.push(Change { topic, name, from: Some(new.min(old + 1)), index: Some(new) });
+            changes.push(StatusChange {
+                topic,
+                name,
+                from: Some(new.min(old + 1)),
+                index: Some(new),
+            });
         }
     };
     moved("SNAP", "snapshot ends", |status| status.first_index.saturating_sub(1), false);
@@ -73,7 +78,7 @@ fn changes(before: Option<&Status>, now: &Status) -> Vec<Change> {
 mod tests {
     use super::*;
 
-    const FOLLOWER: Status = Status {
+    const FOLLOWER_STATUS: Status = Status {
         server: 0,
         role: "follower",
         term: 2,
@@ -91,21 +96,25 @@ mod tests {
     #[test]
     fn each_change_has_its_topic_and_its_entries() {
         for (now, events) in [
-            (FOLLOWER, ""),
-            (Status { role: "leader", ..FOLLOWER }, "LEADER"),
-            (Status { term: 3, ..FOLLOWER }, "TERM, VOTE"),
-            (Status { term: 3, voted_for: None, ..FOLLOWER }, "TERM"),
-            (Status { last_index: 6, ..FOLLOWER }, "LOG 4..=6"),
-            (Status { last_index: 2, ..FOLLOWER }, "LOG 2..=2"),
-            (Status { last_term: 2, ..FOLLOWER }, "LOG 3..=3"),
-            (Status { commit_index: 3, last_applied: 2, ..FOLLOWER }, "COMMIT 2..=3, APPLY 2..=2"),
-            (Status { first_index: 2, ..FOLLOWER }, "SNAP 1..=1"),
+            (FOLLOWER_STATUS, ""),
+            (Status { role: "leader", ..FOLLOWER_STATUS }, "LEADER"),
+            (Status { term: 3, ..FOLLOWER_STATUS }, "TERM, VOTE"),
+            (Status { term: 3, voted_for: None, ..FOLLOWER_STATUS }, "TERM"),
+            (Status { last_index: 6, ..FOLLOWER_STATUS }, "LOG 4..=6"),
+            (Status { last_index: 2, ..FOLLOWER_STATUS }, "LOG 2..=2"),
+            (Status { last_term: 2, ..FOLLOWER_STATUS }, "LOG 3..=3"),
+            (
+                Status { commit_index: 3, last_applied: 2, ..FOLLOWER_STATUS },
+                "COMMIT 2..=3, APPLY 2..=2",
+            ),
+            (Status { first_index: 2, ..FOLLOWER_STATUS }, "SNAP 1..=1"),
         ] {
-            let words = |change: &Change| match change.from.zip(change.index) {
+            let words = |change: &StatusChange| match change.from.zip(change.index) {
                 Some((from, index)) => format!("{} {from}..={index}", change.topic),
                 None => change.topic.to_owned(),
             };
-            let found: Vec<String> = changes(Some(&FOLLOWER), &now).iter().map(words).collect();
+            let found: Vec<String> =
+                status_changes(Some(&FOLLOWER_STATUS), &now).iter().map(words).collect();
             assert_eq!(found.join(", "), events, "{now:?}");
         }
     }

@@ -7,10 +7,10 @@ use simulator::{Act, Fault};
 use super::Cluster;
 
 /// In a fault-free run, a message takes one millisecond and its reply takes another.
-const ROUND_TRIP: Duration = Duration::from_millis(2);
+const ROUND_TRIP_TIME: Duration = Duration::from_millis(2);
 
 /// A function that restarts the server with the given number from its storage, and connects it.
-pub(super) type Reviver = Arc<dyn Fn(usize) + Send + Sync>;
+pub(super) type RestartServerFn = Arc<dyn Fn(usize) + Send + Sync>;
 
 impl<R: Clone + Send + 'static> Cluster<R> {
     /// Sets the function that restarts a server that a schedule has crashed. Without it, the server
@@ -24,12 +24,12 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn moment(&self, moment: &str) {
         for i in (0..self.len()).filter(|&i| self.is_alive(i) && self.is_connected(i)) {
             let fault = self.sim.fault_at(&format!("{} {moment}", self.name(i)));
-            self.inject(i, fault);
+            self.inject_server_fault(i, fault);
         }
     }
 
     /// Returns a weak handle to this group, for tasks that must not keep it alive.
-    pub(super) fn weak(&self) -> impl Fn() -> Option<Cluster<R>> + Send + use<R> {
+    pub(super) fn weak_handle(&self) -> impl Fn() -> Option<Cluster<R>> + Send + use<R> {
         let (slots, net) = (Arc::downgrade(&self.slots), self.net.clone());
         let (prefix, sim, referee) = (self.prefix.clone(), self.sim.clone(), self.referee.clone());
         let payloads = self.payloads.clone();
@@ -44,14 +44,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Gives the schedule a chance to inject a fault into server `i` two milliseconds after a save.
     /// By then the messages sent after the save have reached the other servers, but no reply has
     /// come back.
-    pub(super) fn fault_soon(&self, i: usize, moment: String) {
-        let (group, incarnation) = (self.weak(), self.slots.lock().list[i].incarnation);
+    pub(super) fn allow_fault_after_round_trip(&self, i: usize, moment: String) {
+        let (group, incarnation) = (self.weak_handle(), self.slots.lock().list[i].incarnation);
         tokio::spawn(async move {
-            tokio::time::sleep(ROUND_TRIP).await;
+            tokio::time::sleep(ROUND_TRIP_TIME).await;
             let Some(cluster) = group() else { return };
             if cluster.slots.lock().list[i].incarnation == incarnation && cluster.is_alive(i) {
                 let fault = cluster.sim.fault_at(&format!("{} soon {moment}", cluster.name(i)));
-                cluster.inject(i, fault);
+                cluster.inject_server_fault(i, fault);
             }
         });
     }
@@ -60,24 +60,24 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// disconnected in the meantime. Does nothing if `time` is `None`.
     pub(super) fn recover_later(&self, i: usize, time: Option<Duration>) {
         let Some(time) = time else { return };
-        let (group, changes) = (self.weak(), self.changes(i));
+        let (group, changes) = (self.weak_handle(), self.connection_change_count(i));
         tokio::spawn(async move {
             tokio::time::sleep(time).await;
             let Some(cluster) = group() else { return };
-            if cluster.changes(i) != changes {
+            if cluster.connection_change_count(i) != changes {
                 return;
             }
-            if cluster.is_alive(i) { cluster.connect(i) } else { cluster.revive(i) }
+            if cluster.is_alive(i) { cluster.connect(i) } else { cluster.restart_server(i) }
         });
     }
 
     /// Returns how often server `i` has been connected or disconnected.
-    fn changes(&self, i: usize) -> u64 {
+    fn connection_change_count(&self, i: usize) -> u64 {
         self.slots.lock().list[i].changes
     }
 
     /// Restarts server `i`, if the test has provided a function for that.
-    pub(super) fn revive(&self, i: usize) {
+    pub(super) fn restart_server(&self, i: usize) {
         let reviver = self.slots.lock().reviver.clone();
         if let Some(revive) = reviver {
             revive(i);
@@ -85,26 +85,28 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Applies the schedule's timed faults to this group's servers and links.
-    pub(super) fn follow_timetable(&self) {
+    pub(super) fn spawn_scheduled_faults(&self) {
         for due in self.sim.timetable() {
             let (Act::Fault(fault), Some(target)) = (&due.act, self.fault_target(&due.subject))
             else {
                 continue;
             };
-            let (group, sim, fault) = (self.weak(), self.sim.clone(), *fault);
+            let (group, sim, fault) = (self.weak_handle(), self.sim.clone(), *fault);
             tokio::spawn(async move {
                 sim.comes(&due).await;
                 match (group(), target) {
-                    (Some(cluster), FaultTarget::Server(i)) => cluster.inject(i, Some(fault)),
+                    (Some(cluster), FaultTarget::Server(i)) => {
+                        cluster.inject_server_fault(i, Some(fault))
+                    }
                     (Some(cluster), FaultTarget::Link(i, j)) => {
-                        cluster.inject_into_link((i, j), fault);
+                        cluster.inject_link_fault((i, j), fault);
                     }
                     (None, _) => {}
                 }
             });
         }
         if let Some(at) = self.sim.searches_from() {
-            let (group, sim) = (self.weak(), self.sim.clone());
+            let (group, sim) = (self.weak_handle(), self.sim.clone());
             tokio::spawn(async move {
                 tokio::time::sleep(at.saturating_sub(sim.now())).await;
                 if let Some(cluster) = group() {
@@ -125,19 +127,20 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     }
 
     /// Cuts or restores a link. A server that restarts or is reconnected gets all its links back.
-    fn inject_into_link(&self, (i, j): (usize, usize), fault: Fault) {
+    fn inject_link_fault(&self, (i, j): (usize, usize), fault: Fault) {
         let is_cut = matches!(fault, Fault::Crash(_) | Fault::Cut(_));
         let (from, to) = (self.name(i), self.name(j));
         tracing::trace!(target: "tests", topic = "NET", from, to, "{}", if is_cut { "link cut" } else { "link restored" });
         self.link(i, j, !is_cut);
         if let Fault::Cut(Some(time)) = fault {
-            let (group, changes) = (self.weak(), [i, j].map(|i| self.changes(i)));
+            let (group, changes) =
+                (self.weak_handle(), [i, j].map(|i| self.connection_change_count(i)));
             tokio::spawn(async move {
                 tokio::time::sleep(time).await;
                 if let Some(cluster) = group()
-                    && [i, j].map(|i| cluster.changes(i)) == changes
+                    && [i, j].map(|i| cluster.connection_change_count(i)) == changes
                 {
-                    cluster.inject_into_link((i, j), Fault::Reconnect);
+                    cluster.inject_link_fault((i, j), Fault::Reconnect);
                 }
             });
         }

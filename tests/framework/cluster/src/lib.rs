@@ -41,7 +41,7 @@ pub const NEEDS_STATUS: &str = "this test needs the optional method Raft::status
 
 /// The maximum number of times that a newly started server is asked for its status before it is
 /// assumed not to report one.
-const STATUS_ATTEMPTS: usize = 100;
+const STATUS_QUERY_ATTEMPTS_MAX: usize = 100;
 
 /// A group of servers numbered from 0. Clones refer to the same group.
 #[derive(Clone)]
@@ -50,24 +50,24 @@ pub struct Cluster<R> {
     pub net: Network,
     /// The prefix of the servers' names, which lets several groups share a network.
     prefix: String,
-    slots: Arc<Lock<Slots<R>>>,
+    slots: Arc<Lock<ServerSlots<R>>>,
     sim: Sim,
     /// Detects which of the paper's rules a server violates.
     referee: watched::Referee,
     /// Records log entries and snapshots, if the run is traced.
-    payloads: Option<payloads::Payloads>,
+    payloads: Option<payloads::PayloadRecorder>,
 }
 
 /// The mutable state of a group, with one slot per server.
-struct Slots<R> {
-    list: Vec<Slot<R>>,
+struct ServerSlots<R> {
+    list: Vec<ServerSlot<R>>,
     rng: SmallRng,
     /// Restarts a server that a schedule has crashed.
-    reviver: Option<faults::Reviver>,
+    reviver: Option<faults::RestartServerFn>,
 }
 
 /// The state kept for one server of a group, including what survives the server's crashes.
-struct Slot<R> {
+struct ServerSlot<R> {
     living: Option<RunningServer<R>>,
     persister: Option<Persister>,
     /// The names of this server's RPC endpoints (client ends), one to every server. The endpoints
@@ -104,7 +104,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// them is started yet. Each server's name is `prefix` followed by its number.
     pub fn named(sim: &Sim, net: Network, prefix: &str, servers: usize) -> Self {
         sim.have_disks(cfg!(feature = "disk"));
-        let slot = |_| Slot {
+        let slot = |_| ServerSlot {
             living: None,
             persister: None,
             ends: Vec::new(),
@@ -114,13 +114,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         };
         let list = (0..servers).map(slot).collect();
         let rng = sim.rng(&format!("ends{prefix}"));
-        let slots = Arc::new(Lock::new(Slots { list, rng, reviver: None }));
+        let slots = Arc::new(Lock::new(ServerSlots { list, rng, reviver: None }));
         let names = (0..servers).map(|i| format!("{prefix}{i}"));
         let referee = watched::Referee::new(sim, names);
-        let payloads = payloads::Payloads::new(sim, &referee, prefix);
+        let payloads = payloads::PayloadRecorder::new(sim, &referee, prefix);
         let cluster =
             Cluster { net, prefix: prefix.into(), slots, sim: sim.clone(), referee, payloads };
-        cluster.follow_timetable();
+        cluster.spawn_scheduled_faults();
         cluster
     }
 
@@ -224,7 +224,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
         let on_threads = (self.sim.clock() == Clock::Real).then_some(true);
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), on_disk, on_threads, "crash");
         let is_stored = self.persister(i).is_some_and(|persister| persister.saves() > 0);
-        self.referee.crashed(i, is_stored);
+        self.referee.observe_crash(i, is_stored);
     }
 
     /// Returns whether server `i` is alive.
@@ -241,14 +241,14 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             if let Some(payloads) = &self.payloads {
                 payloads.set_storage(i, persister.clone());
             }
-            self.sim.checks().storage(&self.name(i), move || storage::seen(&persister));
+            self.sim.checks().storage(&self.name(i), move || storage::save_counts(&persister));
         }
     }
 
     /// Returns the persister for the next incarnation of server `i`. It is a copy of the previous
     /// one, or empty.
     pub fn next_persister(&self, i: usize) -> Persister {
-        self.slots.lock().list[i].persister.get_or_insert_with(storage::empty);
+        self.slots.lock().list[i].persister.get_or_insert_with(storage::empty_persister);
         self.renew_persister(i);
         if self.sim.is_steered() {
             self.crash_no_more(i);
@@ -268,7 +268,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
             self.net.set_owner(name, self.name(i));
             let mut listener = self.referee.link_listener(i, j);
             if let Some(payloads) = &self.payloads {
-                listener = payloads.wrap(listener, i, j);
+                listener = payloads.wrap_listener(listener, i, j);
             }
             self.net.listen(name, listener);
         }
@@ -286,13 +286,17 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn install(&self, i: usize, replica: R, mut controls: Controls) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "start");
         let look = std::mem::replace(&mut controls.look, Box::new(|| None));
-        self.referee.started(i, look);
+        self.referee.observe_start(i, look);
         let services = std::mem::take(&mut controls.services);
         let changes = controls.changes.take();
         let controls = Arc::new(controls);
-        self.watch(i, changes.unwrap_or_else(|| self.sample(&controls)), &controls);
+        self.forward_state_to_checks(
+            i,
+            changes.unwrap_or_else(|| self.spawn_state_poller(&controls)),
+            &controls,
+        );
         // In real time, the server's tasks may already be running and briefly hold its lock.
-        let has_status = (0..STATUS_ATTEMPTS).any(|_| {
+        let has_status = (0..STATUS_QUERY_ATTEMPTS_MAX).any(|_| {
             let has_answered = (controls.status)().is_some();
             if !has_answered {
                 std::thread::yield_now();
@@ -316,26 +320,31 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn applies(&self, i: usize, index: Index, command: &[u8]) {
         // A service that has just crashed may not have noticed yet.
         if self.is_alive(i) {
-            self.referee.applies(i, index, command);
+            self.referee.observe_applied_command(i, index, command);
         }
     }
 
     /// Records that the service on server `i` starts from its own stored snapshot, which covers the
     /// log up to `index`.
     pub fn restores(&self, i: usize, index: Index) {
-        self.referee.restores(i, index);
+        self.referee.observe_start_from_snapshot(i, index);
     }
 
     /// Records that Raft on server `i` has passed a leader's snapshot to its service. The snapshot
     /// covers the log up to `index`.
     pub fn resets(&self, i: usize, index: Index) {
         if self.is_alive(i) {
-            self.referee.resets(i, index);
+            self.referee.observe_installed_snapshot(i, index);
         }
     }
 
     /// Passes the term and role that server `i` reports to the checks, until the server crashes.
-    fn watch(&self, i: usize, mut state: watch::Receiver<(Term, bool)>, controls: &Arc<Controls>) {
+    fn forward_state_to_checks(
+        &self,
+        i: usize,
+        mut state: watch::Receiver<(Term, bool)>,
+        controls: &Arc<Controls>,
+    ) {
         let (slots, checks, name) =
             (Arc::downgrade(&self.slots), self.sim.checks().clone(), self.name(i));
         let (referee, controls) = (self.referee.clone(), Arc::downgrade(controls));
@@ -360,7 +369,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                         checks.reported_state(&name, term, is_leader);
                     }
                     if is_leader {
-                        referee.leads(i, term);
+                        referee.observe_leader_claim(i, term);
                     }
                 }
                 drop(slots);
@@ -404,23 +413,24 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     pub fn status(&self) -> Vec<String> {
         let Some(slots) = self.slots.try_lock() else {
             return vec![
-                "the servers' states are unavailable because the harness is locked".into(),
+                "the servers' states are unavailable because the test harness's own lock is in use"
+                    .into(),
             ];
         };
-        let line = |(i, slot): (usize, &Slot<R>)| {
+        let line = |(i, slot): (usize, &ServerSlot<R>)| {
             let net = if slot.connected { "" } else { " [disconnected]" };
             match &slot.living {
                 Some(living) => match (living.controls.status)() {
                     Some(status) => format!("{status}{net}"),
                     None if !living.has_status => {
                         format!(
-                            "server {}: state unknown without the optional status(){net}",
+                            "server {}: state unknown because Raft lacks the optional method status(){net}",
                             self.name(i)
                         )
                     }
                     None => {
                         format!(
-                            "server {}: state unknown because its lock is held: it is busy or has panicked{net}",
+                            "server {}: state unknown because its lock is held, so the server is busy or has panicked{net}",
                             self.name(i)
                         )
                     }

@@ -16,17 +16,17 @@ use crate::watched::Referee;
 /// Adds the bytes of one group's log entries and snapshots to the trace. Clones share the same
 /// state.
 #[derive(Clone)]
-pub(crate) struct Payloads {
+pub(crate) struct PayloadRecorder {
     sim: Sim,
     referee: Referee,
     prefix: String,
-    recorded: Arc<Lock<Recorded>>,
+    recorded: Arc<Lock<RecordedPayloads>>,
 }
 
 /// The payloads that the trace already contains. The collections are B-trees, because creating one
 /// more hash map would change the random seeds of the hash maps in the code under test.
 #[derive(Default)]
-struct Recorded {
+struct RecordedPayloads {
     /// The index and the term of every entry.
     entries: BTreeSet<(u64, u64)>,
     /// Maps each term to its leader's commit index, and to the index and term of the last entry
@@ -34,22 +34,22 @@ struct Recorded {
     logs: BTreeMap<u64, (u64, (u64, u64))>,
     /// What to add to the solution's indexes, so that the first entry has index 1.
     index_offset: i64,
-    storages: BTreeMap<usize, Storage>,
+    storages: BTreeMap<usize, ObservedStorage>,
 }
 
 /// A server's persister, and the snapshot that was last recorded from it.
-struct Storage {
+struct ObservedStorage {
     persister: Persister,
     snapshot: Vec<u8>,
     /// Whether the snapshot was recorded without its last index, which is not known at a crash.
     lacks_index: bool,
 }
 
-impl Payloads {
+impl PayloadRecorder {
     /// Creates the recorder for one group, or returns `None` if the run does not record payloads.
     /// Runs with simulated disks record none, because reading such a disk would change the run.
     pub(crate) fn new(sim: &Sim, referee: &Referee, prefix: &str) -> Option<Self> {
-        (sim.records_payloads() && !cfg!(feature = "disk")).then(|| Payloads {
+        (sim.records_payloads() && !cfg!(feature = "disk")).then(|| PayloadRecorder {
             sim: sim.clone(),
             referee: referee.clone(),
             prefix: prefix.to_owned(),
@@ -59,13 +59,13 @@ impl Payloads {
 
     /// Wraps the listener for the requests of server `from` to server `to`, so that their log
     /// entries and the two servers' snapshots are recorded too.
-    pub(crate) fn wrap(
+    pub(crate) fn wrap_listener(
         &self,
         inner: Arc<dyn Listener>,
         from: usize,
         to: usize,
     ) -> Arc<dyn Listener> {
-        Arc::new(Link { payloads: self.clone(), inner, from, to })
+        Arc::new(PayloadRecordingListener { payloads: self.clone(), inner, from, to })
     }
 
     /// Registers the storage from which `server` will start next, and records its snapshot.
@@ -77,26 +77,26 @@ impl Payloads {
             Some(old) if old.snapshot == snapshot => old.lacks_index,
             None if snapshot.is_empty() => false,
             _ => {
-                let server = &self.name(server);
+                let server = &self.server_name(server);
                 self.sim.record_payload(Payload::Snapshot { server, index: None }, &snapshot);
                 true
             }
         };
-        recorded.storages.insert(server, Storage { persister, snapshot, lacks_index });
+        recorded.storages.insert(server, ObservedStorage { persister, snapshot, lacks_index });
     }
 
-    fn name(&self, server: usize) -> String {
+    fn server_name(&self, server: usize) -> String {
         format!("{}{server}", self.prefix)
     }
 
     /// Records the server's snapshot if it has changed.
-    fn poll_snapshot(&self, server: usize) {
+    fn record_snapshot_if_changed(&self, server: usize) {
         let mut recorded = self.recorded.lock();
         let Some(storage) = recorded.storages.get_mut(&server) else { return };
         let snapshot = storage.persister.read_snapshot();
         if storage.snapshot[..] != snapshot[..] || storage.lacks_index {
             (storage.snapshot, storage.lacks_index) = (snapshot.to_vec(), false);
-            let (index, server) = (self.referee.snapshot_index(server), &self.name(server));
+            let (index, server) = (self.referee.snapshot_index(server), &self.server_name(server));
             self.sim.record_payload(Payload::Snapshot { server, index }, &snapshot);
         }
     }
@@ -104,7 +104,7 @@ impl Payloads {
     /// Records the entries and the commit index in a leader's request, unless the trace already
     /// contains them.
     fn record_entries(&self, leader: usize, request: Replicated) {
-        let (server, mut recorded) = (&self.name(leader), self.recorded.lock());
+        let (server, mut recorded) = (&self.server_name(leader), self.recorded.lock());
         if request.prev.0 < 0 {
             recorded.index_offset = 1;
         }
@@ -132,14 +132,14 @@ impl Payloads {
 
 /// Observes the requests from one server to another and their replies, to record log entries and
 /// snapshots. Every notification is also passed to `inner`.
-struct Link {
-    payloads: Payloads,
+struct PayloadRecordingListener {
+    payloads: PayloadRecorder,
     inner: Arc<dyn Listener>,
     from: usize,
     to: usize,
 }
 
-impl Listener for Link {
+impl Listener for PayloadRecordingListener {
     fn asks(&self, call: u64, request: &dyn Contents) {
         self.inner.asks(call, request);
         if let Some(request) = Replicated::read(request) {
@@ -149,17 +149,17 @@ impl Listener for Link {
 
     fn arrives(&self, call: u64) {
         self.inner.arrives(call);
-        self.payloads.poll_snapshot(self.to);
+        self.payloads.record_snapshot_if_changed(self.to);
     }
 
     fn answers(&self, call: u64, reply: &dyn Contents, is_heard: bool) {
         self.inner.answers(call, reply, is_heard);
-        self.payloads.poll_snapshot(self.to);
+        self.payloads.record_snapshot_if_changed(self.to);
     }
 
     fn returns(&self, call: u64) {
         self.inner.returns(call);
-        self.payloads.poll_snapshot(self.from);
+        self.payloads.record_snapshot_if_changed(self.from);
     }
 
     fn discards(&self, call: u64) {

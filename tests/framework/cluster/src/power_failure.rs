@@ -12,13 +12,13 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// whatever it is doing. Anything that it sends or saves after that is lost. Has no effect if
     /// the server crashes earlier or is not running.
     pub fn crash_after_saves(&self, i: usize, saves: u64) {
-        self.watch_saves(i, saves);
+        self.install_save_hook(i, saves);
     }
 
     /// Cancels the crash that [`Cluster::crash_after_saves`] has planned for server `i`.
     pub fn crash_no_more(&self, i: usize) {
         if self.sim.is_steered() {
-            self.watch_saves(i, 0);
+            self.install_save_hook(i, 0);
         } else if let Some(persister) = &self.slots.lock().list[i].persister {
             persister.watch(|_| {});
         }
@@ -27,9 +27,9 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Installs a hook that runs after each save of server `i`, until the server crashes. The hook
     /// injects a schedule's faults, and crashes the server after `planned` saves. If `planned` is
     /// 0, no such crash is planned.
-    fn watch_saves(&self, i: usize, planned: u64) {
+    fn install_save_hook(&self, i: usize, planned: u64) {
         let Some(persister) = self.slots.lock().list[i].persister.clone() else { return };
-        let (group, sim) = (self.weak(), self.sim.clone());
+        let (group, sim) = (self.weak_handle(), self.sim.clone());
         let (incarnation, left) = (self.slots.lock().list[i].incarnation, AtomicU64::new(planned));
         persister.watch(move |storage| {
             // The counter wraps around after reaching zero, so the planned crash happens only once.
@@ -43,21 +43,21 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 slot.incarnation == incarnation && (is_due || slot.living.is_some())
             };
             if is_alive && is_due {
-                cluster.fail_power(i);
+                cluster.crash_with_deferred_kill(i);
             } else if is_alive {
                 let moment = format!("after save {}", storage.saves());
                 let fault = sim.fault_at(&format!("{} {moment}", cluster.name(i)));
                 if fault.is_none() {
-                    cluster.fault_soon(i, moment);
+                    cluster.allow_fault_after_round_trip(i, moment);
                 }
-                cluster.inject(i, fault);
+                cluster.inject_server_fault(i, fault);
             }
         });
     }
 
     /// Crashes server `i`, and may be called in the middle of that server's own code. The server
     /// may hold any of its locks at that point, so a separate task calls its `kill`.
-    pub(super) fn fail_power(&self, i: usize) {
+    pub(super) fn crash_with_deferred_kill(&self, i: usize) {
         if let Some(living) = self.power_off(i) {
             tokio::spawn(async move { (living.controls.kill)() });
         }
@@ -66,22 +66,22 @@ impl<R: Clone + Send + 'static> Cluster<R> {
     /// Discards everything that server `i`, which must be down, has saved.
     fn replace_disk(&self, i: usize) {
         tracing::trace!(target: "tests", topic = "CRASH", server = self.name(i), "new disk");
-        self.referee.crashed(i, false);
-        self.slots.lock().list[i].persister = Some(storage::empty());
+        self.referee.observe_crash(i, false);
+        self.slots.lock().list[i].persister = Some(storage::empty_persister());
         self.renew_persister(i);
     }
 
     /// Applies the fault, if there is one, to server `i`. If the fault is temporary, also schedules
     /// the server's recovery.
-    pub(super) fn inject(&self, i: usize, fault: Option<Fault>) {
+    pub(super) fn inject_server_fault(&self, i: usize, fault: Option<Fault>) {
         match fault {
             None => {}
             Some(Fault::Crash(time)) => {
-                self.fail_power(i);
+                self.crash_with_deferred_kill(i);
                 self.recover_later(i, time);
             }
             Some(Fault::NewDisk(time)) => {
-                self.fail_power(i);
+                self.crash_with_deferred_kill(i);
                 self.replace_disk(i);
                 self.recover_later(i, Some(time));
             }
@@ -89,7 +89,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 self.disconnect(i);
                 self.recover_later(i, time);
             }
-            Some(Fault::Restart) => self.revive(i),
+            Some(Fault::Restart) => self.restart_server(i),
             Some(Fault::Reconnect) => self.connect(i),
         }
     }

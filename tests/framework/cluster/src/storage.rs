@@ -5,7 +5,7 @@ use raft::Persister;
 use simulator::Seen;
 
 /// Creates empty storage.
-pub(super) fn empty() -> Persister {
+pub(super) fn empty_persister() -> Persister {
     #[cfg(feature = "disk")]
     return Persister::simulated().replaceable();
     #[cfg(not(feature = "disk"))]
@@ -14,7 +14,7 @@ pub(super) fn empty() -> Persister {
 
 /// Returns how many saves the persister has received and, for a simulated disk, how many of them
 /// are durable.
-pub(super) fn seen(persister: &Persister) -> Seen {
+pub(super) fn save_counts(persister: &Persister) -> Seen {
     #[cfg(feature = "disk")]
     return Seen { saves: persister.saves(), durable: Some(persister.durable_saves()) };
     #[cfg(not(feature = "disk"))]

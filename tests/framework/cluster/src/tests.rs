@@ -30,12 +30,12 @@ const MS: Duration = Duration::from_millis(1);
 
 /// Starts server `i` without connecting it, and returns its RPC endpoints to all servers.
 fn start(group: &Group, i: usize) -> Vec<End> {
-    start_with(group, i, watch::channel((0, false)).1)
+    start_with_state(group, i, watch::channel((0, false)).1)
 }
 
 /// Like `start`, but the server reports `state` as its term and role. When the server is killed, it
 /// saves "last words".
-fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
+fn start_with_state(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> Vec<End> {
     let (storage, ends) = (group.next_persister(i), group.fresh_ends(i));
     let last = storage.clone();
     let controls = Controls {
@@ -52,7 +52,7 @@ fn start_with(group: &Group, i: usize, state: watch::Receiver<(Term, bool)>) -> 
 }
 
 /// Sends a request through each endpoint, and returns the numbers of the servers that answer.
-async fn reached(ends: &[End]) -> Vec<u8> {
+async fn servers_that_answer(ends: &[End]) -> Vec<u8> {
     let mut reached = Vec::new();
     for end in ends {
         reached.extend(end.forward("Any.thing", Vec::new()).await.into_iter().flatten());
@@ -70,23 +70,31 @@ async fn a_crashed_server_has_no_effect() {
     group.connect(0);
     let clerk = group.clerk_ends(7, &mut sim.rng("clerk"));
     group.connect_clerk(7, &[0]);
-    assert_eq!(reached(&clerk).await, [0]);
+    assert_eq!(servers_that_answer(&clerk).await, [0]);
     group.needs_status(&sim);
     let old = group.replica(0).expect("it is alive");
     old.save_raft_state(b"before");
     group.crash(0);
     old.save_raft_state(b"after");
-    assert_eq!((reached(&clerk).await, group.is_alive(0)), (vec![], false));
+    assert_eq!((servers_that_answer(&clerk).await, group.is_alive(0)), (vec![], false));
     assert_eq!(group.persisters().len(), 1, "a disk outlives its server");
     // This must not skip the test, because only live servers have to report their status.
     group.needs_status(&sim);
     start(&group, 0);
     assert_eq!(group.replica(0).expect("it is alive").read_raft_state(), b"before");
     group.connect(0);
-    assert_eq!(reached(&clerk).await, [0], "a clerk's end must reach the restarted server");
-    assert_eq!(reached(&ends).await, [0; 0], "a crashed instance must not reach any server");
+    assert_eq!(
+        servers_that_answer(&clerk).await,
+        [0],
+        "a clerk's end must reach the restarted server"
+    );
+    assert_eq!(
+        servers_that_answer(&ends).await,
+        [0; 0],
+        "a crashed instance must not reach any server"
+    );
     group.disconnect_clerk(7, &[0]);
-    assert_eq!(reached(&clerk).await, [0; 0]);
+    assert_eq!(servers_that_answer(&clerk).await, [0; 0]);
 }
 
 /// A tracing layer that calls the servers from another thread whenever a crash is reported, and
@@ -100,7 +108,9 @@ impl<S: Subscriber> Layer<S> for CrashObserver {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         if event.fields().any(|field| field.name() == "on_threads") {
             let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
-            let ask = || runtime.expect("a runtime can be built").block_on(reached(&self.ends));
+            let ask = || {
+                runtime.expect("a runtime can be built").block_on(servers_that_answer(&self.ends))
+            };
             let answers =
                 std::thread::scope(|threads| threads.spawn(ask).join()).expect("the calls return");
             self.answers.lock().expect("nobody has panicked").push(answers);
@@ -117,7 +127,7 @@ async fn a_crash_is_reported_after_the_server_is_cut_off() {
     let ends = [start(&group, 0).remove(1), start(&group, 1).remove(0)].to_vec();
     group.connect(0);
     group.connect(1);
-    assert_eq!(reached(&ends).await, [1, 0]);
+    assert_eq!(servers_that_answer(&ends).await, [1, 0]);
     let answers = Arc::default();
     let bystander =
         tracing_subscriber::registry().with(CrashObserver { ends, answers: Arc::clone(&answers) });
@@ -164,7 +174,7 @@ async fn a_planned_crash_comes_after_its_save() {
 
 /// Starts a group of connected servers that a schedule can restart. Returns the group and each
 /// server's RPC endpoints.
-fn revivable(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
+fn start_restartable_group(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
     let group = Group::new(sim, servers);
     let again = group.clone();
     group.revive_by(move |i| {
@@ -177,7 +187,7 @@ fn revivable(sim: &Sim, servers: usize) -> (Group, Vec<Vec<End>>) {
 }
 
 /// Returns whether each server is alive and whether it is connected.
-fn state<const N: usize>(group: &Group) -> [(bool, bool); N] {
+fn alive_and_connected_flags<const N: usize>(group: &Group) -> [(bool, bool); N] {
     std::array::from_fn(|i| (group.is_alive(i), group.is_connected(i)))
 }
 
@@ -191,18 +201,18 @@ async fn a_schedule_crashes_cuts_and_recovers() {
     let links =
         "2 to 1 at 30 ms: cut for 150 ms\n1 to 0 at 30 ms: cut\n1 to 0 at 200 ms: reconnect\n";
     let sim = Sim::playing(&format!("{servers}{links}thing 2 from 2 to 1: lost\n"));
-    let (group, ends) = revivable(&sim, 3);
+    let (group, ends) = start_restartable_group(&sim, 3);
     sleep(15 * MS).await;
-    assert_eq!(state(&group), [(false, false), (true, false), (true, true)]);
+    assert_eq!(alive_and_connected_flags(&group), [(false, false), (true, false), (true, true)]);
     sleep(10 * MS).await;
-    assert_eq!(state(&group), [(true, true); 3]);
+    assert_eq!(alive_and_connected_flags(&group), [(true, true); 3]);
     sleep(10 * MS).await;
-    assert_eq!(reached(&ends[2]).await, [0, 2]);
-    assert_eq!(reached(&ends[1]).await, [1, 2]);
+    assert_eq!(servers_that_answer(&ends[2]).await, [0, 2]);
+    assert_eq!(servers_that_answer(&ends[1]).await, [1, 2]);
     sleep(100 * MS).await;
-    assert_eq!(reached(&ends[1]).await, [0, 1, 2]);
-    assert_eq!(reached(&ends[2]).await, [0, 2], "the message is lost");
-    assert_eq!(reached(&ends[2]).await, [0, 1, 2]);
+    assert_eq!(servers_that_answer(&ends[1]).await, [0, 1, 2]);
+    assert_eq!(servers_that_answer(&ends[2]).await, [0, 2], "the message is lost");
+    assert_eq!(servers_that_answer(&ends[2]).await, [0, 1, 2]);
 }
 
 /// If several groups share a network, a name in a schedule refers to just one server. Here one of
@@ -234,20 +244,29 @@ async fn a_schedule_injects_faults_at_saves() {
     ];
     let schedule: String = strikes.iter().map(|strike| format!("{strike} for 20 ms\n")).collect();
     let sim = Sim::playing(&schedule);
-    let (group, _) = revivable(&sim, 4);
+    let (group, _) = start_restartable_group(&sim, 4);
     group.disconnect(3);
     group.moment("at step 1");
     (0..3).for_each(|i| group.replica(i).expect("it is alive").save_raft_state(b"1"));
     group.crash(2);
     start(&group, 2);
     group.connect(2);
-    assert_eq!(state(&group), [(true, true), (true, true), (true, true), (true, false)]);
+    assert_eq!(
+        alive_and_connected_flags(&group),
+        [(true, true), (true, true), (true, true), (true, false)]
+    );
     sleep(5 * MS).await;
-    assert_eq!(state(&group), [(true, true), (true, false), (true, true), (true, false)]);
+    assert_eq!(
+        alive_and_connected_flags(&group),
+        [(true, true), (true, false), (true, true), (true, false)]
+    );
     group.replica(0).expect("it is alive").save_raft_state(b"2");
     assert!(!group.is_alive(0));
     sleep(30 * MS).await;
-    assert_eq!(state(&group), [(true, true), (true, true), (true, true), (true, false)]);
+    assert_eq!(
+        alive_and_connected_flags(&group),
+        [(true, true), (true, true), (true, true), (true, false)]
+    );
 }
 
 /// A server recovers from a temporary fault only once, and not if it was restarted or disconnected
@@ -261,9 +280,12 @@ async fn temporary_faults_end() {
         let sim = Sim::playing(&format!(
             "{for_a_while}2 to 0 at 20 ms: cut for 100 ms\n2 at 40 ms: cut\n"
         ));
-        let (group, ends) = revivable(&sim, 3);
+        let (group, ends) = start_restartable_group(&sim, 3);
         sleep(50 * MS).await;
-        assert_eq!(state(&group), [(true, false), (false, false), (true, false)]);
+        assert_eq!(
+            alive_and_connected_flags(&group),
+            [(true, false), (false, false), (true, false)]
+        );
         if is_restarted {
             for i in 0..2 {
                 group.crash(i);
@@ -273,12 +295,12 @@ async fn temporary_faults_end() {
         sleep(100 * MS).await;
         let recovered = (true, !is_restarted);
         assert_eq!(
-            state(&group),
+            alive_and_connected_flags(&group),
             [recovered, recovered, (true, false)],
             "restarted by the test: {is_restarted}"
         );
         assert_eq!(
-            reached(&ends[2]).await,
+            servers_that_answer(&ends[2]).await,
             [0; 0],
             "a server that is cut off must not reach any server"
         );
@@ -291,7 +313,13 @@ async fn links_are_cut_in_both_directions() {
     let sim = Sim::unwatched(1);
     let group = Group::new(&sim, 3);
     let ends: Vec<Vec<End>> = (0..3).map(|i| start(&group, i)).collect();
-    let all = async || [reached(&ends[0]).await, reached(&ends[1]).await, reached(&ends[2]).await];
+    let all = async || {
+        [
+            servers_that_answer(&ends[0]).await,
+            servers_that_answer(&ends[1]).await,
+            servers_that_answer(&ends[2]).await,
+        ]
+    };
     assert_eq!(all().await, [[0; 0]; 3]);
     group.connect(0);
     group.connect(1);
@@ -308,7 +336,7 @@ async fn links_are_cut_in_both_directions() {
     for clerk in 0..20 {
         let ends = group.clerk_ends(clerk, &mut sim.rng(&format!("clerk {clerk}")));
         group.connect_clerk(clerk, &[0, 1, 2]);
-        firsts.extend(reached(&ends[..1]).await);
+        firsts.extend(servers_that_answer(&ends[..1]).await);
     }
     assert_eq!(
         firsts,
@@ -327,7 +355,7 @@ async fn only_running_servers_count_as_leaders() {
         let group = Group::new(&sim, 2);
         let says = [0, 1].map(|i| {
             let (says, state) = watch::channel((0, false));
-            start_with(&group, i, state);
+            start_with_state(&group, i, state);
             says
         });
         sleep(MS).await;
@@ -364,7 +392,7 @@ async fn a_server_without_watch_state_is_polled() {
         }),
         changes: None,
     });
-    let mut known = group.sample(&controls);
+    let mut known = group.spawn_state_poller(&controls);
     for now in [(1, false), (1, true)] {
         *state.lock().expect("nobody panics") = now;
         let changed = timeout(3000 * MS, known.changed()).await;

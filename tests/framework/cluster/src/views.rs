@@ -14,8 +14,8 @@ use raft::{Index, Raft, Status, Term};
 use tokio::sync::watch;
 
 /// Default implementations of the optional methods, for a solution whose `Raft` lacks them.
-#[allow(dead_code, reason = "the solution's own methods take precedence over these")]
-trait Absent {
+#[allow(dead_code, reason = "the solution's own methods take precedence over these defaults")]
+trait OptionalMethodDefaults {
     fn status(&self) -> Option<Status> {
         None
     }
@@ -29,7 +29,7 @@ trait Absent {
     }
 }
 
-impl Absent for Raft {}
+impl OptionalMethodDefaults for Raft {}
 
 /// Returns a server's state from `Raft::status`, without blocking. Returns `None` if the server is
 /// busy or lacks the method.

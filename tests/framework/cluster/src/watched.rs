@@ -18,13 +18,13 @@ use crate::changes;
 pub(crate) struct Referee {
     pure: Arc<Lock<referee::Referee>>,
     sim: Sim,
-    states: Arc<Lock<Vec<State>>>,
+    states: Arc<Lock<Vec<ObservedServer>>>,
 }
 
 type StatusReader = Box<dyn Fn() -> Option<Status> + Send + Sync>;
 
 /// The function that reads a server's status, and its last result.
-struct State {
+struct ObservedServer {
     name: String,
     look: StatusReader,
     last: Option<Status>,
@@ -35,7 +35,7 @@ struct State {
 impl Referee {
     pub(crate) fn new(sim: &Sim, names: impl IntoIterator<Item = String>) -> Self {
         let names: Vec<String> = names.into_iter().collect();
-        let state = |name: &String| State {
+        let state = |name: &String| ObservedServer {
             name: name.clone(),
             look: Box::new(|| None),
             last: None,
@@ -52,7 +52,7 @@ impl Referee {
         let asked = pure.clone();
         sim.checks().advise_by(move || asked.try_lock()?.not_understood());
         let counted = pure.clone();
-        sim.checks().count_by(move || sentences(&counted.lock()));
+        sim.checks().count_by(move || rule_statistics(&counted.lock()));
         Referee { pure, sim: sim.clone(), states }
     }
 
@@ -64,43 +64,43 @@ impl Referee {
     }
 
     /// Reports that `server` has crashed. `is_stored` is whether its storage holds any saved state.
-    pub(crate) fn crashed(&self, server: usize, is_stored: bool) {
-        self.see(Seen::Crashes { server, is_stored });
+    pub(crate) fn observe_crash(&self, server: usize, is_stored: bool) {
+        self.check_observation(Seen::Crashes { server, is_stored });
     }
 
     /// Reports that `server` has started. `look` reads its status from now on.
-    pub(crate) fn started(&self, server: usize, look: StatusReader) {
+    pub(crate) fn observe_start(&self, server: usize, look: StatusReader) {
         {
             let state = &mut self.states.lock()[server];
             (state.look, state.last, state.inferred) = (look, None, None);
         }
-        self.see(Seen::Starts { server });
+        self.check_observation(Seen::Starts { server });
         // Record the state that a restarted server has read from storage, without waiting for its
         // first message.
         if self.pure.lock().incarnation(server) > 0 {
-            self.look(server);
+            self.trace_current_status(server);
         }
     }
 
     /// Reports that `server` claims to be the leader of `term`.
-    pub(crate) fn leads(&self, server: usize, term: u64) {
-        self.see(Seen::Leads { server, term });
+    pub(crate) fn observe_leader_claim(&self, server: usize, term: u64) {
+        self.check_observation(Seen::Leads { server, term });
     }
 
     /// Reports that the service on `server` has received the command at `index` from Raft.
-    pub(crate) fn applies(&self, server: usize, index: u64, command: &[u8]) {
-        self.see(Seen::Applies { server, index, command });
+    pub(crate) fn observe_applied_command(&self, server: usize, index: u64, command: &[u8]) {
+        self.check_observation(Seen::Applies { server, index, command });
     }
 
     /// Reports that the service on `server` starts from its own snapshot, which ends at `index`.
-    pub(crate) fn restores(&self, server: usize, index: u64) {
-        self.see(Seen::Restores { server, index });
+    pub(crate) fn observe_start_from_snapshot(&self, server: usize, index: u64) {
+        self.check_observation(Seen::Restores { server, index });
     }
 
     /// Reports that the service on `server` has received a leader's snapshot, which ends at
     /// `index`.
-    pub(crate) fn resets(&self, server: usize, index: u64) {
-        self.see(Seen::Resets { server, index });
+    pub(crate) fn observe_installed_snapshot(&self, server: usize, index: u64) {
+        self.check_observation(Seen::Resets { server, index });
     }
 
     /// Returns the last index in a server's snapshot, if the server reports its status.
@@ -110,27 +110,27 @@ impl Referee {
 
     /// Reads a server's status and adds any changes to the trace, unless the solution traces its
     /// state itself.
-    fn look(&self, server: usize) {
+    fn trace_current_status(&self, server: usize) {
         if !self.sim.lacks_states() {
             return;
         }
         let mut states = self.states.lock();
-        let State { name, look, last, .. } = &mut states[server];
+        let ObservedServer { name, look, last, .. } = &mut states[server];
         if let Some(status) = look() {
-            changes::report(name, last.as_ref(), &status);
+            changes::trace_status_changes(name, last.as_ref(), &status);
             *last = Some(status);
         }
     }
 
     /// Records the role that a server's messages show, if nothing else reports its state.
-    fn infer_role(&self, server: usize) {
+    fn trace_role_from_messages(&self, server: usize) {
         if !self.sim.lacks_states() {
             return;
         }
         let Some(role) = self.pure.lock().role(server) else { return };
-        let State { name, last, inferred, .. } = &mut self.states.lock()[server];
+        let ObservedServer { name, last, inferred, .. } = &mut self.states.lock()[server];
         if last.is_none() && inferred.replace(role) != Some(role) {
-            changes::report_inferred(name, role);
+            changes::trace_inferred_role(name, role);
         }
     }
 
@@ -139,7 +139,7 @@ impl Referee {
     }
 
     /// Passes an observation to the referee, and reports a warning if it violates a rule.
-    fn see(&self, seen: Seen<'_>) {
+    fn check_observation(&self, seen: Seen<'_>) {
         let found = self.pure.lock().observe(self.sim.now(), seen);
         if let Some(finding) = found {
             self.sim.checks().found(finding.rule.place(), finding.to_string());
@@ -149,7 +149,7 @@ impl Referee {
 
 /// Returns, for each of the paper's rules, how often the group obeyed it and whether a server
 /// violated it.
-fn sentences(referee: &referee::Referee) -> Vec<Sentence> {
+fn rule_statistics(referee: &referee::Referee) -> Vec<Sentence> {
     let sentence = |&rule: &Rule| Sentence {
         place: rule.to_string(),
         says: rule.says().to_owned(),
@@ -170,30 +170,30 @@ struct LinkListener {
 impl Listener for LinkListener {
     fn asks(&self, call: u64, request: &dyn Contents) {
         let LinkListener { from, to, incarnation, .. } = *self;
-        self.referee.look(from);
-        self.referee.see(Seen::Asks { call, from, to, incarnation, request });
-        self.referee.infer_role(from);
+        self.referee.trace_current_status(from);
+        self.referee.check_observation(Seen::Asks { call, from, to, incarnation, request });
+        self.referee.trace_role_from_messages(from);
     }
 
     fn arrives(&self, call: u64) {
-        self.referee.see(Seen::Arrives { call, to: self.to });
+        self.referee.check_observation(Seen::Arrives { call, to: self.to });
     }
 
     fn answers(&self, call: u64, reply: &dyn Contents, _: bool) {
-        self.referee.look(self.to);
-        self.referee.see(Seen::Answers { call, reply });
-        self.referee.infer_role(self.to);
+        self.referee.trace_current_status(self.to);
+        self.referee.check_observation(Seen::Answers { call, reply });
+        self.referee.trace_role_from_messages(self.to);
     }
 
     fn discards(&self, _: u64) {
         let is_down = self.referee.pure.lock().standing(self.to) == Standing::Down;
         if !is_down {
-            self.referee.look(self.to);
+            self.referee.trace_current_status(self.to);
         }
     }
 
     fn returns(&self, call: u64) {
-        self.referee.see(Seen::Returns { call });
-        self.referee.infer_role(self.from);
+        self.referee.check_observation(Seen::Returns { call });
+        self.referee.trace_role_from_messages(self.from);
     }
 }

@@ -6,12 +6,12 @@ use linearizability::kv::KvModel;
 use linearizability::{Budget, Verdict, check};
 
 /// The numbers of keys in the measured histories: ten as in the labs, and five for more contention.
-const KEYS: [usize; 2] = [10, 5];
+const KEY_COUNTS: [usize; 2] = [10, 5];
 
 /// Benchmarks the checker on a legal and an illegal history for each number of keys.
-fn decide(criterion: &mut Criterion) {
+fn benchmark_checker(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("linearizability");
-    for keys in KEYS {
+    for keys in KEY_COUNTS {
         let shape = Shape { keys, ..Shape::default() };
         group.throughput(Throughput::Elements(shape.operations as u64));
         for (history, verdict) in
@@ -30,5 +30,5 @@ fn decide(criterion: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, decide);
+criterion_group!(benches, benchmark_checker);
 criterion_main!(benches);

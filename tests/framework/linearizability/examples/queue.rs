@@ -70,7 +70,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Lets two clients push and pop jobs, and returns their history. `pop` is the implementation of
 /// Pop that is being tested.
-fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answer>> {
+fn record_queue_history(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answer>> {
     let (queue, history, stamps) =
         (Mutex::new(VecDeque::new()), Mutex::new(Vec::new()), Stamps::new());
     let client = |client: usize| {
@@ -98,7 +98,7 @@ fn record(pop: fn(&mut VecDeque<u32>) -> Answer) -> Vec<Operation<Request, Answe
 
 /// Records a history, checks it and draws it.
 fn main() -> std::io::Result<()> {
-    let history = record(VecDeque::pop_front);
+    let history = record_queue_history(VecDeque::pop_front);
     let report = check(&Queue, &history, &Budget::default());
     println!("{} operations: {:?}", history.len(), report.verdict);
     let page = std::env::temp_dir().join("queue.html");
@@ -112,7 +112,7 @@ fn main() -> std::io::Result<()> {
 fn the_model_distinguishes_a_queue_from_another_store() {
     use linearizability::Verdict;
     let verdict = |history: &[_]| check(&Queue, history, &Budget::default()).verdict;
-    let mut history = record(VecDeque::pop_front);
+    let mut history = record_queue_history(VecDeque::pop_front);
     assert_eq!((history.len(), verdict(&history)), (40, Verdict::Ok));
     let invented =
         Operation { client: 3, input: Request::Pop, output: Some(99), call: 100, ret: 101 };

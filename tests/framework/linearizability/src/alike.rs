@@ -12,11 +12,11 @@ use super::part::{NEVER, Part};
 /// operation that the later change moves past did not begin after the earlier change returned, and
 /// so not after the later one returned. An operation that the earlier change moves past did not end
 /// before the later change began, and so not before the earlier one began.
-pub(super) struct Alike {
+pub(super) struct EquivalentChanges {
     before: Vec<u32>,
 }
 
-impl Alike {
+impl EquivalentChanges {
     pub(super) fn new<M: Model>(model: &M, part: &Part<'_, M>, list: &List) -> Self {
         let mut before = vec![NEVER; part.operations.len()];
         let classes = model.alike(part).unwrap_or_default();
@@ -45,7 +45,7 @@ impl Alike {
     }
 
     /// Returns the change that must be placed before `operation`, or [`NEVER`] if there is none.
-    pub(super) fn before(&self, operation: u32) -> u32 {
+    pub(super) fn required_predecessor(&self, operation: u32) -> u32 {
         self.before[operation as usize]
     }
 }

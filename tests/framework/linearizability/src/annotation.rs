@@ -30,7 +30,7 @@ pub enum AnnotationKind {
 
 impl AnnotationKind {
     /// Returns the name that the page's style sheet uses.
-    pub(super) fn name(self) -> &'static str {
+    pub(super) fn css_name(self) -> &'static str {
         match self {
             Self::Partition => "partition",
             Self::Crash => "crash",

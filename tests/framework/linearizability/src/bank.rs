@@ -48,7 +48,7 @@ pub enum Balances {
 }
 
 /// Removes trailing zeros, so that equal balances compare equal.
-fn trimmed(mut balances: Vec<i64>) -> Vec<i64> {
+fn without_trailing_zeros(mut balances: Vec<i64>) -> Vec<i64> {
     let length = balances.iter().rposition(|balance| *balance != 0).map_or(0, |last| last + 1);
     balances.truncate(length);
     balances
@@ -56,14 +56,14 @@ fn trimmed(mut balances: Vec<i64>) -> Vec<i64> {
 
 /// Returns the balances after a transfer. Wrapping on overflow is harmless, because only sums are
 /// compared.
-fn transferred(balances: &[i64], from: u32, to: u32, amount: i64) -> Vec<i64> {
+fn balances_after_transfer(balances: &[i64], from: u32, to: u32, amount: i64) -> Vec<i64> {
     let mut balances = balances.to_vec();
     balances.resize(balances.len().max(from.max(to) as usize + 1), 0);
     let less = &mut balances[from as usize];
     *less = less.wrapping_sub(amount);
     let more = &mut balances[to as usize];
     *more = more.wrapping_add(amount);
-    trimmed(balances)
+    without_trailing_zeros(balances)
 }
 
 impl Model for BankModel {
@@ -72,26 +72,29 @@ impl Model for BankModel {
     type Output = BankOutput;
 
     fn init(&self) -> Balances {
-        self.opening
-            .clone()
-            .map_or(Balances::Changed(Vec::new()), |opening| Balances::Known(trimmed(opening)))
+        self.opening.clone().map_or(Balances::Changed(Vec::new()), |opening| {
+            Balances::Known(without_trailing_zeros(opening))
+        })
     }
 
     fn step(&self, state: &Balances, input: &BankInput, output: &BankOutput) -> Option<Balances> {
         match (*input, state) {
             (BankInput::Transfer { from, to, amount }, Balances::Known(balances)) => {
-                Some(Balances::Known(transferred(balances, from, to, amount)))
+                Some(Balances::Known(balances_after_transfer(balances, from, to, amount)))
             }
             (BankInput::Transfer { from, to, amount }, Balances::Changed(changes)) => {
-                Some(Balances::Changed(transferred(changes, from, to, amount)))
+                Some(Balances::Changed(balances_after_transfer(changes, from, to, amount)))
             }
             (BankInput::Read, Balances::Known(balances)) => {
-                let is_seen = output.as_ref().is_none_or(|seen| trimmed(seen.clone()) == *balances);
+                let is_seen = output
+                    .as_ref()
+                    .is_none_or(|seen| without_trailing_zeros(seen.clone()) == *balances);
                 is_seen.then(|| state.clone())
             }
-            (BankInput::Read, Balances::Changed(_)) => Some(
-                output.clone().map_or_else(|| state.clone(), |seen| Balances::Known(trimmed(seen))),
-            ),
+            (BankInput::Read, Balances::Changed(_)) => Some(output.clone().map_or_else(
+                || state.clone(),
+                |seen| Balances::Known(without_trailing_zeros(seen)),
+            )),
         }
     }
 
@@ -114,19 +117,19 @@ impl Model for BankModel {
             BankInput::Transfer { from, to, amount } => {
                 format!(
                     "transfer({amount} from {} to {})",
-                    self.name(from as usize),
-                    self.name(to as usize)
+                    self.account_name(from as usize),
+                    self.account_name(to as usize)
                 )
             }
-            BankInput::Read => format!("read() -> {}", self.list(output.as_deref())),
+            BankInput::Read => format!("read() -> {}", self.format_balances(output.as_deref())),
         }
     }
 
     fn describe_state(&self, state: &Balances) -> String {
         match state {
-            Balances::Known(balances) => self.list(Some(balances)),
+            Balances::Known(balances) => self.format_balances(Some(balances)),
             Balances::Changed(changes) => {
-                format!("changes since the beginning: {}", self.list(Some(changes)))
+                format!("changes since the beginning: {}", self.format_balances(Some(changes)))
             }
         }
     }
@@ -134,16 +137,17 @@ impl Model for BankModel {
 
 impl BankModel {
     /// Returns the account's name, or its number if it has no name.
-    fn name(&self, account: usize) -> String {
+    fn account_name(&self, account: usize) -> String {
         self.names.get(account).cloned().unwrap_or_else(|| account.to_string())
     }
 
     /// Formats the balances as `{name: balance, …}`, or as `unknown` for `None`.
-    fn list(&self, balances: Option<&[i64]>) -> String {
+    fn format_balances(&self, balances: Option<&[i64]>) -> String {
         let Some(balances) = balances else { return "unknown".to_owned() };
         let all = 0..balances.len().max(self.names.len());
-        let one =
-            |account| format!("{}: {}", self.name(account), balances.get(account).unwrap_or(&0));
+        let one = |account| {
+            format!("{}: {}", self.account_name(account), balances.get(account).unwrap_or(&0))
+        };
         format!("{{{}}}", all.map(one).collect::<Vec<_>>().join(", "))
     }
 }

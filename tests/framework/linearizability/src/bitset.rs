@@ -5,7 +5,7 @@
 //! words, and then empty words. Only the mixed words (the *window*) need to be hashed, compared and
 //! stored, so the cost of a state does not grow with the length of the history.
 
-const BITS: usize = u64::BITS as usize;
+const BITS_PER_WORD: usize = u64::BITS as usize;
 
 /// A set of numbers below a fixed bound. Invariants: all words before `low` are full, all words
 /// from `high` on are empty, `low` and `high` are as tight as that allows, and `low <= high`.
@@ -19,14 +19,14 @@ pub struct Bitset {
 impl Bitset {
     /// Creates an empty set for numbers below `bound`.
     pub fn new(bound: usize) -> Self {
-        Self { words: vec![0; bound.div_ceil(BITS)], low: 0, high: 0 }
+        Self { words: vec![0; bound.div_ceil(BITS_PER_WORD)], low: 0, high: 0 }
     }
 
     /// Adds `number`, which must be absent.
     pub fn set(&mut self, number: usize) {
         debug_assert!(!self.contains(number), "{number} is placed twice");
-        self.words[number / BITS] |= 1 << (number % BITS);
-        self.high = self.high.max(number / BITS + 1);
+        self.words[number / BITS_PER_WORD] |= 1 << (number % BITS_PER_WORD);
+        self.high = self.high.max(number / BITS_PER_WORD + 1);
         while self.low < self.high && self.words[self.low] == u64::MAX {
             self.low += 1;
         }
@@ -35,8 +35,8 @@ impl Bitset {
     /// Removes `number`, which must be present.
     pub fn clear(&mut self, number: usize) {
         debug_assert!(self.contains(number), "{number} is not placed");
-        self.words[number / BITS] &= !(1 << (number % BITS));
-        self.low = self.low.min(number / BITS);
+        self.words[number / BITS_PER_WORD] &= !(1 << (number % BITS_PER_WORD));
+        self.low = self.low.min(number / BITS_PER_WORD);
         while self.high > self.low && self.words[self.high - 1] == 0 {
             self.high -= 1;
         }
@@ -44,7 +44,7 @@ impl Bitset {
 
     /// Returns whether `number` is in the set.
     pub fn contains(&self, number: usize) -> bool {
-        self.words[number / BITS] >> (number % BITS) & 1 == 1
+        self.words[number / BITS_PER_WORD] >> (number % BITS_PER_WORD) & 1 == 1
     }
 
     /// Returns the number of leading words with all bits set, and the following words up to the

@@ -17,8 +17,8 @@
 //! # When the blocks can be ordered in real time
 //!
 //! Within a block, an operation must not have returned before an operation of an earlier level was
-//! called. One pass over the levels checks this ([`Blocks::levels_fit`]). Reads of the same level
-//! can be ordered by call.
+//! called. One pass over the levels checks this ([`BlockChecker::epoch_respects_real_time`]). Reads
+//! of the same level can be ordered by call.
 //!
 //! Between blocks, let `first_return` be the first return of any operation in a block, and
 //! `last_call` the last call. Block A must come before block B if and only if
@@ -31,7 +31,7 @@
 //! `B.first_return < A.last_call`. In such a pair, at least one block is *stretched*, meaning
 //! `first_return < last_call`. (Otherwise
 //! `A.first_return < B.last_call < B.first_return < A.last_call < A.first_return`.) One pass over
-//! the moments finds such pairs ([`Blocks::blocks_can_be_ordered`]).
+//! the moments finds such pairs ([`BlockChecker::blocks_can_be_ordered`]).
 //!
 //! # The first operation that fits nowhere
 //!
@@ -45,7 +45,7 @@ use super::part::{NEVER, Part};
 
 /// The verdict that can be reached from the inferred order alone, without a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Finding {
+pub(super) enum InferenceVerdict {
     /// This order is legal.
     Ok(Vec<u32>),
     /// No order is legal. `order` explains everything seen before `bad` returned, and no order
@@ -58,20 +58,20 @@ pub(super) enum Finding {
 /// A group of operations that must be adjacent in every legal order, according to the answers up to
 /// some point in the history.
 #[derive(Clone, Copy)]
-struct Block {
+struct OperationBlock {
     /// The rank (position in time order) of the block's first return, plus one so that 0 precedes
     /// every call and return. [`NEVER`] if none of the block's operations has returned.
     first_return: u32,
     /// The rank (position in time order) of the block's last call, plus one.
     last_call: u32,
-    content: Content,
+    content: BlockContent,
 }
 
 /// The operations that a block consists of.
 #[derive(Clone, Copy)]
-enum Content {
+enum BlockContent {
     /// The reads of one epoch (the period between two overwrites) and the changes that they saw, as
-    /// a range in [`Blocks::seen`].
+    /// a range in [`BlockChecker::seen`].
     Seen((usize, usize)),
     /// A change that no read saw.
     Unseen(u32),
@@ -79,7 +79,7 @@ enum Content {
 
 /// One operation with its inferred position, and the ranks of its call and return.
 #[derive(Clone, Copy)]
-struct Seen {
+struct InferredOperation {
     number: u32,
     epoch: u32,
     /// A sort key within the epoch: twice the number of changes since the epoch began, plus one for
@@ -91,44 +91,51 @@ struct Seen {
 }
 
 /// Everything inferred about a part, arranged so that any prefix of the history can be checked.
-struct Blocks<'a, M: Model> {
+struct BlockChecker<'a, M: Model> {
     part: &'a Part<'a, M>,
     /// The operations whose position in the order was inferred, sorted by that position.
-    seen: Vec<Seen>,
+    seen: Vec<InferredOperation>,
     /// The range of `seen` that each epoch (the period between two overwrites) occupies.
     epochs: Vec<(usize, usize)>,
     /// The changes that returned, in call order.
-    changes: Vec<Seen>,
+    changes: Vec<InferredOperation>,
     /// For each moment, the latest call in any block that has a return before that moment and is
-    /// stretched (see [`Block::is_stretched`]). This is a field so that the buffer can be reused.
+    /// stretched (see [`OperationBlock::has_return_before_call`]). This is a field so that the
+    /// buffer can be reused.
     reach: Vec<u32>,
 }
 
 /// Decides whether `part` is linearizable, using only what was `inferred` from its answers.
-pub(super) fn decide<M: Model>(model: &M, part: &Part<'_, M>, inferred: &Inferred) -> Finding {
-    let mut blocks = Blocks::new(model, part, inferred);
+pub(super) fn decide_by_inference<M: Model>(
+    model: &M,
+    part: &Part<'_, M>,
+    inferred: &Inferred,
+) -> InferenceVerdict {
+    let mut blocks = BlockChecker::new(model, part, inferred);
     let whole = part.moments();
     let stopped_by = match inferred.end() {
         End::All => None,
         End::Impossible(read) | End::Unclear(read) => Some(read),
     };
     let known = stopped_by.map_or(whole, |read| part.ret[read as usize]);
-    match (blocks.fit(known), inferred.end()) {
-        (false, _) => blocks.first_misfit(known),
-        (true, End::All) => Finding::Ok(blocks.order(known)),
-        (true, End::Impossible(bad)) => Finding::Illegal { bad, order: blocks.order(known) },
-        (true, End::Unclear(_)) => Finding::Unclear,
+    match (blocks.is_linearizable_before(known), inferred.end()) {
+        (false, _) => blocks.find_first_illegal_return(known),
+        (true, End::All) => InferenceVerdict::Ok(blocks.legal_order_before(known)),
+        (true, End::Impossible(bad)) => {
+            InferenceVerdict::Illegal { bad, order: blocks.legal_order_before(known) }
+        }
+        (true, End::Unclear(_)) => InferenceVerdict::Unclear,
     }
 }
 
-impl<'a, M: Model> Blocks<'a, M> {
+impl<'a, M: Model> BlockChecker<'a, M> {
     fn new(model: &M, part: &'a Part<'a, M>, inferred: &Inferred) -> Self {
         let (mut seen, mut changes) = (Vec::new(), Vec::new());
         for number in 0..part.operations.len() as u32 {
             let is_read = part.only_reads(model, number);
             let place = inferred.place(number);
             let at = number as usize;
-            let operation = Seen {
+            let operation = InferredOperation {
                 number,
                 epoch: place.map_or(INITIAL, |place| place.epoch),
                 level: place.map_or(0, |place| 2 * place.level + u32::from(is_read)),
@@ -149,22 +156,26 @@ impl<'a, M: Model> Blocks<'a, M> {
     }
 
     /// Returns whether everything seen before the moment `now` has a legal order.
-    fn fit(&mut self, now: u32) -> bool {
-        self.epochs.iter().all(|&epoch| self.levels_fit(epoch, now))
+    fn is_linearizable_before(&mut self, now: u32) -> bool {
+        self.epochs.iter().all(|&epoch| self.epoch_respects_real_time(epoch, now))
             && self.blocks_can_be_ordered(now)
     }
 
     /// Returns the operations of an epoch whose position was known before the moment `now`, in
     /// their inferred order.
-    fn seen_before(&self, (begin, end): (usize, usize), now: u32) -> impl Iterator<Item = &Seen> {
+    fn operations_known_before(
+        &self,
+        (begin, end): (usize, usize),
+        now: u32,
+    ) -> impl Iterator<Item = &InferredOperation> {
         self.seen[begin..end].iter().filter(move |seen| seen.since < now)
     }
 
     /// Returns whether the inferred order within the epoch respects real time: no operation
     /// returned before an operation that precedes it was called.
-    fn levels_fit(&self, epoch: (usize, usize), now: u32) -> bool {
+    fn epoch_respects_real_time(&self, epoch: (usize, usize), now: u32) -> bool {
         let (mut level, mut last_call_below, mut last_call) = (0, 0, 0);
-        self.seen_before(epoch, now).all(|seen| {
+        self.operations_known_before(epoch, now).all(|seen| {
             if seen.level > level {
                 (level, last_call_below) = (seen.level, last_call);
             }
@@ -174,24 +185,28 @@ impl<'a, M: Model> Blocks<'a, M> {
     }
 
     /// Returns the blocks that follow from the answers before the moment `now`.
-    fn at(&self, now: u32) -> Vec<Block> {
-        let seen = self.epochs.iter().filter_map(|&epoch| self.block(epoch, now));
+    fn blocks_known_before(&self, now: u32) -> Vec<OperationBlock> {
+        let seen = self.epochs.iter().filter_map(|&epoch| self.block_of_epoch(epoch, now));
         let unseen = self.changes.iter().filter(|change| change.ret < now && change.since >= now);
-        seen.chain(unseen.map(|change| Block {
+        seen.chain(unseen.map(|change| OperationBlock {
             first_return: change.ret + 1,
             last_call: change.call + 1,
-            content: Content::Unseen(change.number),
+            content: BlockContent::Unseen(change.number),
         }))
         .collect()
     }
 
     /// Returns the block with an epoch's operations, or `None` if no answer before the moment `now`
     /// revealed any of them.
-    fn block(&self, epoch: (usize, usize), now: u32) -> Option<Block> {
+    fn block_of_epoch(&self, epoch: (usize, usize), now: u32) -> Option<OperationBlock> {
         // Treat the initial epoch as if an operation had started it and returned before all others.
         let begun = if self.seen[epoch.0].epoch == INITIAL { 0 } else { NEVER };
-        let mut block = Block { first_return: begun, last_call: 0, content: Content::Seen(epoch) };
-        for seen in self.seen_before(epoch, now) {
+        let mut block = OperationBlock {
+            first_return: begun,
+            last_call: 0,
+            content: BlockContent::Seen(epoch),
+        };
+        for seen in self.operations_known_before(epoch, now) {
             if seen.ret < now {
                 block.first_return = block.first_return.min(seen.ret + 1);
             }
@@ -203,11 +218,11 @@ impl<'a, M: Model> Blocks<'a, M> {
     /// Returns whether the blocks can be ordered in real time, which is the case unless two blocks
     /// must each come before the other.
     fn blocks_can_be_ordered(&mut self, now: u32) -> bool {
-        let blocks = self.at(now);
-        self.fill_reach(&blocks);
+        let blocks = self.blocks_known_before(now);
+        self.compute_latest_calls(&blocks);
         let reach = |moment: u32| self.reach[moment as usize];
         blocks.iter().all(|block| {
-            if block.is_stretched() {
+            if block.has_return_before_call() {
                 // This block is stretched: one of its operations returned before another was
                 // called. Look for another stretched block that starts before this block and
                 // overlaps it. An overlap with a block that starts later is found when that later
@@ -220,10 +235,10 @@ impl<'a, M: Model> Blocks<'a, M> {
     }
 
     /// Fills `reach`: for each moment, the latest call in any stretched block (see
-    /// [`Block::is_stretched`]) whose first return is before that moment.
-    fn fill_reach(&mut self, blocks: &[Block]) {
+    /// [`OperationBlock::has_return_before_call`]) whose first return is before that moment.
+    fn compute_latest_calls(&mut self, blocks: &[OperationBlock]) {
         self.reach.fill(0);
-        for block in blocks.iter().filter(|block| block.is_stretched()) {
+        for block in blocks.iter().filter(|block| block.has_return_before_call()) {
             self.reach[block.first_return as usize + 1] = block.last_call;
         }
         let mut last = 0;
@@ -238,14 +253,17 @@ impl<'a, M: Model> Blocks<'a, M> {
     /// Each block is placed at its last call. If the block is not stretched and that moment lies
     /// within a stretched block, it is placed directly after that block. This puts every block
     /// before those that it must precede.
-    fn order(&mut self, now: u32) -> Vec<u32> {
-        let blocks = self.at(now);
-        self.fill_reach(&blocks);
+    fn legal_order_before(&mut self, now: u32) -> Vec<u32> {
+        let blocks = self.blocks_known_before(now);
+        self.compute_latest_calls(&blocks);
         let mut by_moment: Vec<_> = blocks
             .into_iter()
             .map(|block| {
-                let reach =
-                    if block.is_stretched() { 0 } else { self.reach[block.last_call as usize] };
+                let reach = if block.has_return_before_call() {
+                    0
+                } else {
+                    self.reach[block.last_call as usize]
+                };
                 (
                     block.last_call.max(reach),
                     reach > block.last_call,
@@ -260,21 +278,21 @@ impl<'a, M: Model> Blocks<'a, M> {
         let mut order = Vec::with_capacity(self.part.operations.len());
         for (.., content) in by_moment {
             match content {
-                Content::Seen(epoch) => {
-                    order.extend(self.seen_before(epoch, now).map(|seen| seen.number));
+                BlockContent::Seen(epoch) => {
+                    order.extend(self.operations_known_before(epoch, now).map(|seen| seen.number));
                 }
-                Content::Unseen(number) => order.push(number),
+                BlockContent::Unseen(number) => order.push(number),
             }
         }
         order
     }
 
     /// Finds the first return after which no legal order exists, given that none exists at `now`.
-    fn first_misfit(&mut self, now: u32) -> Finding {
+    fn find_first_illegal_return(&mut self, now: u32) -> InferenceVerdict {
         let (mut fits, mut misfits) = (0, now);
         while misfits - fits > 1 {
             let middle = fits + (misfits - fits) / 2;
-            if self.fit(middle) {
+            if self.is_linearizable_before(middle) {
                 fits = middle;
             } else {
                 misfits = middle;
@@ -287,14 +305,14 @@ impl<'a, M: Model> Blocks<'a, M> {
             .iter()
             .find(is_it)
             .expect("a history can become illegal only when an operation returns");
-        Finding::Illegal { bad, order: self.order(fits) }
+        InferenceVerdict::Illegal { bad, order: self.legal_order_before(fits) }
     }
 }
 
-impl Block {
+impl OperationBlock {
     /// Returns whether one of the block's operations returned before another was called, so that
-    /// they cannot all take effect at one moment.
-    fn is_stretched(&self) -> bool {
+    /// they cannot all take effect at one moment. Such a block is called *stretched*.
+    fn has_return_before_call(&self) -> bool {
         self.first_return < self.last_call
     }
 }

@@ -16,7 +16,7 @@ pub type ConfigId = u32;
 pub const ROOT: ConfigId = 0;
 
 /// Marks the end of a chain of configurations with the same hash.
-const NONE: ConfigId = u32::MAX;
+const END_OF_CHAIN: ConfigId = u32::MAX;
 
 /// The operations linearized so far, as two sets: those that returned and those that are pending.
 /// The sets are separate because few pending operations are linearized. A combined set would have
@@ -27,7 +27,7 @@ pub type Placed<'a> = [&'a Bitset; 2];
 /// path from the root to a configuration is the order that first led to it, so partial orders do
 /// not have to be copied when they are found.
 #[derive(Debug)]
-struct Config<S> {
+struct ExploredConfig<S> {
     state: S,
     full_words: [u32; 2],
     /// The offset in the cache's `words` at which this configuration's two bit sets are stored, one
@@ -44,7 +44,7 @@ struct Config<S> {
 /// of the history has explored.
 #[derive(Debug)]
 pub struct Cache<S> {
-    configs: Vec<Config<S>>,
+    configs: Vec<ExploredConfig<S>>,
     words: Vec<u64>,
     newest: HashMap<u64, ConfigId, BuildHasherDefault<IdentityHasher>>,
     /// The heap memory that the states own, in bytes. It excludes the memory of `configs` itself.
@@ -62,9 +62,9 @@ impl<S: Eq + Hash> Cache<S> {
             in_states: 0,
         };
         assert_eq!(
-            cache.insert(placed, init, NONE, 0, size),
+            cache.insert(placed, init, END_OF_CHAIN, 0, size),
             Some(ROOT),
-            "the first configuration is the root"
+            "the first configuration in the cache must get the ID of the root"
         );
         cache
     }
@@ -87,7 +87,7 @@ impl<S: Eq + Hash> Cache<S> {
         };
         // A hash map has up to 16 slots for 7 keys, and one control byte per slot.
         let place = (size_of::<(u64, ConfigId)>() + 1) * 16 / 7;
-        list(self.configs.len(), self.configs.capacity(), size_of::<Config<S>>(), 1)
+        list(self.configs.len(), self.configs.capacity(), size_of::<ExploredConfig<S>>(), 1)
             + list(self.words.len(), self.words.capacity(), size_of::<u64>(), 1 << 10)
             + list(self.newest.len(), self.newest.capacity(), place, 1)
             + self.in_states
@@ -103,16 +103,16 @@ impl<S: Eq + Hash> Cache<S> {
         operation: u32,
         size: usize,
     ) -> Option<ConfigId> {
-        let hash = fingerprint(placed, &state);
-        let same_hash = self.newest.get(&hash).copied().unwrap_or(NONE);
-        if self.find(same_hash, placed, &state) {
+        let hash = hash_configuration(placed, &state);
+        let same_hash = self.newest.get(&hash).copied().unwrap_or(END_OF_CHAIN);
+        if self.chain_contains(same_hash, placed, &state) {
             return None;
         }
         let begin = u32::try_from(self.words.len()).expect("fewer than 2^32 words");
         let windows = placed.map(Bitset::window);
         windows.iter().for_each(|(_, window)| self.words.extend_from_slice(window));
         let id = ConfigId::try_from(self.configs.len()).expect("fewer than 2^32 configurations");
-        self.configs.push(Config {
+        self.configs.push(ExploredConfig {
             state,
             full_words: windows.map(|(full_words, _)| full_words as u32),
             begin,
@@ -141,9 +141,9 @@ impl<S: Eq + Hash> Cache<S> {
 
     /// Returns whether the chain of equal hashes that starts at `candidate` contains a
     /// configuration with these operations and this state.
-    fn find(&self, mut candidate: ConfigId, placed: Placed<'_>, state: &S) -> bool {
+    fn chain_contains(&self, mut candidate: ConfigId, placed: Placed<'_>, state: &S) -> bool {
         let windows = placed.map(Bitset::window);
-        while candidate != NONE {
+        while candidate != END_OF_CHAIN {
             let config = &self.configs[candidate as usize];
             let mut rest = &self.words[config.begin as usize..];
             let is_same = windows.iter().zip(config.full_words).zip(config.lengths).all(
@@ -164,8 +164,8 @@ impl<S: Eq + Hash> Cache<S> {
 
 /// Hashes a set and a state. The hash is not seeded, so that a history is searched in the same way
 /// on every run.
-fn fingerprint<S: Hash>(placed: Placed<'_>, state: &S) -> u64 {
-    let mut hasher = Mixer::default();
+fn hash_configuration<S: Hash>(placed: Placed<'_>, state: &S) -> u64 {
+    let mut hasher = FastHasher::default();
     for (full_words, window) in placed.map(Bitset::window) {
         hasher.write_usize(full_words);
         window.iter().for_each(|&word| hasher.write_u64(word));
@@ -176,9 +176,9 @@ fn fingerprint<S: Hash>(placed: Placed<'_>, state: &S) -> u64 {
 
 /// A fast hasher that rotates, xors and multiplies for every word, and finishes with one shift.
 #[derive(Default)]
-pub(super) struct Mixer(u64);
+pub(super) struct FastHasher(u64);
 
-impl Hasher for Mixer {
+impl Hasher for FastHasher {
     fn write(&mut self, bytes: &[u8]) {
         for chunk in bytes.chunks(8) {
             let mut word = [0; 8];
@@ -207,7 +207,7 @@ struct IdentityHasher(u64);
 
 impl Hasher for IdentityHasher {
     fn write(&mut self, _: &[u8]) {
-        unreachable!("only u64 keys are looked up");
+        unreachable!("this hasher supports only u64 keys, but was given bytes");
     }
 
     fn write_u64(&mut self, hash: u64) {

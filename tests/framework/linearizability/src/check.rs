@@ -9,9 +9,9 @@ use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 use std::time::Instant;
 
-use super::blocks::{Finding, decide};
-use super::cache::Mixer;
-use super::explain::first_misfit;
+use super::blocks::{InferenceVerdict, decide_by_inference};
+use super::cache::FastHasher;
+use super::explain::find_first_illegal_operation;
 use super::history::Operation;
 use super::model::Model;
 use super::part::Part;
@@ -20,7 +20,7 @@ use super::search::Search;
 
 /// How many steps the search of one part of the history makes before the next part's search
 /// continues. This many steps take about a tenth of a millisecond.
-pub(super) const MOVES_PER_TURN: u64 = 1_024;
+pub(super) const SEARCH_STEPS_PER_SLICE: u64 = 1_024;
 
 /// Decides whether `history` is linearizable with respect to `model`.
 ///
@@ -37,7 +37,7 @@ pub fn check<M: Model>(
 ) -> Report {
     let begin = Instant::now();
     let (mut is_illegal, mut limit) = (false, None);
-    let mut part_checks: Vec<_> = partition(model, history)
+    let mut part_checks: Vec<_> = partition_by_key(model, history)
         .into_iter()
         .map(|(key, mut indices)| {
             if begin.elapsed() >= budget.wall {
@@ -45,7 +45,7 @@ pub fn check<M: Model>(
             }
             if is_illegal || limit.is_some() {
                 indices.sort_unstable_by_key(|&index| (history[index as usize].call, index));
-                return PartCheck::Decided(PartReport::unknown(key, &indices));
+                return PartCheck::Decided(PartReport::undecided(key, &indices));
             }
             let part_check = start_check(model, Part::new(history, key, indices));
             is_illegal = part_check.verdict() == Some(Verdict::Illegal);
@@ -54,7 +54,7 @@ pub fn check<M: Model>(
         .collect();
     let mut states_explored = 0;
     if !is_illegal && limit.is_none() {
-        (states_explored, limit) = take_turns(&mut part_checks, budget, begin);
+        (states_explored, limit) = search_round_robin(&mut part_checks, budget, begin);
     }
     let parts: Vec<_> = part_checks
         .into_iter()
@@ -70,11 +70,12 @@ pub fn check<M: Model>(
 }
 
 /// Splits the history by key. Returns each key with the indices of its operations.
-fn partition<'a, M: Model>(
+fn partition_by_key<'a, M: Model>(
     model: &M,
     history: &'a [Operation<M::Input, M::Output>],
 ) -> Vec<(Option<&'a str>, Vec<u32>)> {
-    let mut numbers: HashMap<Option<&str>, usize, BuildHasherDefault<Mixer>> = HashMap::default();
+    let mut numbers: HashMap<Option<&str>, usize, BuildHasherDefault<FastHasher>> =
+        HashMap::default();
     let mut parts: Vec<(_, Vec<u32>)> = Vec::new();
     for (index, operation) in (0..).zip(history) {
         let key = model.partition(&operation.input);
@@ -119,7 +120,7 @@ impl<M: Model> PartCheck<'_, M> {
         let misfit = search.misfit();
         let found = match (search.verdict(), misfit) {
             (Some(Verdict::Illegal), (moment, false)) => {
-                first_misfit(model, search.part(), moment, states_max)
+                find_first_illegal_operation(model, search.part(), moment, states_max)
             }
             _ => None,
         };
@@ -137,21 +138,24 @@ impl<M: Model> PartCheck<'_, M> {
 
 /// Decides a part by inference from its answers, or prepares a search.
 fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M> {
-    let finding =
-        model.infer(&part).map_or(Finding::Unclear, |inferred| decide(model, &part, &inferred));
+    let finding = model
+        .infer(&part)
+        .map_or(InferenceVerdict::Unclear, |inferred| decide_by_inference(model, &part, &inferred));
     match finding {
-        Finding::Unclear => PartCheck::Searched(Box::new(Search::new(model, part, model.init()))),
-        Finding::Ok(order) => {
+        InferenceVerdict::Unclear => {
+            PartCheck::Searched(Box::new(Search::new(model, part, model.init())))
+        }
+        InferenceVerdict::Ok(order) => {
             let best = part.in_history(&order);
             let linearizations = vec![best.clone()];
             PartCheck::Decided(PartReport {
                 verdict: Verdict::Ok,
                 best,
                 linearizations,
-                ..PartReport::unknown(part.key, &part.indices)
+                ..PartReport::undecided(part.key, &part.indices)
             })
         }
-        Finding::Illegal { bad, order } => {
+        InferenceVerdict::Illegal { bad, order } => {
             let best = part.in_history(&order);
             let linearizations = vec![best.clone()];
             let first_bad = Some(part.indices[bad as usize] as usize);
@@ -161,7 +165,7 @@ fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M
                 best,
                 linearizations,
                 first_bad,
-                ..PartReport::unknown(part.key, &part.indices)
+                ..PartReport::undecided(part.key, &part.indices)
             })
         }
     }
@@ -169,7 +173,7 @@ fn start_check<'a, M: Model>(model: &'a M, part: Part<'a, M>) -> PartCheck<'a, M
 
 /// Advances the searches round-robin until all parts are decided, one is illegal, or the budget is
 /// spent. Returns the number of explored states and the limit that was reached, if any.
-fn take_turns<M: Model>(
+fn search_round_robin<M: Model>(
     part_checks: &mut [PartCheck<'_, M>],
     budget: &Budget,
     begin: Instant,
@@ -185,7 +189,7 @@ fn take_turns<M: Model>(
             let states_before = search.explored();
             let memory_of_others = memory - search.memory();
             search.advance(
-                MOVES_PER_TURN,
+                SEARCH_STEPS_PER_SLICE,
                 states_before + (budget.states - explored),
                 budget.memory.saturating_sub(memory_of_others),
             );

@@ -1,6 +1,6 @@
 //! Explains an illegal history by finding the first operation that fits into no legal order, and
 //! other partial orders that are nearly as long as the best one.
-use super::check::MOVES_PER_TURN;
+use super::check::SEARCH_STEPS_PER_SLICE;
 use super::history::Operation;
 use super::model::Model;
 use super::part::Part;
@@ -9,15 +9,15 @@ use super::search::Search;
 
 /// To find alternative orders, this many operations are reordered. They are the last ones before
 /// the operation that fits into no legal order.
-const REORDERED_MAX: usize = 200;
+const REORDERED_OPERATIONS_MAX: usize = 200;
 
 /// The number of states that the search for alternative orders may explore, which takes a few
 /// milliseconds.
-const STATES: u64 = 5_000;
+const ALTERNATIVE_SEARCH_STATES_MAX: u64 = 5_000;
 
 /// The memory limit, in bytes, for each search that looks for the first operation that cannot be
 /// linearized.
-const MEMORY: usize = 200 << 20;
+const SEARCH_MEMORY_BYTES_MAX: usize = 200 << 20;
 
 /// Returns a copy of the report with more [`linearizations`](PartReport::linearizations) for the
 /// illegal part, if that part was decided without a search. They are alternative orders of what
@@ -33,20 +33,21 @@ pub fn explain<M: Model>(
         && let Some(bad) = part.first_bad
         && part.states_explored == 0
     {
-        add_orders(model, history, part, bad);
+        add_alternative_orders(model, history, part, bad);
     }
     report
 }
 
 /// Adds alternative partial orders to `report`, by reordering the last operations before `bad`, the
 /// first operation that cannot be linearized.
-fn add_orders<M: Model>(
+fn add_alternative_orders<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     report: &mut PartReport,
     bad: usize,
 ) {
-    let (far, near) = report.best.split_at(report.best.len().saturating_sub(REORDERED_MAX));
+    let (far, near) =
+        report.best.split_at(report.best.len().saturating_sub(REORDERED_OPERATIONS_MAX));
     let state = far.iter().fold(model.init(), |state, &index| {
         let Operation { input, output, .. } = &history[index];
         model.step(&state, input, output).expect("a reported order is legal")
@@ -70,11 +71,11 @@ fn add_orders<M: Model>(
     let indices =
         report.operations.iter().copied().filter(is_near).map(|index| index as u32).collect();
     // Search without pruning, because the orders that fail are the ones of interest.
-    let unaided = Unaided(model);
+    let unaided = WithoutPruning(model);
     let mut search =
         Search::new(&unaided, Part::new(history, report.key.as_deref(), indices), state);
-    while search.verdict().is_none() && search.explored() <= STATES {
-        search.advance(MOVES_PER_TURN, STATES, usize::MAX);
+    while search.verdict().is_none() && search.explored() <= ALTERNATIVE_SEARCH_STATES_MAX {
+        search.advance(SEARCH_STEPS_PER_SLICE, ALTERNATIVE_SEARCH_STATES_MAX, usize::MAX);
     }
     report.states_explored += search.explored();
     let found = search.into_report().linearizations;
@@ -94,7 +95,7 @@ fn add_orders<M: Model>(
 /// Finds the first operation of `part` that cannot be linearized, given that the history up to the
 /// moment `misfit` has no legal order. Returns the operation's number and a legal order of the
 /// history before it returned, or `None` if that takes more than `states_max` states.
-pub(super) fn first_misfit<M: Model>(
+pub(super) fn find_first_illegal_operation<M: Model>(
     model: &M,
     part: &Part<'_, M>,
     misfit: u32,
@@ -107,7 +108,7 @@ pub(super) fn first_misfit<M: Model>(
     let (mut fits, mut misfits) = (0, misfit);
     let mut left = states_max;
     loop {
-        match order_before(model, part, misfits, &mut left)? {
+        match search_history_before(model, part, misfits, &mut left)? {
             Ok(order) => {
                 let bad = part
                     .by_return
@@ -119,7 +120,7 @@ pub(super) fn first_misfit<M: Model>(
             Err(earlier) => misfits = earlier,
         }
         let middle = fits + (misfits - fits) / 2;
-        match order_before(model, part, middle, &mut left)? {
+        match search_history_before(model, part, middle, &mut left)? {
             Ok(_) => fits = middle,
             Err(earlier) => misfits = earlier,
         }
@@ -129,15 +130,18 @@ pub(super) fn first_misfit<M: Model>(
 /// Searches the history before the moment `now`. Returns `Ok` with a legal order, or `Err` with an
 /// earlier moment after which no legal order exists. Returns `None` if the search exceeds the
 /// memory limit or the `left` states that it may still explore.
-fn order_before<M: Model>(
+fn search_history_before<M: Model>(
     model: &M,
     part: &Part<'_, M>,
     now: u32,
     left: &mut u64,
 ) -> Option<Result<Vec<u32>, u32>> {
     let mut search = Search::new(model, part.before(now), model.init());
-    while search.verdict().is_none() && search.explored() <= *left && search.memory() <= MEMORY {
-        search.advance(MOVES_PER_TURN, *left, MEMORY);
+    while search.verdict().is_none()
+        && search.explored() <= *left
+        && search.memory() <= SEARCH_MEMORY_BYTES_MAX
+    {
+        search.advance(SEARCH_STEPS_PER_SLICE, *left, SEARCH_MEMORY_BYTES_MAX);
     }
     *left = left.saturating_sub(search.explored());
     match search.verdict()? {
@@ -148,9 +152,9 @@ fn order_before<M: Model>(
 
 /// Wraps a model and disables all its search optimizations except for placing reads and obsolete
 /// changes first.
-pub(super) struct Unaided<'a, M>(pub(super) &'a M);
+pub(super) struct WithoutPruning<'a, M>(pub(super) &'a M);
 
-impl<M: Model> Model for Unaided<'_, M> {
+impl<M: Model> Model for WithoutPruning<'_, M> {
     type State = M::State;
     type Input = M::Input;
     type Output = M::Output;

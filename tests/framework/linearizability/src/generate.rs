@@ -30,7 +30,7 @@ impl Default for Shape {
 }
 
 /// The maximum delay, in steps of the generator's clock, before an unanswered request takes effect.
-const LATE_MAX: u64 = 1_000;
+const UNANSWERED_EFFECT_DELAY_MAX: u64 = 1_000;
 
 /// An operation in progress.
 struct RunningOperation {
@@ -62,7 +62,7 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
         match &mut open[client] {
             None if called == shape.operations => {}
             None => {
-                let input = request(&mut random, shape.keys, client, called);
+                let input = random_request(&mut random, shape.keys, client, called);
                 let is_lost = shape.lost > 0 && random.random_range(0..100) < shape.lost;
                 if !is_lost {
                     open[client] = Some(RunningOperation { input, call: now, output: None });
@@ -71,7 +71,7 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
                     history.push(Operation::pending(client, input.clone(), String::new(), now));
                     called += 1;
                     if random.random_bool(0.5) {
-                        late.entry(now + random.random_range(1..=LATE_MAX))
+                        late.entry(now + random.random_range(1..=UNANSWERED_EFFECT_DELAY_MAX))
                             .or_default()
                             .push(input);
                     }
@@ -101,7 +101,8 @@ pub fn linearizable(shape: &Shape) -> Vec<Operation<Input, Output>> {
 pub fn illegal(shape: &Shape) -> Vec<Operation<Input, Output>> {
     let mut history = linearizable(shape);
     let middle = history.len() / 2;
-    let wrong = read_after(&mut history, middle, |_| true).expect("a Get that read something");
+    let wrong =
+        find_nonempty_get(&mut history, middle, |_| true).expect("a Get that read something");
     wrong.output.pop();
     history
 }
@@ -117,22 +118,24 @@ pub fn stale(shape: &Shape, share: f64) -> Vec<Operation<Input, Output>> {
     let mut history = linearizable(shape);
     let from = (history.len() as f64 * share) as usize;
     let first =
-        read_after(&mut history, from, |_| true).expect("a Get that read something").clone();
+        find_nonempty_get(&mut history, from, |_| true).expect("a Get that read something").clone();
     let is_next = |earlier: &Operation<Input, Output>, later: &Operation<Input, Output>| {
         later.input.key == earlier.input.key
             && later.output != first.output
             && earlier.ret < later.call
     };
-    let second =
-        read_after(&mut history, from, |other| is_next(&first, other)).expect("a second").clone();
-    let third = read_after(&mut history, from, |other| is_next(&second, other)).expect("a third");
+    let second = find_nonempty_get(&mut history, from, |other| is_next(&first, other))
+        .expect("a second")
+        .clone();
+    let third =
+        find_nonempty_get(&mut history, from, |other| is_next(&second, other)).expect("a third");
     third.output = first.output;
     history
 }
 
 /// Returns the first Get at or after index `from` that read a non-empty value and satisfies
 /// `is_it`.
-fn read_after(
+fn find_nonempty_get(
     history: &mut [Operation<Input, Output>],
     from: usize,
     is_it: impl Fn(&Operation<Input, Output>) -> bool,
@@ -144,7 +147,7 @@ fn read_after(
 }
 
 /// Generates a random Get, Put or Append. `client` and `number` make the written value unique.
-fn request(random: &mut SmallRng, keys: usize, client: usize, number: usize) -> Input {
+fn random_request(random: &mut SmallRng, keys: usize, client: usize, number: usize) -> Input {
     let op = match random.random_range(0..10) {
         0..5 => Op::Append,
         5 => Op::Put,

@@ -78,7 +78,7 @@ impl Inferred {
             None => {
                 let place = Place { epoch: self.heights.len() as u32, level: 0 };
                 self.heights.push(0);
-                self.put(change, place, since);
+                self.set_position(change, place, since);
                 Ok(place)
             }
         }
@@ -98,7 +98,7 @@ impl Inferred {
             Some(known) if known == place => Ok(place),
             None if *height == before.level => {
                 *height += 1;
-                self.put(change, place, since);
+                self.set_position(change, place, since);
                 Ok(place)
             }
             _ => Err(Contradiction),
@@ -108,7 +108,7 @@ impl Inferred {
     /// Records that `read` saw the state after the change at `last`. `since` is the rank of the
     /// read's return.
     pub fn saw(&mut self, read: u32, last: Place, since: u32) {
-        self.put(read, last, since);
+        self.set_position(read, last, since);
     }
 
     /// Records why inference has ended.
@@ -133,7 +133,7 @@ impl Inferred {
     }
 
     /// Stores an operation's inferred position, and the rank of the return that revealed it.
-    fn put(&mut self, operation: u32, place: Place, since: u32) {
+    fn set_position(&mut self, operation: u32, place: Place, since: u32) {
         self.places[operation as usize] = Some(place);
         self.since[operation as usize] = since;
     }

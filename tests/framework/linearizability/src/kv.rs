@@ -2,7 +2,7 @@
 use super::inference::Inferred;
 use super::model::Model;
 use super::part::Part;
-use super::spelling::spell;
+use super::spelling::infer_order_from_reads;
 use super::value::Value;
 
 /// Get, Put and Append on one key; a missing key is an empty value. Histories are partitioned by
@@ -77,7 +77,7 @@ impl Model for KvModel {
     }
 
     fn infer(&self, part: &Part<'_, Self>) -> Option<Inferred> {
-        Some(spell(part))
+        Some(infer_order_from_reads(part))
     }
 
     fn tell(&self, part: &Part<'_, Self>) -> Option<Inferred> {

@@ -188,7 +188,7 @@ mod tests {
     use crate::kv::{Input, KvModel, Op};
     use crate::{Operation, PENDING};
 
-    fn all(ring: &Ring) -> Vec<u32> {
+    fn numbers_in_ring(ring: &Ring) -> Vec<u32> {
         std::iter::successors(Some(ring.first()), |&number| Some(ring.after(number)))
             .take_while(|&number| number != ring.end())
             .collect()
@@ -206,8 +206,9 @@ mod tests {
             .map(operation);
         let part: Part<'_, KvModel> = Part::new(&history, None, vec![0, 1, 2, 3]);
         let mut list = List::new(&KvModel, &part);
-        let rings =
-            |list: &List| [&list.moments, &list.pending, &list.reads, &list.forgets].map(all);
+        let rings = |list: &List| {
+            [&list.moments, &list.pending, &list.reads, &list.forgets].map(numbers_in_ring)
+        };
         let whole = [vec![0, 1, 2, 3, 5, 6], vec![2], vec![0, 3], vec![1]];
         assert_eq!(rings(&list), whole);
         for order in

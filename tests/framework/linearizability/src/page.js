@@ -12,7 +12,7 @@ const [chart, lanes, overview, tip] = ["chart", "lanes", "overview", "tip"].map(
 const GUTTER = 92, AXIS = 26, LANE = 43, BOX = 24, OVERVIEW = 44, SCALE_MAX = 240, MARGIN = 1.5;
 const clients = [...new Set(data.operations.map((op) => op.client))].sort((a, b) => a - b);
 const laneOf = new Map(clients.map((client, lane) => [client, lane]));
-const tracks = layTracks(data.annotations);
+const tracks = assignAnnotationRows(data.annotations);
 const annotationRows = data.annotations.length ? 1 + Math.max(...tracks) : 0;
 const LANES_TOP = AXIS + (annotationRows ? annotationRows * 24 + 16 : 8);
 const height = LANES_TOP + clients.length * LANE + 6;
@@ -20,7 +20,7 @@ const end = data.stamps.length;
 const ALL = data.parts.length;
 const isTimed = data.micros.length > 0;
 // Formats an axis position as seconds on the run's clock if that is known, else as a timestamp.
-const moment = (position) => (isTimed ? `${(data.micros[position] / 1e6).toFixed(3)} s` : data.stamps[position]);
+const formatTime = (position) => (isTimed ? `${(data.micros[position] / 1e6).toFixed(3)} s` : data.stamps[position]);
 
 // `left` is the axis position at the gutter's edge, and `scale` is in pixels per unit. `part` may
 // be ALL. `chosen` is the selected operation, and `cursor` is an axis position.
@@ -31,7 +31,7 @@ let placed = new Map();
 
 // Returns a row number for each annotation, so that overlapping annotations get separate rows. An
 // annotation without a duration is as wide as its text.
-function layTracks(annotations) {
+function assignAnnotationRows(annotations) {
   const ends = [];
   return annotations.map((mark) => {
     const row = ends.findIndex((last) => last < mark.from);
@@ -57,7 +57,7 @@ function readColours() {
 }
 
 // Resizes a canvas for the screen's pixel density, and returns its drawing context.
-function sized(canvas, width, tall) {
+function resizeCanvas(canvas, width, tall) {
   const ratio = window.devicePixelRatio || 1;
   canvas.width = Math.round(width * ratio);
   canvas.height = Math.round(tall * ratio);
@@ -78,7 +78,7 @@ function redraw() {
 }
 
 function draw() {
-  const pen = sized(lanes, view.width, height);
+  const pen = resizeCanvas(lanes, view.width, height);
   pen.save();
   pen.beginPath();
   pen.rect(GUTTER, 0, view.width - GUTTER, height);
@@ -91,9 +91,9 @@ function draw() {
   drawnOrders().forEach((order) => drawOrder(pen, order));
   drawCursor(pen);
   pen.restore();
-  drawNames(pen);
+  drawLaneNames(pen);
   drawOverview();
-  placeMarker();
+  positionFirstBadMarker();
 }
 
 function drawStripes(pen) {
@@ -125,7 +125,7 @@ function drawAxis(pen) {
     pen.moveTo(x(at), AXIS - 5);
     pen.lineTo(x(at), height);
     pen.stroke();
-    pen.fillText(moment(at), x(at), AXIS / 2);
+    pen.fillText(formatTime(at), x(at), AXIS / 2);
   }
 }
 
@@ -143,7 +143,7 @@ function drawAnnotations(pen) {
     pen.fillStyle = colours[mark.kind];
     pen.fillRect(from, top + 20, mark.to === null ? 1.5 : to - from, height);
     pen.globalAlpha = 1;
-    rounded(pen, from, top, to - from, 20, colours[mark.kind], null);
+    drawRoundedRect(pen, from, top, to - from, 20, colours[mark.kind], null);
     drawAnnotationText(pen, mark, index);
   });
 }
@@ -165,13 +165,13 @@ function drawAnnotationText(pen, mark, index) {
 }
 
 // Returns the axis position at which an operation takes effect in the displayed order.
-function pointOf(index) {
+function linearizationPointOf(index) {
   const { drawn, at } = placed.get(index);
   return drawn.points[at];
 }
 
 // Returns the operation's category in the legend, which determines its colour.
-function kindOf(op, index) {
+function legendCategoryOf(op, index) {
   if (!isDrawn(op)) return "other";
   if (placed.has(index)) return "placed";
   const bad = data.parts[op.part].first_bad;
@@ -184,16 +184,16 @@ function kindOf(op, index) {
 function drawBox(pen, op, index) {
   const from = x(op.from), to = Math.max(x(op.to), from + 1.5);
   if (to < GUTTER || from > view.width) return;
-  const kind = kindOf(op, index), top = laneTop(op.client), edge = colours[`${kind}-edge`];
+  const kind = legendCategoryOf(op, index), top = laneTop(op.client), edge = colours[`${kind}-edge`];
   if (to - from < 4) {
     pen.fillStyle = edge;
     pen.fillRect(from, top, to - from, BOX);
     return;
   }
   pen.setLineDash(op.pending ? [4, 3] : []);
-  rounded(pen, from, top, to - from, BOX, colours[kind], edge);
+  drawRoundedRect(pen, from, top, to - from, BOX, colours[kind], edge);
   pen.setLineDash([]);
-  const start = Math.max(from, GUTTER) + 7, point = placed.has(index) ? x(pointOf(index)) + 6 : 0;
+  const start = Math.max(from, GUTTER) + 7, point = placed.has(index) ? x(linearizationPointOf(index)) + 6 : 0;
   drawLabel(pen, op.text, point < start + 40 ? Math.max(start, point) : start, Math.min(to, view.width) - 5, top, kind);
 }
 
@@ -210,7 +210,7 @@ function drawLabel(pen, text, from, to, top, kind) {
 }
 
 // Draws a rectangle with rounded corners.
-function rounded(pen, left, top, width, tall, fill, stroke) {
+function drawRoundedRect(pen, left, top, width, tall, fill, stroke) {
   pen.beginPath();
   pen.roundRect(left, top, width, tall, Math.min(5, width / 2));
   pen.fillStyle = fill;
@@ -241,7 +241,7 @@ function drawOrder(pen, order) {
   });
 }
 
-function drawNames(pen) {
+function drawLaneNames(pen) {
   pen.strokeStyle = colours.line;
   pen.beginPath();
   pen.moveTo(GUTTER, 0);
@@ -258,10 +258,10 @@ function drawNames(pen) {
 const overviewX = (position) => (position / Math.max(end, 1)) * view.width;
 
 function drawOverview() {
-  const pen = sized(overview, view.width, OVERVIEW);
+  const pen = resizeCanvas(overview, view.width, OVERVIEW);
   const row = (OVERVIEW - 8) / Math.max(clients.length, 1);
   data.operations.forEach((op, index) => {
-    const kind = kindOf(op, index), tall = kind === "bad" ? OVERVIEW : Math.max(row - 1, 1);
+    const kind = legendCategoryOf(op, index), tall = kind === "bad" ? OVERVIEW : Math.max(row - 1, 1);
     pen.fillStyle = colours[`${kind}-edge`];
     const top = kind === "bad" ? 0 : 4 + laneOf.get(op.client) * row;
     pen.fillRect(overviewX(op.from), top, kind === "bad" ? 3 : Math.max(overviewX(op.to) - overviewX(op.from), 1), tall);
@@ -276,7 +276,7 @@ function drawOverview() {
 
 // Creates the marker for the first operation that cannot be linearized. It is a DOM element, so
 // that tests and screen readers can find it.
-function makeMarker() {
+function createFirstBadMarker() {
   if (data.first_bad === null) return;
   const op = data.operations[data.first_bad], marker = document.createElement("div"), label = document.createElement("span");
   marker.id = "first-bad";
@@ -287,7 +287,7 @@ function makeMarker() {
   element("overlay").append(marker);
 }
 
-function placeMarker() {
+function positionFirstBadMarker() {
   const marker = element("first-bad");
   if (!marker) return;
   const op = data.operations[data.first_bad], from = Math.max(x(op.from), GUTTER - 12), to = Math.max(x(op.to), x(op.from) + 3);
@@ -299,11 +299,11 @@ function placeMarker() {
 }
 
 // Clamps a zoom scale to the allowed range.
-const limited = (scale) => Math.min(Math.max(scale, (view.width - GUTTER) / (end + 2 * MARGIN)), SCALE_MAX);
+const clampScale = (scale) => Math.min(Math.max(scale, (view.width - GUTTER) / (end + 2 * MARGIN)), SCALE_MAX);
 
 function clampView() {
   const space = view.width - GUTTER;
-  view.scale = limited(view.scale);
+  view.scale = clampScale(view.scale);
   view.left = Math.min(Math.max(view.left, -MARGIN), Math.max(end + MARGIN - space / view.scale, -MARGIN));
   redraw();
 }
@@ -311,25 +311,25 @@ function clampView() {
 // Zooms while keeping the position under the pointer fixed.
 function zoom(factor, at = GUTTER + (view.width - GUTTER) / 2) {
   const position = view.left + (at - GUTTER) / view.scale;
-  view.scale = limited(view.scale * factor);
+  view.scale = clampScale(view.scale * factor);
   view.left = position - (at - GUTTER) / view.scale;
   clampView();
 }
 
-function move(pixels) {
+function panByPixels(pixels) {
   view.left += pixels / view.scale;
   clampView();
 }
 
 // Zooms out until the whole history is visible.
-function fit() {
+function zoomToFit() {
   view.scale = 0;
   view.left = -MARGIN;
   clampView();
 }
 
 // Centres the chart on the first operation that cannot be linearized.
-function showBad() {
+function showFirstBadOperation() {
   choosePart(data.operations[data.first_bad].part);
   showOperation(data.first_bad);
 }
@@ -344,14 +344,14 @@ function showOperation(index) {
 }
 
 // Returns the display name of a part of the history.
-const keyOf = (part) => (part.key === null ? "all operations" : `key ${part.key}`);
-const option = (text, value) => Object.assign(document.createElement("option"), { textContent: text, value });
+const partLabel = (part) => (part.key === null ? "all operations" : `key ${part.key}`);
+const createOption = (text, value) => Object.assign(document.createElement("option"), { textContent: text, value });
 
 // Fills the drop-down list of the history's parts.
-function fillParts() {
-  const describe = (part) => `${keyOf(part)}: ${part.verdict}, ${part.size} operations`;
-  data.parts.forEach((part, index) => element("part").append(option(describe(part), index)));
-  if (ALL > 1) element("part").append(option(`all ${ALL} parts`, ALL));
+function fillPartSelector() {
+  const describe = (part) => `${partLabel(part)}: ${part.verdict}, ${part.size} operations`;
+  data.parts.forEach((part, index) => element("part").append(createOption(describe(part), index)));
+  if (ALL > 1) element("part").append(createOption(`all ${ALL} parts`, ALL));
 }
 
 function choosePart(part) {
@@ -359,7 +359,7 @@ function choosePart(part) {
   element("part").value = part;
   const orders = part === ALL ? [] : data.parts[part]?.orders ?? [];
   const describe = (order, at) => `${at ? `alternative ${at}` : "best"}: ${order.operations.length} placed`;
-  element("order").replaceChildren(...orders.map((order, at) => option(describe(order, at), at)));
+  element("order").replaceChildren(...orders.map((order, at) => createOption(describe(order, at), at)));
   element("order").disabled = orders.length < 2;
   chooseOrder(0);
 }

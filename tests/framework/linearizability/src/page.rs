@@ -41,12 +41,12 @@ pub fn write_html<M: Model>(
     let explained = explain(model, history, report);
     let page = data::Page::new(model, history, &explained, annotations, caption);
     let json = serde_json::to_string(&page)?;
-    std::fs::write(path, assemble(&text::embeddable(&json)))
+    std::fs::write(path, fill_page_template(&text::escape_for_script_element(&json)))
 }
 
 /// Inserts the style, script and data into the template. The template is split before anything is
 /// inserted, so that a placeholder inside a history is not replaced too.
-fn assemble(json: &str) -> String {
+fn fill_page_template(json: &str) -> String {
     let (head, rest) =
         TEMPLATE.split_once("/*STYLE*/").expect("the template has a place for the style");
     let (middle, rest) =

@@ -16,33 +16,33 @@ function annotationAt(left, top) {
 
 function describeOperation(index) {
   const op = data.operations[index], place = placed.get(index);
-  const lines = [op.text, `client ${op.client}, ${keyOf(data.parts[op.part])}`,
-    op.pending ? `called at ${moment(op.from)}, never returned` : `from ${moment(op.from)} to ${moment(op.to)}`];
+  const lines = [op.text, `client ${op.client}, ${partLabel(data.parts[op.part])}`,
+    op.pending ? `called at ${formatTime(op.from)}, never returned` : `from ${formatTime(op.from)} to ${formatTime(op.to)}`];
   if (place) {
     const { drawn, at } = place;
     lines.push(`number ${at + 1} of ${drawn.operations.length} in the displayed order`, `before: ${drawn.states[at]}`, `after: ${drawn.states[at + 1]}`);
   } else if (isDrawn(op)) {
-    lines.push({ bad: "cannot be placed: no order explains this answer", unplaced: "not placed in the displayed order",
-      later: "not examined, because the search ended earlier" }[kindOf(op, index)]);
+    lines.push({ bad: "cannot be placed: no order explains this answer, however the operations are arranged", unplaced: "not placed in the displayed order",
+      later: "not examined, because the search for an order ended before this operation" }[legendCategoryOf(op, index)]);
   }
   return lines;
 }
 
 function describeAnnotation(mark) {
-  const until = mark.to === null ? "" : ` to ${moment(mark.to)}`;
-  return [mark.text, `${mark.kind}, ${moment(mark.from)}${until}`];
+  const until = mark.to === null ? "" : ` to ${formatTime(mark.to)}`;
+  return [mark.text, `${mark.kind}, ${formatTime(mark.from)}${until}`];
 }
 
 // Returns the tooltip's lines for the annotation or operation at these pixel coordinates.
-function linesAt(left, top) {
+function tooltipLinesAt(left, top) {
   const annotation = annotationAt(left, top), operation = annotation < 0 ? operationAt(left, top) : -1;
   if (annotation >= 0) return describeAnnotation(data.annotations[annotation]);
   return operation >= 0 ? describeOperation(operation) : [];
 }
 
-function hover(event) {
+function updateTooltip(event) {
   const box = chart.getBoundingClientRect();
-  const lines = linesAt(event.clientX - box.left, event.clientY - box.top);
+  const lines = tooltipLinesAt(event.clientX - box.left, event.clientY - box.top);
   tip.hidden = lines.length === 0;
   tip.replaceChildren(...lines.map((line, at) => Object.assign(document.createElement(at ? "div" : "b"), { textContent: line })));
   const left = Math.min(event.clientX + 16, window.innerWidth - tip.offsetWidth - 12);
@@ -53,7 +53,7 @@ function hover(event) {
 
 // Returns a link to this operation in the run's trace diagram, with some time before and after it.
 // Returns null if there is no diagram or the times are unknown.
-function linkToView(op) {
+function traceDiagramUrl(op) {
   if (!data.view || !isTimed) return null;
   const from = data.micros[op.from], to = data.micros[Math.min(op.to, end - 1)], span = Math.max(20000, 2 * (to - from));
   const address = data.view.split("/").map(encodeURIComponent).join("/");
@@ -62,54 +62,54 @@ function linkToView(op) {
 
 // Points the link element at the operation in the run's trace diagram, or hides it if there is no
 // such link.
-function offer(link, op) {
-  const address = linkToView(op);
+function setTraceDiagramLink(link, op) {
+  const address = traceDiagramUrl(op);
   link.hidden = address === null;
   if (address !== null) link.href = address;
 }
 
 // Selects an operation. Its description and link stay on the page, unlike its tooltip.
-function choose(index) {
+function selectOperation(index) {
   view.chosen = index;
   element("chosen").hidden = index === null;
   if (index !== null) {
     element("chosen").firstElementChild.textContent = describeOperation(index).join(" · ");
-    offer(element("chosen").lastElementChild, data.operations[index]);
+    setTraceDiagramLink(element("chosen").lastElementChild, data.operations[index]);
   }
   redraw();
 }
 
-function click(event) {
+function selectClickedOperation(event) {
   const box = chart.getBoundingClientRect(), found = operationAt(event.clientX - box.left, event.clientY - box.top);
-  choose(found < 0 ? null : found);
+  selectOperation(found < 0 ? null : found);
 }
 
 // The indexes of the operations, in call order.
 const byCall = data.operations.map((_, index) => index).sort((a, b) => data.operations[a].from - data.operations[b].from);
 // Selects the next (or, if `direction` is negative, the previous) operation for which `isGoal`
 // holds, wrapping around at the end. Returns false if there is no such operation.
-function step(direction, isGoal) {
+function selectNextMatching(direction, isGoal) {
   const goals = byCall.filter(isGoal), at = (index) => data.operations[index].from;
   if (!goals.length) return false;
   const here = view.chosen === null ? null : at(view.chosen);
   const beyond = direction > 0 ? goals.find((index) => here === null || at(index) > here) : goals.findLast((index) => here !== null && at(index) < here);
   const goal = beyond ?? goals.at(direction > 0 ? 0 : -1);
   showOperation(goal);
-  choose(goal);
+  selectOperation(goal);
   return true;
 }
 // Returns whether an operation was examined but is missing from the displayed order.
-const isSuspect = (index) => ["bad", "unplaced"].includes(kindOf(data.operations[index], index));
-const nextSuspect = (direction) => step(direction, isSuspect);
+const isMissingFromOrder = (index) => ["bad", "unplaced"].includes(legendCategoryOf(data.operations[index], index));
+const selectNextMissingFromOrder = (direction) => selectNextMatching(direction, isMissingFromOrder);
 
-function search(direction) {
+function searchOperations(direction) {
   const wanted = element("search").value.toLowerCase();
-  if (wanted) element("search").classList.toggle("missing", !step(direction, (index) => data.operations[index].text.toLowerCase().includes(wanted)));
+  if (wanted) element("search").classList.toggle("missing", !selectNextMatching(direction, (index) => data.operations[index].text.toLowerCase().includes(wanted)));
 }
 
 // Centres the chart on the time in the URL, such as #t=1.234 for 1.234 seconds. Returns false if
 // the URL has no time or the history's times are unknown.
-function followLink() {
+function goToTimeInUrl() {
   const wish = new URLSearchParams(location.hash.slice(1)).get("t");
   if (wish === null || !isTimed) return false;
   const micros = Number(wish) * 1e6, next = data.micros.findIndex((at) => at >= micros);
@@ -121,24 +121,24 @@ function followLink() {
 }
 
 // Registers all event handlers.
-function listen() {
+function registerEventHandlers() {
   chart.addEventListener("wheel", (event) => {
     const left = event.clientX - chart.getBoundingClientRect().left;
     // Over the lane names, the wheel scrolls the page, so that a tall chart does not trap it.
     if (left < GUTTER) return;
     event.preventDefault();
     const sideways = event.shiftKey ? event.deltaY : event.deltaX;
-    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) move(sideways);
+    if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) panByPixels(sideways);
     else zoom(Math.exp(-event.deltaY * 0.0016), left);
   }, { passive: false });
   let moved = 0;
   chart.addEventListener("pointerdown", (event) => { moved = 0; chart.setPointerCapture(event.pointerId); chart.classList.add("moving"); });
   ["pointerup", "pointercancel"].forEach((name) => chart.addEventListener(name, () => chart.classList.remove("moving")));
   chart.addEventListener("pointermove", (event) => {
-    if (chart.classList.contains("moving")) { moved += Math.abs(event.movementX); move(-event.movementX); }
-    hover(event);
+    if (chart.classList.contains("moving")) { moved += Math.abs(event.movementX); panByPixels(-event.movementX); }
+    updateTooltip(event);
   });
-  chart.addEventListener("click", (event) => { if (moved < 4) click(event); });
+  chart.addEventListener("click", (event) => { if (moved < 4) selectClickedOperation(event); });
   chart.addEventListener("pointerleave", () => { tip.hidden = true; });
   overview.addEventListener("click", (event) => {
     const position = (event.offsetX / view.width) * end;
@@ -147,38 +147,38 @@ function listen() {
   });
   element("part").addEventListener("change", (event) => choosePart(Number(event.target.value)));
   element("order").addEventListener("change", (event) => chooseOrder(Number(event.target.value)));
-  const actions = { "zoom-in": () => zoom(1.6), "zoom-out": () => zoom(1 / 1.6), fit, jump: showBad, suspect: () => nextSuspect(1), copy };
+  const actions = { "zoom-in": () => zoom(1.6), "zoom-out": () => zoom(1 / 1.6), fit: zoomToFit, jump: showFirstBadOperation, suspect: () => selectNextMissingFromOrder(1), copy: copyReplayCommand };
   Object.entries(actions).forEach(([id, action]) => element(id).addEventListener("click", action));
-  listenToKeys(actions);
+  registerKeyHandlers(actions);
   element("search").addEventListener("keydown", (event) => {
-    if (event.key === "Enter") search(event.shiftKey ? -1 : 1);
+    if (event.key === "Enter") searchOperations(event.shiftKey ? -1 : 1);
     if (event.key === "Escape") event.target.blur();
   });
   window.addEventListener("resize", resize);
-  window.addEventListener("hashchange", followLink);
+  window.addEventListener("hashchange", goToTimeInUrl);
   window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => { readColours(); redraw(); });
-  listenToPrinter();
+  registerPrintHandlers();
 }
 
 // Print in light colours whatever the system's theme is. The style sheet scales the canvas.
-function listenToPrinter() {
+function registerPrintHandlers() {
   const onPaper = (isPaper) => () => { document.documentElement.classList.toggle("paper", isPaper); readColours(); draw(); };
   window.addEventListener("beforeprint", onPaper(true));
   window.addEventListener("afterprint", onPaper(false));
 }
 
 // Copies the replay command to the clipboard.
-function copy() {
+function copyReplayCommand() {
   // Some browsers do not let local pages write to the clipboard, so also select the command for
   // copying by hand.
   getSelection().selectAllChildren(element("replay").querySelector("code"));
   navigator.clipboard?.writeText(data.replay).catch(() => {});
 }
 
-function listenToKeys(actions) {
-  const keys = { "+": actions["zoom-in"], "=": actions["zoom-in"], "-": actions["zoom-out"], "0": fit,
-    b: () => data.first_bad !== null && showBad(), s: () => nextSuspect(1), S: () => nextSuspect(-1), "/": () => element("search").focus(),
-    ArrowLeft: () => move(-120), ArrowRight: () => move(120) };
+function registerKeyHandlers(actions) {
+  const keys = { "+": actions["zoom-in"], "=": actions["zoom-in"], "-": actions["zoom-out"], "0": zoomToFit,
+    b: () => data.first_bad !== null && showFirstBadOperation(), s: () => selectNextMissingFromOrder(1), S: () => selectNextMissingFromOrder(-1), "/": () => element("search").focus(),
+    ArrowLeft: () => panByPixels(-120), ArrowRight: () => panByPixels(120) };
   window.addEventListener("keydown", (event) => {
     if (["SELECT", "INPUT"].includes(event.target.tagName) || event.ctrlKey || event.metaKey || event.altKey || !keys[event.key]) return;
     event.preventDefault();
@@ -193,7 +193,7 @@ function resize() {
 
 // Splits `text` into three pieces: the prefix that it shares with `other`, the middle that differs,
 // and the shared suffix.
-function difference(text, other) {
+function splitAtDifference(text, other) {
   let front = 0, back = 0;
   const most = Math.min(text.length, other.length);
   while (front < most && text[front] === other[front]) front += 1;
@@ -202,23 +202,23 @@ function difference(text, other) {
 }
 
 // Abbreviates a long run of characters that two texts share, keeping its end or its beginning.
-const folded = (text, keepEnd) =>
-  text.length <= 70 ? text : keepEnd ? `(${text.length - 50} equal) …${text.slice(-50)}` : `${text.slice(0, 50)}… (${text.length - 50} equal)`;
+const abbreviateSharedText = (text, keepEnd) =>
+  text.length <= 70 ? text : keepEnd ? `(${text.length - 50} equal characters) …${text.slice(-50)}` : `${text.slice(0, 50)}… (${text.length - 50} equal characters)`;
 
 // Adds a row to the explanation that shows `text` and highlights where it differs from `other`.
-function evidence(name, lead, text, other) {
+function addEvidenceRow(name, lead, text, other) {
   const row = document.createElement("dd"), mark = document.createElement("mark"), equal = () => document.createElement("i");
-  const [front, middle, back] = other === undefined ? ["", text, ""] : difference(text, other);
-  const parts = [Object.assign(document.createElement("span"), { textContent: lead }), Object.assign(equal(), { textContent: folded(front, true) })];
+  const [front, middle, back] = other === undefined ? ["", text, ""] : splitAtDifference(text, other);
+  const parts = [Object.assign(document.createElement("span"), { textContent: lead }), Object.assign(equal(), { textContent: abbreviateSharedText(front, true) })];
   if (other === undefined) parts.push(middle);
   else parts.push(Object.assign(mark, { textContent: middle || "∅", title: "differs" }));
-  row.append(...parts, Object.assign(equal(), { textContent: folded(back, false) }));
+  row.append(...parts, Object.assign(equal(), { textContent: abbreviateSharedText(back, false) }));
   element("evidence").append(Object.assign(document.createElement("dt"), { textContent: name }), row);
 }
 
 // Fills the section about the first operation that cannot be linearized, or hides it if there is
 // none.
-function explain() {
+function fillExplanation() {
   const { explanation, first_bad: bad } = data;
   element("jump").hidden = element("suspect").hidden = element("why").hidden = bad === null || !explanation;
   if (bad === null || !explanation) return;
@@ -226,14 +226,14 @@ function explain() {
   const answer = cut < 0 ? undefined : explanation.operation.slice(cut + 4);
   const closest = explanation.states.at(-1);
   const caller = `client ${op.client}`;
-  if (answer === undefined) evidence(caller, "", explanation.operation);
-  else evidence(caller, explanation.operation.slice(0, cut + 4), answer, closest);
-  element("bad-in-view").hidden = linkToView(op) === null;
-  offer(element("bad-in-view").firstElementChild, op);
-  explanation.states.forEach((state, at) => evidence(at ? "then" : "state during this operation", "", state, answer));
+  if (answer === undefined) addEvidenceRow(caller, "", explanation.operation);
+  else addEvidenceRow(caller, explanation.operation.slice(0, cut + 4), answer, closest);
+  element("bad-in-view").hidden = traceDiagramUrl(op) === null;
+  setTraceDiagramLink(element("bad-in-view").firstElementChild, op);
+  explanation.states.forEach((state, at) => addEvidenceRow(at ? "then" : "state during this operation", "", state, answer));
 }
 
-function summarize() {
+function fillHeader() {
   document.title = `${data.verdict}: ${data.title}`;
   element("title").textContent = data.title;
   element("verdict").textContent = { ok: "linearizable", illegal: "not linearizable", unknown: "unknown" }[data.verdict];
@@ -247,20 +247,20 @@ function summarize() {
     + `${plural(data.states, "state")} explored${undecided ? `, ${plural(undecided, "part")} not decided when the search ended` : ""}`;
 }
 
-function start() {
+function initializePage() {
   readColours();
-  summarize();
-  explain();
-  fillParts();
-  makeMarker();
-  listen();
+  fillHeader();
+  fillExplanation();
+  fillPartSelector();
+  createFirstBadMarker();
+  registerEventHandlers();
   choosePart(0);
   resize();
-  if (data.first_bad === null) fit();
-  else showBad();
-  followLink();
+  if (data.first_bad === null) zoomToFit();
+  else showFirstBadOperation();
+  goToTimeInUrl();
   draw();
   document.documentElement.dataset.state = "ready";
 }
 
-start();
+initializePage();

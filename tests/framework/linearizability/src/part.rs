@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hash};
 
-use super::cache::Mixer;
+use super::cache::FastHasher;
 use super::history::Operation;
 use super::model::Model;
 
@@ -45,19 +45,26 @@ impl<'a, M: Model> Part<'a, M> {
         key: Option<&'a str>,
         mut indices: Vec<u32>,
     ) -> Self {
-        assert!(indices.len() < 1 << 31, "{} operations in one part", indices.len());
+        assert!(
+            indices.len() < 1 << 31,
+            "{} operations are too many for one part of a history",
+            indices.len()
+        );
         indices.sort_unstable_by_key(|&index| (history[index as usize].call, index));
         let operations: Vec<_> = indices.iter().map(|&index| &history[index as usize]).collect();
         let mut returns: Vec<(u64, u32)> = Vec::with_capacity(operations.len());
         for (number, operation) in (0..).zip(&operations) {
             let Operation { call, ret, .. } = operation;
-            assert!(call <= ret, "operation {number} returned at {ret}, before its call at {call}");
+            assert!(
+                call <= ret,
+                "operation {number} returned at timestamp {ret}, before its call at timestamp {call}"
+            );
             if !operation.is_pending() {
                 returns.push((*ret, number));
             }
         }
         returns.sort_unstable();
-        let (call, ret) = rank(&operations, &returns);
+        let (call, ret) = rank_calls_and_returns(&operations, &returns);
         let by_return = returns.into_iter().map(|(_, number)| number).collect();
         Self { key, indices, operations, call, ret, by_return }
     }
@@ -110,7 +117,7 @@ impl<'a, M: Model> Part<'a, M> {
         &self,
         key: impl Fn(&'a M::Input, &'a M::Output) -> K,
     ) -> Vec<u32> {
-        let mut classes: HashMap<K, u32, BuildHasherDefault<Mixer>> = HashMap::default();
+        let mut classes: HashMap<K, u32, BuildHasherDefault<FastHasher>> = HashMap::default();
         let number = |operation: &&'a Operation<M::Input, M::Output>| {
             let next = classes.len() as u32;
             *classes.entry(key(&operation.input, &operation.output)).or_insert(next)
@@ -126,7 +133,10 @@ impl<'a, M: Model> Part<'a, M> {
 
 /// Computes the rank (position in time order) of every call and return, by merging the sorted calls
 /// with the sorted returns.
-fn rank<I, O>(operations: &[&Operation<I, O>], returns: &[(u64, u32)]) -> (Vec<u32>, Vec<u32>) {
+fn rank_calls_and_returns<I, O>(
+    operations: &[&Operation<I, O>],
+    returns: &[(u64, u32)],
+) -> (Vec<u32>, Vec<u32>) {
     let (mut call, mut ret) = (Vec::with_capacity(operations.len()), vec![NEVER; operations.len()]);
     let mut returned = 0;
     for operation in operations {
@@ -149,7 +159,7 @@ mod tests {
     use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 
     /// Returns a register read for each pair of call and return timestamps.
-    fn reads(intervals: &[(u64, u64)]) -> Vec<Operation<RegisterInput, RegisterOutput>> {
+    fn history_of_reads(intervals: &[(u64, u64)]) -> Vec<Operation<RegisterInput, RegisterOutput>> {
         let read = |&(call, ret)| Operation {
             client: 0,
             input: RegisterInput::Read,
@@ -164,7 +174,7 @@ mod tests {
     /// and a pending operation has no rank for its return.
     #[test]
     fn ranks_order_the_moments() {
-        let history = reads(&[(5, 9), (0, 5), (5, 5), (7, PENDING), (9, 9)]);
+        let history = history_of_reads(&[(5, 9), (0, 5), (5, 5), (7, PENDING), (9, 9)]);
         let part: Part<'_, RegisterModel> = Part::new(&history, None, vec![0, 1, 2, 3, 4]);
         assert_eq!(part.indices, [1, 0, 2, 3, 4]);
         assert_eq!(part.call, [0, 1, 2, 5, 6]);
@@ -174,9 +184,11 @@ mod tests {
 
     /// Goal: a reversed interval is reported as an error in the recording.
     #[test]
-    #[should_panic(expected = "operation 1 returned at 3, before its call at 4")]
+    #[should_panic(
+        expected = "operation 1 returned at timestamp 3, before its call at timestamp 4"
+    )]
     fn a_return_before_its_call_is_refused() {
-        let history = reads(&[(0, 5), (4, 3)]);
+        let history = history_of_reads(&[(0, 5), (4, 3)]);
         let _part: Part<'_, RegisterModel> = Part::new(&history, None, vec![0, 1]);
     }
 }

@@ -50,7 +50,7 @@
 //! the plain algorithm finds an order sooner.
 use std::cell::Cell;
 
-use super::alike::Alike;
+use super::alike::EquivalentChanges;
 use super::bitset::Bitset;
 use super::cache::{Cache, ConfigId, ROOT};
 use super::history::Operation;
@@ -65,10 +65,10 @@ pub const LINEARIZATIONS_MAX: usize = 64;
 
 /// The maximum total number of operations in the partial orders that a report keeps. The first
 /// order is kept even if it is longer.
-const LINEARIZED_MAX: usize = 1 << 20;
+const OPERATIONS_IN_ORDERS_MAX: usize = 1 << 20;
 
 /// An entry on the search's stack: one operation of the order that is being built.
-struct Frame {
+struct SearchFrame {
     operation: u32,
     config: ConfigId,
     /// Whether the operation was linearized as a read, in which case backtracking need not try an
@@ -83,11 +83,11 @@ struct Frame {
 }
 
 /// A recorded partial order, as its length and the configuration that it leads to.
-type Prefix = (usize, ConfigId);
+type PartialOrder = (usize, ConfigId);
 
 /// The kind of operation that the search is currently trying.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Phase {
+enum SearchPhase {
     Reads,
     Changes,
     Pending,
@@ -98,13 +98,13 @@ pub struct Search<'a, M: Model> {
     model: &'a M,
     part: Part<'a, M>,
     list: List,
-    alike: Alike,
+    alike: EquivalentChanges,
     placed: Bitset,
     placed_pending: Bitset,
     cache: Cache<M::State>,
-    stack: Vec<Frame>,
-    phase: Phase,
-    /// The next candidate to try: the rank of a call or return or, in [`Phase::Pending`], the
+    stack: Vec<SearchFrame>,
+    phase: SearchPhase,
+    /// The next candidate to try: the rank of a call or return or, in [`SearchPhase::Pending`], the
     /// number of a pending change.
     cursor: u32,
     /// The earliest return of any operation that is not linearized yet. It is set when the cursor
@@ -113,10 +113,10 @@ pub struct Search<'a, M: Model> {
     /// The number of operations that returned but are not linearized yet.
     unplaced: usize,
     /// For every operation the longest order that contains it.
-    longest: Vec<Option<Prefix>>,
+    longest: Vec<Option<PartialOrder>>,
     /// The latest return at which the search had to backtrack, and the longest order that reached
     /// that return.
-    furthest: (u32, Prefix),
+    furthest: (u32, PartialOrder),
     /// The rank of the latest return among the reads that made the search abandon a state, because
     /// they could not become legal from that state.
     given_up: Cell<u32>,
@@ -135,9 +135,9 @@ impl<'a, M: Model> Search<'a, M> {
         let unplaced = part.by_return.len();
         let size = model.heap_size(&init);
         Self {
-            alike: Alike::new(model, &part, &list),
+            alike: EquivalentChanges::new(model, &part, &list),
             cache: Cache::new([&placed, &placed_pending], init, size),
-            phase: Phase::Reads,
+            phase: SearchPhase::Reads,
             cursor: list.moments.first(),
             first_return: 0,
             longest: vec![None; operations],
@@ -184,7 +184,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Returns the order that was found, if any.
     pub fn found(&self) -> Option<Vec<u32>> {
-        (self.verdict == Some(Verdict::Ok)).then(|| self.cache.path(self.config()))
+        (self.verdict == Some(Verdict::Ok)).then(|| self.cache.path(self.current_config()))
     }
 
     /// Continues the search for at most `moves` steps. Stops early if more than `states_max` states
@@ -196,8 +196,8 @@ impl<'a, M: Model> Search<'a, M> {
                 return;
             }
             match self.phase {
-                Phase::Reads | Phase::Changes => self.try_next_returned(),
-                Phase::Pending => self.try_next_pending(),
+                SearchPhase::Reads | SearchPhase::Changes => self.try_next_returned(),
+                SearchPhase::Pending => self.try_next_pending(),
             }
         }
     }
@@ -207,21 +207,21 @@ impl<'a, M: Model> Search<'a, M> {
     /// is not linearized yet.
     fn try_next_returned(&mut self) {
         match (self.list.event(self.cursor), self.phase) {
-            (Event::Return(_), Phase::Reads) => self.begin(Phase::Changes),
+            (Event::Return(_), SearchPhase::Reads) => self.begin_phase(SearchPhase::Changes),
             (Event::Return(_), _) => {
                 self.first_return = self.cursor;
-                self.begin(Phase::Pending);
+                self.begin_phase(SearchPhase::Pending);
             }
             (Event::Call(operation), phase) => {
                 let reads = self.list.traits(operation).reads;
                 let is_candidate = match phase {
-                    Phase::Reads => reads || self.is_obsolete(operation),
-                    Phase::Changes | Phase::Pending => !reads,
+                    SearchPhase::Reads => reads || self.is_obsolete(operation),
+                    SearchPhase::Changes | SearchPhase::Pending => !reads,
                 };
                 if is_candidate {
                     self.try_to_place(operation);
                 } else {
-                    self.skip();
+                    self.skip_candidate();
                 }
             }
         }
@@ -229,7 +229,7 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn is_obsolete(&self, operation: u32) -> bool {
         let Operation { input, output, .. } = self.part.operations[operation as usize];
-        self.model.is_obsolete(self.cache.state(self.config()), input, output)
+        self.model.is_obsolete(self.cache.state(self.current_config()), input, output)
     }
 
     /// Tries the pending change at the cursor, or backtracks if no candidate is left.
@@ -237,7 +237,7 @@ impl<'a, M: Model> Search<'a, M> {
         if self.cursor == self.list.pending.end()
             || self.part.call[self.cursor as usize] > self.first_return
         {
-            self.record();
+            self.record_partial_order();
             self.backtrack();
         } else {
             self.try_to_place(self.cursor);
@@ -245,33 +245,33 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Switches to `phase`, and moves the cursor to that phase's first candidate.
-    fn begin(&mut self, phase: Phase) {
+    fn begin_phase(&mut self, phase: SearchPhase) {
         self.phase = phase;
         self.cursor = match phase {
-            Phase::Reads | Phase::Changes => self.list.moments.first(),
-            Phase::Pending => self.list.pending.first(),
+            SearchPhase::Reads | SearchPhase::Changes => self.list.moments.first(),
+            SearchPhase::Pending => self.list.pending.first(),
         };
     }
 
     /// Moves the cursor to the next candidate.
-    fn skip(&mut self) {
+    fn skip_candidate(&mut self) {
         self.cursor = match self.phase {
-            Phase::Reads | Phase::Changes => self.list.moments.after(self.cursor),
-            Phase::Pending => self.list.pending.after(self.cursor),
+            SearchPhase::Reads | SearchPhase::Changes => self.list.moments.after(self.cursor),
+            SearchPhase::Pending => self.list.pending.after(self.cursor),
         };
     }
 
     /// Returns the cached configuration that the current partial order leads to.
-    fn config(&self) -> ConfigId {
+    fn current_config(&self) -> ConfigId {
         self.stack.last().map_or(ROOT, |frame| frame.config)
     }
 
     /// Appends the operation to the current order, unless it is illegal there or a pruning rule
     /// excludes it.
     fn try_to_place(&mut self, operation: u32) {
-        let Some(state) = self.state_with(operation) else { return self.skip() };
-        self.set(operation, true);
-        let (parent, size) = (self.config(), self.model.heap_size(&state));
+        let Some(state) = self.state_after_placing(operation) else { return self.skip_candidate() };
+        self.set_placed(operation, true);
+        let (parent, size) = (self.current_config(), self.model.heap_size(&state));
         match self.cache.insert(
             [&self.placed, &self.placed_pending],
             state,
@@ -279,12 +279,12 @@ impl<'a, M: Model> Search<'a, M> {
             operation,
             size,
         ) {
-            Some(config) => self.place(operation, config),
+            Some(config) => self.append_to_order(operation, config),
             None => {
-                self.set(operation, false);
+                self.set_placed(operation, false);
                 match self.phase {
-                    Phase::Reads => self.backtrack(),
-                    Phase::Changes | Phase::Pending => self.skip(),
+                    SearchPhase::Reads => self.backtrack(),
+                    SearchPhase::Changes | SearchPhase::Pending => self.skip_candidate(),
                 }
             }
         }
@@ -292,8 +292,8 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Returns the state after appending `operation` to the current order, or `None` if it is
     /// illegal there or a pruning rule excludes it.
-    fn state_with(&self, operation: u32) -> Option<M::State> {
-        let before = self.alike.before(operation);
+    fn state_after_placing(&self, operation: u32) -> Option<M::State> {
+        let before = self.alike.required_predecessor(operation);
         if before != NEVER && !self.is_placed(before) {
             return None;
         }
@@ -303,7 +303,7 @@ impl<'a, M: Model> Search<'a, M> {
         if traits.forgets && last_is_pending {
             return None;
         }
-        let now = self.cache.state(self.config());
+        let now = self.cache.state(self.current_config());
         let Operation { input, output, .. } = self.part.operations[operation as usize];
         let state = self.model.step(now, input, output)?;
         let is_idle = traits.is_pending && state == *now;
@@ -339,16 +339,16 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     /// Adds the operation to the set of linearized operations, or removes it.
-    fn set(&mut self, operation: u32, is_placed: bool) {
+    fn set_placed(&mut self, operation: u32, is_placed: bool) {
         let is_pending = self.list.traits(operation).is_pending;
         let set = if is_pending { &mut self.placed_pending } else { &mut self.placed };
         if is_placed { set.set(operation as usize) } else { set.clear(operation as usize) }
     }
 
     /// Appends the operation to the current order, which then leads to `config`.
-    fn place(&mut self, operation: u32, config: ConfigId) {
-        let is_read = self.phase == Phase::Reads;
-        self.stack.push(Frame {
+    fn append_to_order(&mut self, operation: u32, config: ConfigId) {
+        let is_read = self.phase == SearchPhase::Reads;
+        self.stack.push(SearchFrame {
             operation,
             config,
             is_read,
@@ -356,7 +356,7 @@ impl<'a, M: Model> Search<'a, M> {
             first_return: self.first_return,
         });
         self.list.lift(operation);
-        self.begin(Phase::Reads);
+        self.begin_phase(SearchPhase::Reads);
         self.unplaced -= usize::from(!self.list.traits(operation).is_pending);
         if self.unplaced == 0 {
             self.verdict = Some(Verdict::Ok);
@@ -366,9 +366,9 @@ impl<'a, M: Model> Search<'a, M> {
     /// Removes the last change and the reads after it from the current order, and continues with
     /// the next candidate.
     fn backtrack(&mut self) {
-        while let Some(Frame { operation, first_return, is_read, .. }) = self.stack.pop() {
+        while let Some(SearchFrame { operation, first_return, is_read, .. }) = self.stack.pop() {
             let traits = self.list.traits(operation);
-            self.set(operation, false);
+            self.set_placed(operation, false);
             self.list.unlift(operation);
             self.unplaced += usize::from(!traits.is_pending);
             if is_read {
@@ -376,19 +376,19 @@ impl<'a, M: Model> Search<'a, M> {
             }
             (self.phase, self.cursor) = if traits.is_pending {
                 self.first_return = first_return;
-                (Phase::Pending, operation)
+                (SearchPhase::Pending, operation)
             } else {
-                (Phase::Changes, self.part.call[operation as usize])
+                (SearchPhase::Changes, self.part.call[operation as usize])
             };
-            return self.skip();
+            return self.skip_candidate();
         }
         self.verdict = Some(Verdict::Illegal);
     }
 
     /// Remembers the current order if it is the longest so far that contains one of its operations,
     /// or if it gets further into the history than any earlier order.
-    fn record(&mut self) {
-        let prefix = (self.stack.len(), self.config());
+    fn record_partial_order(&mut self) {
+        let prefix = (self.stack.len(), self.current_config());
         if (self.first_return, prefix.0) > (self.furthest.0, self.furthest.1.0) {
             self.furthest = (self.first_return, prefix);
         }
@@ -411,10 +411,10 @@ impl<'a, M: Model> Search<'a, M> {
     pub fn into_report(self) -> PartReport {
         let verdict = self.verdict.unwrap_or(Verdict::Unknown);
         let best = match verdict {
-            Verdict::Ok => self.config(),
+            Verdict::Ok => self.current_config(),
             Verdict::Illegal | Verdict::Unknown => self.furthest.1.1,
         };
-        let best = self.order(best);
+        let best = self.order_leading_to(best);
         let linearizations = match verdict {
             Verdict::Ok => vec![best.clone()],
             Verdict::Illegal | Verdict::Unknown => self.maximal_orders(),
@@ -429,25 +429,26 @@ impl<'a, M: Model> Search<'a, M> {
             best,
             linearizations,
             first_bad,
-            ..PartReport::unknown(self.part.key, &self.part.indices)
+            ..PartReport::undecided(self.part.key, &self.part.indices)
         }
     }
 
     /// Returns the longest recorded order for each operation, without duplicates, longest first,
     /// and up to the limits on their number and total length.
     fn maximal_orders(&self) -> Vec<Vec<usize>> {
-        let mut prefixes: Vec<Prefix> = self.longest.iter().flatten().copied().collect();
+        let mut prefixes: Vec<PartialOrder> = self.longest.iter().flatten().copied().collect();
         prefixes.sort_by_key(|&(length, config)| (std::cmp::Reverse(length), config));
         prefixes.dedup();
         let longest = prefixes.first().map_or(1, |&(length, _)| length.max(1));
-        prefixes.truncate(LINEARIZATIONS_MAX.min(LINEARIZED_MAX / longest).max(1));
-        let mut orders: Vec<_> = prefixes.iter().map(|&(_, config)| self.order(config)).collect();
+        prefixes.truncate(LINEARIZATIONS_MAX.min(OPERATIONS_IN_ORDERS_MAX / longest).max(1));
+        let mut orders: Vec<_> =
+            prefixes.iter().map(|&(_, config)| self.order_leading_to(config)).collect();
         orders.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         orders
     }
 
     /// Returns the operations that lead to `config`, as indices into the history.
-    fn order(&self, config: ConfigId) -> Vec<usize> {
+    fn order_leading_to(&self, config: ConfigId) -> Vec<usize> {
         self.part.in_history(&self.cache.path(config))
     }
 }

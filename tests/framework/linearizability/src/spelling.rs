@@ -15,7 +15,7 @@
 use std::collections::HashMap;
 use std::hash::BuildHasherDefault;
 
-use super::cache::Mixer;
+use super::cache::FastHasher;
 use super::history::Operation;
 use super::inference::{Contradiction, End, Inferred, Place, START};
 use super::kv::{Input, KvModel, Op};
@@ -23,9 +23,9 @@ use super::part::Part;
 
 /// Infers which Put and which Appends produced each Get's value. Examines the Gets in return order,
 /// and stops at the first answer that is ambiguous or impossible.
-pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
+pub(super) fn infer_order_from_reads(part: &Part<'_, KvModel>) -> Inferred {
     let mut inferred = Inferred::new(part.operations.len());
-    let mut reader = Reader::new(part);
+    let mut reader = ValueSplitter::new(part);
     let adds_nothing = |operation: &&Operation<Input, String>| {
         operation.input.op == Op::Append && operation.input.value.is_empty()
     };
@@ -40,7 +40,7 @@ pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
             inferred.ends(End::Unclear(number));
             break;
         }
-        match reader.read(&operation.output, &mut inferred, since) {
+        match reader.infer_writes_of_value(&operation.output, &mut inferred, since) {
             Ok(Some(last)) => inferred.saw(number, last, since),
             Ok(None) => {
                 inferred.ends(End::Unclear(number));
@@ -58,7 +58,7 @@ pub(super) fn spell(part: &Part<'_, KvModel>) -> Inferred {
 /// The values written by operations of one kind.
 #[derive(Default)]
 struct WrittenValues<'a> {
-    writers: HashMap<&'a [u8], Writer, BuildHasherDefault<Mixer>>,
+    writers: HashMap<&'a [u8], Writer, BuildHasherDefault<FastHasher>>,
     /// The distinct lengths of the values, in ascending order.
     lengths: Vec<usize>,
 }
@@ -85,7 +85,11 @@ impl<'a> WrittenValues<'a> {
 
     /// Returns the length and the writer of each written value that is a prefix of `text` and
     /// longer than `known` bytes.
-    fn at_start_of(&self, text: &[u8], known: usize) -> impl Iterator<Item = (usize, Writer)> {
+    fn values_at_start_of(
+        &self,
+        text: &[u8],
+        known: usize,
+    ) -> impl Iterator<Item = (usize, Writer)> {
         let first = self.lengths.partition_point(|&length| length <= known);
         let lengths = self.lengths[first..].iter().take_while(|&&length| length <= text.len());
         lengths.filter_map(|&length| Some((length, *self.writers.get(&text[..length])?)))
@@ -94,7 +98,7 @@ impl<'a> WrittenValues<'a> {
 
 /// A position in a Get's value such that the text before it is a concatenation of written values.
 #[derive(Clone, Copy)]
-struct Cut {
+struct ValueBoundary {
     /// The length of the text before the cut.
     at: usize,
     /// Whether more than one sequence of writes produces the text before this position.
@@ -107,16 +111,16 @@ struct Cut {
 }
 
 /// Splits the values of successive Gets into the written values that they consist of.
-struct Reader<'a> {
+struct ValueSplitter<'a> {
     puts: WrittenValues<'a>,
     appends: WrittenValues<'a>,
     /// The most recently read value. `cuts` holds the positions in it at which a written value
     /// ends, in ascending order.
     text: &'a [u8],
-    cuts: Vec<Cut>,
+    cuts: Vec<ValueBoundary>,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ValueSplitter<'a> {
     fn new(part: &Part<'a, KvModel>) -> Self {
         let words = |op: Op| {
             let operations =
@@ -128,7 +132,7 @@ impl<'a> Reader<'a> {
         let puts = words(Op::Put);
         // An empty value may be the initial value or the value of a Put, so it is ambiguous if such
         // a Put exists.
-        let start = Cut {
+        let start = ValueBoundary {
             at: 0,
             is_unclear: puts.lengths.first() == Some(&0),
             by: None,
@@ -140,13 +144,13 @@ impl<'a> Reader<'a> {
     /// Splits `text` into written values, records the order that this implies, and returns the
     /// position of the last write. Returns `None` if `text` can be split in several ways, and an
     /// error if it cannot be split or contradicts an earlier answer.
-    fn read(
+    fn infer_writes_of_value(
         &mut self,
         text: &'a str,
         inferred: &mut Inferred,
         since: u32,
     ) -> Result<Option<Place>, Contradiction> {
-        self.cut(text.as_bytes());
+        self.find_boundaries(text.as_bytes());
         let last = self.cuts.len() - 1;
         if self.cuts[last].at < text.len() {
             return Err(Contradiction);
@@ -154,26 +158,27 @@ impl<'a> Reader<'a> {
         if self.cuts[last].is_unclear {
             return Ok(None);
         }
-        self.record(last, inferred, since).map(Some)
+        self.record_write_order(last, inferred, since).map(Some)
     }
 
     /// Finds every position in `text` up to which it is a concatenation of written values, and
     /// stores these positions in `cuts`.
-    fn cut(&mut self, text: &'a [u8]) {
-        let shared = shared(self.text, text);
+    fn find_boundaries(&mut self, text: &'a [u8]) {
+        let shared = common_prefix_length(self.text, text);
         self.text = text;
         self.cuts.truncate(self.cuts.partition_point(|cut| cut.at <= shared));
-        for (length, writer) in self.puts.at_start_of(text, shared) {
-            add(&mut self.cuts, length, None, false, writer);
+        for (length, writer) in self.puts.values_at_start_of(text, shared) {
+            add_boundary(&mut self.cuts, length, None, false, writer);
         }
         let longest = self.appends.lengths.last().copied().unwrap_or(0);
         let mut next = self.cuts.partition_point(|cut| cut.at + longest <= shared);
         // The loop only adds positions after the current one, so all ways to reach a position are
         // known before the loop visits it.
-        while let Some(&Cut { at, is_unclear, .. }) = self.cuts.get(next) {
-            for (length, writer) in self.appends.at_start_of(&text[at..], shared.saturating_sub(at))
+        while let Some(&ValueBoundary { at, is_unclear, .. }) = self.cuts.get(next) {
+            for (length, writer) in
+                self.appends.values_at_start_of(&text[at..], shared.saturating_sub(at))
             {
-                add(&mut self.cuts, at + length, Some(at), is_unclear, writer);
+                add_boundary(&mut self.cuts, at + length, Some(at), is_unclear, writer);
             }
             next += 1;
         }
@@ -181,7 +186,7 @@ impl<'a> Reader<'a> {
 
     /// Records the order of the writes that produced the text before `self.cuts[cut]`, unless it is
     /// already recorded. Returns the position of the last of these writes.
-    fn record(
+    fn record_write_order(
         &mut self,
         cut: usize,
         inferred: &mut Inferred,
@@ -190,17 +195,19 @@ impl<'a> Reader<'a> {
         let mut unplaced = Vec::new();
         let mut at = cut;
         let mut place = loop {
-            let Cut { by, place, .. } = self.cuts[at];
+            let ValueBoundary { by, place, .. } = self.cuts[at];
             if place.is_some() {
                 break place;
             }
-            let Some((before, _)) = by else { unreachable!("the start has a place") };
+            let Some((before, _)) = by else { unreachable!("the first boundary has a position") };
             unplaced.push(at);
             let Some(before) = before else { break None };
             at = self.cuts.partition_point(|cut| cut.at < before);
         };
         for at in unplaced.into_iter().rev() {
-            let Some((_, change)) = self.cuts[at].by else { unreachable!("see above") };
+            let Some((_, change)) = self.cuts[at].by else {
+                unreachable!("every boundary without a position has a writer")
+            };
             place = Some(match place {
                 None => inferred.begins(change, since)?,
                 Some(before) => inferred.follows(before, change, since)?,
@@ -213,7 +220,13 @@ impl<'a> Reader<'a> {
 
 /// Records that the text up to position `at` can end with the value of `writer`. If another way to
 /// reach that position is already known, marks the position as ambiguous.
-fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, writer: Writer) {
+fn add_boundary(
+    cuts: &mut Vec<ValueBoundary>,
+    at: usize,
+    before: Option<usize>,
+    is_unclear: bool,
+    writer: Writer,
+) {
     let place = cuts.partition_point(|cut| cut.at < at);
     if let Some(known) = cuts.get_mut(place).filter(|cut| cut.at == at) {
         known.is_unclear = true;
@@ -225,14 +238,17 @@ fn add(cuts: &mut Vec<Cut>, at: usize, before: Option<usize>, is_unclear: bool, 
         // used.
         Writer::Several => (true, 0),
     };
-    cuts.insert(place, Cut { at, is_unclear, by: Some((before, by)), place: None });
+    cuts.insert(place, ValueBoundary { at, is_unclear, by: Some((before, by)), place: None });
 }
 
 /// Returns the length of the common prefix of `a` and `b`.
-fn shared(a: &[u8], b: &[u8]) -> usize {
-    const CHUNK: usize = 64;
-    let chunks =
-        a.chunks_exact(CHUNK).zip(b.chunks_exact(CHUNK)).take_while(|(a, b)| a == b).count();
-    let (a, b) = (&a[chunks * CHUNK..], &b[chunks * CHUNK..]);
-    chunks * CHUNK + a.iter().zip(b).take_while(|(a, b)| a == b).count()
+fn common_prefix_length(a: &[u8], b: &[u8]) -> usize {
+    const CHUNK_BYTES: usize = 64;
+    let chunks = a
+        .chunks_exact(CHUNK_BYTES)
+        .zip(b.chunks_exact(CHUNK_BYTES))
+        .take_while(|(a, b)| a == b)
+        .count();
+    let (a, b) = (&a[chunks * CHUNK_BYTES..], &b[chunks * CHUNK_BYTES..]);
+    chunks * CHUNK_BYTES + a.iter().zip(b).take_while(|(a, b)| a == b).count()
 }

@@ -49,11 +49,11 @@ impl Value {
     /// Returns whether the value equals `text`. Compares from the end, where appended values differ
     /// first.
     pub fn is(&self, text: &str) -> bool {
-        self.len() == text.len() && self.ends(text.as_bytes())
+        self.len() == text.len() && self.is_suffix_of(text.as_bytes())
     }
 
     /// Returns whether this value is a suffix of `text`.
-    fn ends(&self, text: &[u8]) -> bool {
+    fn is_suffix_of(&self, text: &[u8]) -> bool {
         let mut rest = text;
         self.pieces().all(|piece| match rest.strip_suffix(piece) {
             Some(shorter) => {
@@ -66,7 +66,7 @@ impl Value {
 
     /// Returns whether this value is a prefix of `text`.
     pub fn begins(&self, text: &str) -> bool {
-        text.as_bytes().get(..self.len()).is_some_and(|start| self.ends(start))
+        text.as_bytes().get(..self.len()).is_some_and(|start| self.is_suffix_of(start))
     }
 
     /// Estimates the memory of the last piece. The earlier pieces are shared, so they do not count.
@@ -92,7 +92,7 @@ impl Value {
         let (mut left, mut right) = (self, other);
         let (mut a, mut b): (&[u8], &[u8]) = (&[], &[]);
         loop {
-            if a.is_empty() && b.is_empty() && left.shares(right) {
+            if a.is_empty() && b.is_empty() && left.shares_last_piece(right) {
                 return true;
             }
             if a.is_empty()
@@ -115,7 +115,7 @@ impl Value {
 
     /// Returns whether both values point to the same last piece, in which case they share all
     /// earlier pieces too.
-    fn shares(&self, other: &Self) -> bool {
+    fn shares_last_piece(&self, other: &Self) -> bool {
         match (&self.0, &other.0) {
             (None, None) => true,
             (Some(a), Some(b)) => Arc::ptr_eq(a, b),

@@ -10,34 +10,35 @@ use rand::RngExt;
 use crate::{Case, Sim, case};
 
 /// Every suite includes this test, so a machine can be checked with any suite.
-pub(crate) const CASE: Case = case!("sim", Extra, "TestCarelessCode", careless_code, "");
+pub(crate) const CARELESS_CODE_CASE: Case =
+    case!("sim", Extra, "TestCarelessCode", careless_code, "");
 
 /// The seed determines the run even if the code under test makes no effort to be deterministic. The
 /// test iterates over hash maps, uses an unbiased `select!`, calls `rand::rng()`, and records every
 /// outcome in the trace. The determinism check then compares two traces of the same seed.
 async fn careless_code(sim: Sim) {
     for round in 0..50 {
-        let order = hash_order();
-        let winner = select_winner().await;
+        let order = hash_map_iteration_order();
+        let winner = branch_chosen_by_select().await;
         let drawn: u64 = rand::rng().random();
-        let finished = finishing_order().await;
+        let finished = task_finishing_order().await;
         tracing::trace!(target: "tests", topic = "TEST", round, order, winner, drawn, finished, "careless");
     }
     // The sources must still vary within one run, because a constant would not be random at all.
-    let varied: HashSet<String> = (0..20).map(|_| hash_order()).collect();
-    sim.check(varied.len() > 10, format!("only {} different hash orders in 20 maps", varied.len()));
+    let varied: HashSet<String> = (0..20).map(|_| hash_map_iteration_order()).collect();
+    sim.check(varied.len() > 10, format!("20 new hash maps had only {} different iteration orders, but more than 10 were expected", varied.len()));
     let drawn: HashSet<u64> = (0..20).map(|_| rand::random()).collect();
-    sim.check(drawn.len() == 20, "the system's randomness repeats itself");
+    sim.check(drawn.len() == 20, "20 random numbers from the system were not all different");
 }
 
 /// Returns the iteration order of a new map.
-fn hash_order() -> String {
+fn hash_map_iteration_order() -> String {
     let map: HashMap<u32, u32> = (0..20).map(|n| (n, n)).collect();
     map.keys().map(u32::to_string).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns which of several ready branches tokio picks.
-async fn select_winner() -> u32 {
+async fn branch_chosen_by_select() -> u32 {
     tokio::select! {
         () = std::future::ready(()) => 0,
         () = std::future::ready(()) => 1,
@@ -47,7 +48,7 @@ async fn select_winner() -> u32 {
 }
 
 /// Returns the order in which tasks with random sleeps finish.
-async fn finishing_order() -> String {
+async fn task_finishing_order() -> String {
     let (sender, mut receiver) = tokio::sync::mpsc::unbounded_channel();
     for task in 0..10 {
         let sender = sender.clone();

@@ -26,12 +26,12 @@ use trace::{
 /// Instead the first violation is stored and the run is woken.
 #[derive(Clone, Default)]
 pub struct Checks {
-    shared: Arc<Shared>,
+    shared: Arc<ChecksState>,
 }
 
 /// A description of a message storm, which is more messages in one millisecond than any solution
 /// needs.
-pub(crate) struct Storm {
+pub(crate) struct MessageStorm {
     /// How many messages were sent, and by whom.
     pub(crate) whose: String,
     /// Source locations that help to explain the storm.
@@ -54,33 +54,33 @@ impl From<Violation> for BrokenRule {
 }
 
 /// Returns how often each rule of the paper's figures was obeyed.
-type Counter = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
+type RuleCountsFn = Arc<dyn Fn() -> Vec<Sentence> + Send + Sync>;
 
 /// Describes what looks wrong at the given time, if anything, for a failure message. Must not
 /// block.
-type Explainer = Arc<dyn Fn(Duration) -> Option<String> + Send + Sync>;
+type PossibleCauseFn = Arc<dyn Fn(Duration) -> Option<String> + Send + Sync>;
 
 /// A function that describes which checks could not be made and how to enable them. Must not block.
-type Adviser = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+type SkippedChecksFn = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 #[derive(Default)]
-struct Shared {
+struct ChecksState {
     /// If true, a warning fails the run.
     strict: bool,
     invariants: Mutex<Invariants>,
     broken: Mutex<Option<BrokenRule>>,
     warning: OnceLock<String>,
-    explainers: Mutex<Vec<Explainer>>,
-    advisers: Mutex<Vec<Adviser>>,
-    counters: Mutex<Vec<Counter>>,
-    storm: Mutex<Option<Storm>>,
+    explainers: Mutex<Vec<PossibleCauseFn>>,
+    advisers: Mutex<Vec<SkippedChecksFn>>,
+    counters: Mutex<Vec<RuleCountsFn>>,
+    storm: Mutex<Option<MessageStorm>>,
     violated: Notify,
 }
 
 impl Checks {
     /// Creates the checks of a run. If `strict` is true, a warning fails the run.
     pub(crate) fn new(strict: bool) -> Self {
-        Checks { shared: Arc::new(Shared { strict, ..Shared::default() }) }
+        Checks { shared: Arc::new(ChecksState { strict, ..ChecksState::default() }) }
     }
 
     /// Checks a trace event against the invariants. A violation in clients' calls and replies fails
@@ -153,7 +153,7 @@ impl Checks {
     }
 
     /// Returns which checks could not be made, if any.
-    pub(crate) fn advice(&self) -> Option<String> {
+    pub(crate) fn skipped_checks_note(&self) -> Option<String> {
         let advisers = lock(&self.shared.advisers).clone();
         advisers.iter().find_map(|advise| advise())
     }
@@ -180,34 +180,34 @@ impl Checks {
 
     /// Returns a possible cause of a failure at time `now`, from the first function added by
     /// [`Checks::explain_by`] that suggests one.
-    pub(crate) fn explanation(&self, now: Duration) -> Option<String> {
+    pub(crate) fn possible_cause(&self, now: Duration) -> Option<String> {
         let explainers = lock(&self.shared.explainers).clone();
         explainers.iter().find_map(|explain| explain(now))
     }
 
     /// Records a message storm that the network has detected.
-    pub(crate) fn storm(&self, storm: Storm) {
+    pub(crate) fn record_storm(&self, storm: MessageStorm) {
         lock(&self.shared.storm).get_or_insert(storm);
         self.shared.violated.notify_one();
     }
 
     /// Takes the first storm that was recorded.
-    pub(crate) fn take_storm(&self) -> Option<Storm> {
+    pub(crate) fn take_storm(&self) -> Option<MessageStorm> {
         lock(&self.shared.storm).take()
     }
 
     /// Waits until a rule is violated or a message storm is detected.
-    pub(crate) async fn violated(&self) {
+    pub(crate) async fn wait_for_violation(&self) {
         self.shared.violated.notified().await;
     }
 
     /// Returns whether a violation is waiting to be reported.
-    pub(crate) fn is_broken(&self) -> bool {
+    pub(crate) fn has_violation(&self) -> bool {
         lock(&self.shared.broken).is_some()
     }
 
     /// Takes the first violation that was recorded.
-    pub(crate) fn take(&self) -> Option<BrokenRule> {
+    pub(crate) fn take_violation(&self) -> Option<BrokenRule> {
         lock(&self.shared.broken).take()
     }
 
@@ -244,10 +244,14 @@ mod tests {
     fn the_first_violation_is_kept() {
         let checks = Checks::default();
         checks.state("0", 1, true);
-        assert_eq!(checks.take(), None);
+        assert_eq!(checks.take_violation(), None);
         checks.state("1", 1, true);
         checks.state("2", 1, true);
-        assert!(checks.take().is_some_and(|broken| broken.message.contains("servers 0 and 1")));
+        assert!(
+            checks
+                .take_violation()
+                .is_some_and(|broken| broken.message.contains("servers 0 and 1"))
+        );
     }
 
     fn event(fields: &serde_json::Value) -> Event {
@@ -271,7 +275,7 @@ mod tests {
             for strict in [false, true] {
                 let checks = Checks::new(strict);
                 cause(&checks);
-                let outcome = (checks.is_broken(), checks.warning().is_some());
+                let outcome = (checks.has_violation(), checks.warning().is_some());
                 assert_eq!(outcome, (strict, !strict), "cause {number}");
             }
         }
@@ -294,7 +298,10 @@ mod tests {
             let checks = Checks::new(false);
             checks.found("RequestVote 2", "server 0 voted twice".to_owned());
             violate(&checks);
-            assert!(checks.take().is_some_and(|broken| broken.rule.starts_with(rule)), "{rule}");
+            assert!(
+                checks.take_violation().is_some_and(|broken| broken.rule.starts_with(rule)),
+                "{rule}"
+            );
         }
     }
 
@@ -305,11 +312,13 @@ mod tests {
         let checks = Checks::new(true);
         checks.storage("0", || Seen::from(0));
         checks.state("0", 3, false);
-        let violated = || tokio::time::timeout(Duration::from_secs(1), checks.violated());
+        let violated = || tokio::time::timeout(Duration::from_secs(1), checks.wait_for_violation());
         violated().await.expect_err("nothing is wrong");
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
         checks.observe(&event(&crash));
         violated().await.expect("the run hears of it");
-        assert!(checks.take().is_some_and(|broken| broken.message.contains("never saved")));
+        assert!(
+            checks.take_violation().is_some_and(|broken| broken.message.contains("never saved"))
+        );
     }
 }

@@ -16,35 +16,35 @@ use rand::{SeedableRng, rngs::SmallRng};
 use tokio::{sync::Notify, time::Instant};
 
 use crate::{
-    checks::{BrokenRule, Checks, Storm},
+    checks::{BrokenRule, Checks, MessageStorm},
     lock::Lock,
-    payloads::Streams,
+    payloads::PreviousPayloads,
     places, record,
     scheduler::Scheduler,
     system::cpu,
     waits::StallReport,
-    wire::Wire,
+    wire::RunOutput,
 };
 
 /// A test body's handle to its run. Clones are cheap and refer to the same run.
 #[derive(Clone)]
 pub struct Sim {
-    pub(crate) shared: Arc<Shared>,
+    pub(crate) shared: Arc<RunState>,
 }
 
 /// The state of a run, which all clones of its [`Sim`] share.
-pub(crate) struct Shared {
+pub(crate) struct RunState {
     pub(crate) spec: RunSpec,
     title: &'static str,
-    wire: Wire,
+    wire: RunOutput,
     checks: Checks,
     /// The schedule or search that replaces random decisions, if there is one.
     pub(crate) scheduler: Option<Arc<Scheduler>>,
     start: Instant,
     wall_start: std::time::Instant,
-    notes: Lock<Notes>,
+    notes: Lock<RunNotes>,
     scatter: Lock<SmallRng>,
-    pub(crate) payloads: Lock<Streams>,
+    pub(crate) payloads: Lock<PreviousPayloads>,
     pub(crate) failed: Notify,
     skipped: AtomicBool,
     /// Whether the record of this run has been sent, or is about to be.
@@ -56,20 +56,20 @@ pub(crate) struct Shared {
 
 /// What has been recorded about the run so far.
 #[derive(Default)]
-struct Notes {
+struct RunNotes {
     failure: Option<Failure>,
     sections: Vec<Section>,
     /// The steps in progress, oldest first. There are several only if the test runs several tasks.
     steps: Vec<(u64, String)>,
     next_step: u64,
-    reporter: Option<Reporter>,
-    counter: Option<Counter>,
+    reporter: Option<ServerStatesFn>,
+    counter: Option<WorkDoneFn>,
 }
 
 /// A function that describes how much work the test has done, e.g. `300 operations`.
-type Counter = Arc<dyn Fn() -> String + Send + Sync>;
+type WorkDoneFn = Arc<dyn Fn() -> String + Send + Sync>;
 /// A function that describes what every server is doing, with one line per server.
-type Reporter = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
+type ServerStatesFn = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
 /// A step of the test that is in progress. The step ends when this guard is dropped.
 pub struct Step {
@@ -110,13 +110,13 @@ impl Sim {
     pub(crate) fn new(
         spec: RunSpec,
         title: &'static str,
-        wire: Wire,
+        wire: RunOutput,
         checks: Checks,
         scheduler: Option<Arc<Scheduler>>,
     ) -> Self {
         let scatter =
             Lock::new(SmallRng::seed_from_u64(stream_seed(spec.seed, &spec.test, "scatter")));
-        let shared = Shared {
+        let shared = RunState {
             spec,
             title,
             scatter,
@@ -240,7 +240,7 @@ impl Sim {
     }
 
     /// Returns how much work is done, or an empty string if the test does not count it.
-    pub(crate) fn done(&self) -> String {
+    pub(crate) fn describe_work_done(&self) -> String {
         let counter = self.shared.notes.lock().counter.clone();
         counter.map(|count| count()).unwrap_or_default()
     }
@@ -248,7 +248,7 @@ impl Sim {
     /// Returns the CPU time that the run has used so far. CPU time does not advance the virtual
     /// clock.
     pub fn processor_time(&self) -> Duration {
-        cpu::time()
+        cpu::run_cpu_time()
     }
 
     /// Declares that the test framework is doing lengthy work, such as checking a history, until
@@ -261,7 +261,7 @@ impl Sim {
 
     /// Returns whether the test framework is doing lengthy work that is not charged to the run. See
     /// [`Sim::own_work`].
-    pub(crate) fn is_excused(&self) -> bool {
+    pub(crate) fn is_doing_framework_work(&self) -> bool {
         self.shared.own_works.load(Ordering::Acquire) > 0
     }
 
@@ -278,7 +278,7 @@ impl Sim {
     /// Announces a titled section of the test.
     pub fn begin(&self, title: &str) {
         tracing::trace!(target: "tests", topic = "TEST", title, "begin");
-        self.announce(&Message::Begin(title.into()));
+        self.send_progress_message(&Message::Begin(title.into()));
     }
 
     /// Adds a line of narration to the trace that says what is happening now. `lab scenario` prints
@@ -290,16 +290,16 @@ impl Sim {
     /// Reports that a section of the test has passed. Does nothing if the checks have found a
     /// violation that is not reported yet.
     pub fn passed(&self, section: Section) {
-        if self.shared.checks.is_broken() {
+        if self.shared.checks.has_violation() {
             return;
         }
-        self.announce(&Message::Passed(section.clone()));
+        self.send_progress_message(&Message::Passed(section.clone()));
         self.shared.notes.lock().sections.push(section);
     }
 
     /// Sends a progress message to the parent process. Does nothing during a search through
     /// schedules, which would send a thousand such messages a second.
-    fn announce(&self, message: &Message) {
+    fn send_progress_message(&self, message: &Message) {
         if !matches!(self.shared.spec.play, Play::Search(_)) {
             self.shared.wire.send(message);
         }
@@ -313,15 +313,15 @@ impl Sim {
     /// Records a violated invariant or a message storm as the run's failure, if the checks found
     /// one.
     pub(crate) fn note_violation(&self) {
-        if let Some(broken) = self.shared.checks.take() {
+        if let Some(broken) = self.shared.checks.take_violation() {
             let message = match self.shared.checks.warning() {
                 Some(warning) => format!("{}\n{}{warning}", broken.message, Failure::EARLIER),
                 None => broken.message,
             };
-            self.keep_failure(FailureKind::Check, message, "", 0, Vec::new());
+            self.store_first_failure(FailureKind::Check, message, "", 0, Vec::new());
         }
-        if let Some(Storm { whose, places }) = self.shared.checks.take_storm() {
-            self.keep_failure(
+        if let Some(MessageStorm { whose, places }) = self.shared.checks.take_storm() {
+            self.store_first_failure(
                 FailureKind::Storm,
                 format!("a storm of messages: {whose}"),
                 "",
@@ -347,26 +347,26 @@ impl Sim {
         mut places: Vec<String>,
     ) {
         let file = &*places::normalize_path(file);
-        places.extend(self.shared.checks.advice());
-        let broken = self.shared.checks.take();
+        places.extend(self.shared.checks.skipped_checks_note());
+        let broken = self.shared.checks.take_violation();
         if let Some(BrokenRule { message: reason, .. }) = broken {
             let place = if file.is_empty() { String::new() } else { format!(", at {file}:{line}") };
             let message = format!("{reason}\nthen{place}: {message}");
-            return self.keep_failure(FailureKind::Check, message, "", 0, places);
+            return self.store_first_failure(FailureKind::Check, message, "", 0, places);
         }
         // Keep the failure in the first line and insert the possible cause after it, because the
         // cause is only a guess.
-        let message = match (self.explanation(kind), message.split_once('\n')) {
+        let message = match (self.possible_cause_line(kind), message.split_once('\n')) {
             (None, _) => message,
             (Some(explanation), None) => format!("{message}\n{explanation}"),
             (Some(explanation), Some((first, rest))) => format!("{first}\n{explanation}\n{rest}"),
         };
-        self.keep_failure(kind, message, file, line, places);
+        self.store_first_failure(kind, message, file, line, places);
     }
 
     /// Returns a line about what may have led to a failure of this kind: the run's warning, or else
     /// a heuristic's guess.
-    fn explanation(&self, kind: FailureKind) -> Option<String> {
+    fn possible_cause_line(&self, kind: FailureKind) -> Option<String> {
         if kind.is_fault() || self.failure().is_some() {
             return None;
         }
@@ -377,7 +377,7 @@ impl Sim {
         if !matches!(kind, FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit) {
             return None;
         }
-        Some(format!("{}{}", Failure::GUESS, self.shared.checks.explanation(self.now())?))
+        Some(format!("{}{}", Failure::GUESS, self.shared.checks.possible_cause(self.now())?))
     }
 
     /// Fails the run because it makes no progress. The failure's location is the test's current
@@ -390,7 +390,7 @@ impl Sim {
 
     /// Stores the run's failure with the steps in progress and the servers' states, unless a
     /// failure is already stored. Then wakes the run so that it ends.
-    fn keep_failure(
+    fn store_first_failure(
         &self,
         kind: FailureKind,
         message: String,
@@ -413,7 +413,7 @@ impl Sim {
                 step,
                 seconds,
                 places,
-                ..record::failure(kind, message)
+                ..record::failure_without_location(kind, message)
             });
             let reporter = notes.reporter.clone();
             drop(notes);
@@ -441,7 +441,7 @@ impl Sim {
         self.shared.notes.lock().sections.clone()
     }
 
-    pub(crate) fn wire(&self) -> &Wire {
+    pub(crate) fn wire(&self) -> &RunOutput {
         &self.shared.wire
     }
 }

@@ -2,7 +2,7 @@
 //! thread may be stuck.
 //!
 //! On the virtual clock, it looks at progress, CPU time and whether the run is asleep
-//! ([`Progress`]), because wall time depends on how busy the machine is. On the real clock, it
+//! ([`StallDetector`]), because wall time depends on how busy the machine is. On the real clock, it
 //! enforces a limit on wall time.
 
 use std::{
@@ -18,21 +18,21 @@ use tokio::runtime::Handle;
 
 use crate::{
     context::Sim,
-    progress::{CpuUsage, Progress, Sample, Stall},
-    record::report,
+    progress::{CpuUsage, ProgressSample, Stall, StallDetector},
+    record::report_run_once,
     recorder::{self, Recorder},
     system::{asleep, cpu},
     waits::{self, StallReport},
 };
 
 /// The interval at which the watchdog samples the run's progress.
-const INTERVAL: Duration = Duration::from_millis(250);
+const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 /// The watchdog sends a heartbeat to the parent process after this many samples, which is once a
 /// second.
 const SAMPLES_PER_HEARTBEAT: u32 = 4;
 /// The number of samples for which the watchdog waits for a failed run to report its own failure.
 /// After that, the watchdog reports it.
-const SAMPLES_TO_REPORT: u32 = 8;
+const SAMPLES_BEFORE_FORCED_REPORT: u32 = 8;
 /// The maximum number of tasks. A loop that spawns more, most of which never run, would exhaust
 /// memory before any other limit ends the run.
 const TASKS_MAX: usize = 200_000;
@@ -40,7 +40,7 @@ const TASKS_MAX: usize = 200_000;
 const STACK_SAMPLES: usize = 15;
 /// How much CPU time the run may use before a probe task that the watchdog has spawned must have
 /// run. If the probe has not run by then, the other tasks are not yielding.
-const YIELD_CPU_TIME: Duration = Duration::from_millis(500);
+const PROBE_CPU_TIME_MAX: Duration = Duration::from_millis(500);
 
 /// Starts the guard, a watchdog thread that ends the run when it stops making progress or exceeds
 /// its time limit.
@@ -49,7 +49,7 @@ const YIELD_CPU_TIME: Duration = Duration::from_millis(500);
 ///
 /// # Errors
 /// Fails if the thread cannot be started.
-pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()> {
+pub(crate) fn spawn_watchdog(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()> {
     let Ok(limit) = Duration::try_from_secs_f64(sim.shared.spec.wall_limit_seconds) else {
         return Ok(());
     };
@@ -59,14 +59,14 @@ pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()
         // The run's clock is only visible from inside its runtime.
         let _inside = runtime.enter();
         let found = match sim.clock() {
-            Clock::Virtual => on_virtual_clock(&sim, &runtime, limit),
-            Clock::Real => Some(on_real_clock(&sim, limit)),
+            Clock::Virtual => wait_for_stall(&sim, &runtime, limit),
+            Clock::Real => Some(wait_for_wall_time_limit(&sim, limit)),
         };
         if let Some((kind, message)) = found {
             let standing = locate_test_thread(&sim, kind);
             sim.note_stall(kind, message, standing);
         }
-        report(&sim, recorder.as_ref());
+        report_run_once(&sim, recorder.as_ref());
         std::process::exit(0);
     };
     std::thread::Builder::new().name("guard".into()).spawn(guard).map(drop)
@@ -74,23 +74,23 @@ pub(crate) fn watch(sim: &Sim, recorder: Option<Recorder>) -> std::io::Result<()
 
 /// Samples the run until it finds a problem, and returns the problem. Returns `None` if the run has
 /// already failed but is unable to report it.
-fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(FailureKind, String)> {
-    let mut progress = Progress::new(limit);
-    let mut look = Sample::default();
-    let (mut used, mut failed) = (CpuUsage::new(cpu::of_others()), 0);
+fn wait_for_stall(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(FailureKind, String)> {
+    let mut progress = StallDetector::new(limit);
+    let mut look = ProgressSample::default();
+    let (mut used, mut failed) = (CpuUsage::new(cpu::other_threads_cpu_time()), 0);
     for number in 1u32.. {
-        std::thread::sleep(INTERVAL);
-        let is_excused = sim.is_excused();
-        let spent = used.see(cpu::of_others(), is_excused);
-        let has_slept = !is_excused && asleep::all_other_threads_sleep(spent, INTERVAL);
-        look = Sample {
+        std::thread::sleep(SAMPLE_INTERVAL);
+        let is_excused = sim.is_doing_framework_work();
+        let spent = used.update(cpu::other_threads_cpu_time(), is_excused);
+        let has_slept = !is_excused && asleep::all_other_threads_sleep(spent, SAMPLE_INTERVAL);
+        look = ProgressSample {
             cpu: used.excluding_framework(),
-            asleep: look.asleep + if has_slept { INTERVAL } else { Duration::ZERO },
+            asleep: look.asleep + if has_slept { SAMPLE_INTERVAL } else { Duration::ZERO },
             now: sim.now(),
-            events: recorder::events(),
+            events: recorder::event_count(),
         };
         failed += u32::from(sim.failure().is_some());
-        if failed > SAMPLES_TO_REPORT {
+        if failed > SAMPLES_BEFORE_FORCED_REPORT {
             return None;
         }
         let tasks = runtime.metrics().num_alive_tasks();
@@ -105,8 +105,8 @@ fn on_virtual_clock(sim: &Sim, runtime: &Handle, limit: Duration) -> Option<(Fai
         if number.is_multiple_of(SAMPLES_PER_HEARTBEAT) {
             sim.wire().send(&Message::Alive);
         }
-        if let Some(objection) = progress.see(look) {
-            return Some(describe(objection, sim, look, runtime));
+        if let Some(objection) = progress.update(look) {
+            return Some(describe_stall(objection, sim, look, runtime));
         }
     }
     None
@@ -119,9 +119,9 @@ fn tasks_still_yield(sim: &Sim, runtime: &Handle) -> bool {
     let came = Arc::new(AtomicBool::new(false));
     let come = Arc::clone(&came);
     runtime.spawn(async move { come.store(true, Ordering::Release) });
-    let asked = cpu::time();
-    while !came.load(Ordering::Acquire) && cpu::time() - asked < YIELD_CPU_TIME {
-        std::thread::sleep(YIELD_CPU_TIME / 10);
+    let asked = cpu::run_cpu_time();
+    while !came.load(Ordering::Acquire) && cpu::run_cpu_time() - asked < PROBE_CPU_TIME_MAX {
+        std::thread::sleep(PROBE_CPU_TIME_MAX / 10);
         sim.wire().send(&Message::Alive);
     }
     came.load(Ordering::Acquire)
@@ -143,23 +143,28 @@ fn locate_test_thread(sim: &Sim, kind: FailureKind) -> StallReport {
 }
 
 /// Returns the kind of failure and the message for a run that is stuck or too slow.
-fn describe(objection: Stall, sim: &Sim, look: Sample, runtime: &Handle) -> (FailureKind, String) {
+fn describe_stall(
+    objection: Stall,
+    sim: &Sim,
+    look: ProgressSample,
+    runtime: &Handle,
+) -> (FailureKind, String) {
     let (now, cpu) = (look.now.as_secs_f64(), look.cpu.as_secs_f64());
     let still =
         |why: &str| (FailureKind::Hang, format!("virtual time has stopped at {now:.3} s: {why}"));
     match objection {
-        Stall::Blocks => {
-            still("a blocking call that never returns, such as a lock that its own thread holds")
-        }
-        Stall::Loops if tasks_still_yield(sim, runtime) => still(
-            "a loop whose awaits never wait; other tasks still run, but virtual time passes only when all tasks wait",
+        Stall::Blocks => still(
+            "a blocking call that never returns is the cause, such as locking a mutex that the same thread already holds",
         ),
-        Stall::Loops => still("a loop that never waits"),
+        Stall::Loops if tasks_still_yield(sim, runtime) => still(
+            "a loop whose awaits never wait is the cause; other tasks still run, but virtual time passes only when all tasks wait",
+        ),
+        Stall::Loops => still("a loop that never waits is the cause"),
         Stall::TooSlow => {
-            let done = sim.done();
+            let done = sim.describe_work_done();
             let for_what = if done.is_empty() { String::new() } else { format!(" for {done}") };
             let message = format!(
-                "too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of virtual time"
+                "too slow: {cpu:.0} s of CPU time{for_what}, in {now:.1} s of virtual time, which exceeds the CPU time limit"
             );
             (FailureKind::Slow, message)
         }
@@ -167,21 +172,21 @@ fn describe(objection: Stall, sim: &Sim, look: Sample, runtime: &Handle) -> (Fai
 }
 
 /// Waits until the limit on wall time is reached, and returns the failure to report.
-fn on_real_clock(sim: &Sim, limit: Duration) -> (FailureKind, String) {
+fn wait_for_wall_time_limit(sim: &Sim, limit: Duration) -> (FailureKind, String) {
     let start = Instant::now();
     loop {
         let left = limit.saturating_sub(start.elapsed());
         if left.is_zero() {
             break;
         }
-        std::thread::sleep(left.min(INTERVAL * SAMPLES_PER_HEARTBEAT));
+        std::thread::sleep(left.min(SAMPLE_INTERVAL * SAMPLES_PER_HEARTBEAT));
         sim.wire().send(&Message::Alive);
     }
-    let (limit, cpu) = (limit.as_secs_f64(), cpu::time().as_secs_f64());
-    let done = sim.done();
-    let colon = if done.is_empty() { "" } else { ": " };
+    let (limit, cpu) = (limit.as_secs_f64(), cpu::run_cpu_time().as_secs_f64());
+    let done = sim.describe_work_done();
+    let label = if done.is_empty() { "" } else { "; work completed: " };
     let message = format!(
-        "the test did not finish within {limit} s of wall time, and used {cpu:.1} s of CPU time{colon}{done}"
+        "the test did not finish within {limit} s of wall time, and used {cpu:.1} s of CPU time{label}{done}"
     );
     (FailureKind::Hang, message)
 }

@@ -41,7 +41,7 @@ impl Sim {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Checks, wire::Wire};
+    use crate::{Checks, wire::RunOutput};
 
     /// The command in a report replays the same run, and the history page is next to the trace. The
     /// test uses a run in which every setting differs from the default.
@@ -50,7 +50,7 @@ mod tests {
         let mut spec = Sim::unwatched(7).shared.spec.clone();
         (spec.test, spec.clock) = ("Test mine".to_owned(), Clock::Real);
         spec.trace = TraceMode::File("kept/run.jsonl".into());
-        let sim = Sim::new(spec, "", Wire::terminal(), Checks::default(), None);
+        let sim = Sim::new(spec, "", RunOutput::terminal(), Checks::default(), None);
         let line = sim.replay_line();
         assert!(line.starts_with("make test-sim TEST=sim/Test.mine SEED=7 CLOCK=real"), "{line}");
         assert_eq!(sim.history_page().parent(), Some("kept".as_ref()));

@@ -9,7 +9,7 @@ use trace::payload;
 use crate::context::Sim;
 
 /// The limit for the encoded payloads of one run. Later payloads are not recorded.
-const BYTES_MAX: usize = 32 << 20;
+const PAYLOAD_BYTES_MAX: usize = 32 << 20;
 
 /// Identifies the bytes that [`Sim::record_payload`] adds to the trace.
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +62,7 @@ pub enum Payload<'a> {
 /// encoded. The map is a B-tree, because creating one more hash map would change the random seeds
 /// of the hash maps in the code under test.
 #[derive(Default)]
-pub(crate) struct Streams {
+pub(crate) struct PreviousPayloads {
     previous: BTreeMap<(&'static str, String), Vec<u8>>,
     encoded_bytes: usize,
 }
@@ -90,13 +90,13 @@ impl Sim {
             Payload::Value { key } => ("value", key),
         };
         let mut streams = self.shared.payloads.lock();
-        if streams.encoded_bytes > BYTES_MAX {
+        if streams.encoded_bytes > PAYLOAD_BYTES_MAX {
             return;
         }
         let previous = streams.previous.insert((name, stream.to_owned()), bytes.to_vec());
         let data = payload::encode(&previous.unwrap_or_default(), bytes);
         streams.encoded_bytes += data.len();
-        let is_last = streams.encoded_bytes > BYTES_MAX;
+        let is_last = streams.encoded_bytes > PAYLOAD_BYTES_MAX;
         drop(streams);
         macro_rules! record {
             ($($field:tt)*) => {

@@ -6,14 +6,14 @@
 use std::{backtrace::Backtrace, fmt, fs, path::Path, sync::OnceLock};
 
 /// The maximum number of stack frames that a report shows.
-const SHOWN_MAX: usize = 6;
+const SHOWN_FRAMES_MAX: usize = 6;
 
 /// The provided crates that the labs build on. Their frames are attributed to the caller.
 const PROVIDED_CRATES: [&str; 4] = ["labgob/", "labrpc/", "support/", "tools/"];
 
 /// The folder of the test framework. Its stack frames are never shown, because they do not help to
 /// locate a failure.
-const FRAMEWORK: &str = "tests/framework/";
+const FRAMEWORK_FOLDER: &str = "tests/framework/";
 
 /// A stack frame: a function and its current line.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl SourceLine {
     }
 
     fn is_in_test_code(&self) -> bool {
-        self.file.starts_with("tests/") && !self.file.starts_with(FRAMEWORK)
+        self.file.starts_with("tests/") && !self.file.starts_with(FRAMEWORK_FOLDER)
     }
 }
 
@@ -57,8 +57,11 @@ pub(crate) struct RelevantFrames {
 }
 
 /// Returns the relevant part of a backtrace.
-pub(crate) fn of(stack: &Backtrace) -> RelevantFrames {
-    relevant_frames(read(&stack.to_string(), &std::env::current_dir().unwrap_or_default()))
+pub(crate) fn relevant_frames_of(stack: &Backtrace) -> RelevantFrames {
+    relevant_frames(parse_backtrace(
+        &stack.to_string(),
+        &std::env::current_dir().unwrap_or_default(),
+    ))
 }
 
 /// Selects the relevant frames from a list that is ordered innermost first.
@@ -68,24 +71,24 @@ fn relevant_frames(all: Vec<SourceLine>) -> RelevantFrames {
     let shown = |place: &SourceLine| {
         if has_labs { place.is_in_lab_code() } else { place.is_in_test_code() }
     };
-    RelevantFrames { places: all.into_iter().filter(shown).take(SHOWN_MAX).collect(), test }
+    RelevantFrames { places: all.into_iter().filter(shown).take(SHOWN_FRAMES_MAX).collect(), test }
 }
 
 /// Returns whether the backtrace is inside `std::thread::sleep`, which no task may call.
-pub(crate) fn has_slept(stack: &Backtrace) -> bool {
-    is_sleep_function(&stack.to_string())
+pub(crate) fn is_in_thread_sleep(stack: &Backtrace) -> bool {
+    has_sleep_frame(&stack.to_string())
 }
 
 /// Returns whether a printed backtrace has a frame for `std::thread::sleep`. The name is matched
 /// loosely, because the standard library has moved `sleep` between its modules.
-fn is_sleep_function(stack: &str) -> bool {
+fn has_sleep_frame(stack: &str) -> bool {
     let functions = stack.lines().filter_map(|line| Some(line.trim_start().split_once(": ")?.1));
     functions.into_iter().any(|name| name.starts_with("std::thread::") && name.ends_with("::sleep"))
 }
 
 /// Captures the whole backtrace if `RUST_BACKTRACE=full` is set. `RUST_BACKTRACE=1` does not enable
 /// this, because many people always set it, and a hundred frames would bury the report.
-pub(crate) fn whole_stack() -> Option<Backtrace> {
+pub(crate) fn full_backtrace_if_requested() -> Option<Backtrace> {
     std::env::var_os("RUST_BACKTRACE")
         .filter(|value| value == "full")
         .map(|_| Backtrace::force_capture())
@@ -96,12 +99,12 @@ pub(crate) fn whole_stack() -> Option<Backtrace> {
 pub(crate) fn backtrace_hint() -> Option<String> {
     let is_asked =
         std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0" && value != "full");
-    is_asked.then(|| "the whole stack: RUST_BACKTRACE=full".to_owned())
+    is_asked.then(|| "to see the whole stack, set RUST_BACKTRACE=full".to_owned())
 }
 
 /// Parses a backtrace as the standard library prints it, with a function's name on one line and its
 /// location on the next. Frames outside the workspace are omitted.
-fn read(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
+fn parse_backtrace(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
     let (mut places, mut function) = (Vec::new(), "");
     for line in stack.lines().map(str::trim_start) {
         let Some(at) = line.strip_prefix("at ") else {
@@ -109,10 +112,12 @@ fn read(stack: &str, working_folder: &Path) -> Vec<SourceLine> {
                 line.split_once(": ").filter(|(n, _)| is_number(n)).map_or(line, |(_, name)| name);
             continue;
         };
-        let Some((file, line)) = position(at) else { continue };
+        let Some((file, line)) = parse_file_and_line(at) else { continue };
         // The standard library prints paths below the working folder in relative form.
         let path = working_folder.join(file.strip_prefix("./").unwrap_or(file));
-        let Some(file) = in_workspace(&path).filter(|_| !is_generated(&path, line)) else {
+        let Some(file) =
+            workspace_relative_path(&path).filter(|_| !is_macro_generated_line(&path, line))
+        else {
             continue;
         };
         let place = SourceLine { function: short_function_name(function), file, line };
@@ -128,7 +133,7 @@ fn is_number(text: &str) -> bool {
 }
 
 /// Extracts the file and the line from `file:line:column`.
-fn position(at: &str) -> Option<(&str, u32)> {
+fn parse_file_and_line(at: &str) -> Option<(&str, u32)> {
     let (rest, _column) = at.rsplit_once(':')?;
     let (file, line) = rest.rsplit_once(':')?;
     Some((file, line.parse().ok()?))
@@ -138,9 +143,9 @@ fn position(at: &str) -> Option<(&str, u32)> {
 ///
 /// One program may have crates from several roots, because a workspace and its copies for
 /// `RAFT=folder` share the crates that they have in common.
-fn in_workspace(path: &Path) -> Option<String> {
+fn workspace_relative_path(path: &Path) -> Option<String> {
     let nearest = path.ancestors().find(|folder| folder.join("labrpc/Cargo.toml").is_file());
-    let below = path.strip_prefix(nearest.or(root())?).ok()?.to_str()?;
+    let below = path.strip_prefix(nearest.or(workspace_root())?).ok()?.to_str()?;
     // Third-party crates may be inside the workspace, in cargo's own folder or vendored. So may a
     // deleted copy of the workspace. The C library's files also appear to be inside it.
     let is_ours = below.ends_with(".rs")
@@ -150,7 +155,7 @@ fn in_workspace(path: &Path) -> Option<String> {
 }
 
 /// Returns whether an attribute macro generated the code at this line, as for a tarpc client.
-fn is_generated(path: &Path, line: u32) -> bool {
+fn is_macro_generated_line(path: &Path, line: u32) -> bool {
     let source = fs::read_to_string(path).unwrap_or_default();
     let text = line.checked_sub(1).and_then(|index| source.lines().nth(index as usize));
     text.is_some_and(|text| text.trim_start().starts_with("#["))
@@ -171,7 +176,7 @@ pub(crate) fn normalize_path(path: &str) -> String {
 }
 
 /// Returns the root of the workspace in which this crate was built.
-fn root() -> Option<&'static Path> {
+fn workspace_root() -> Option<&'static Path> {
     static ROOT: OnceLock<Option<&Path>> = OnceLock::new();
     *ROOT.get_or_init(|| Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3))
 }
@@ -206,7 +211,7 @@ mod tests {
 
     #[test]
     fn only_frames_in_lab_code_are_shown() {
-        let root = root().expect("a workspace");
+        let root = workspace_root().expect("a workspace");
         let stack = format!(
             "   0: std::panicking::begin\n             at /rustc/0123/library/std/src/panicking.rs:80:14\n   \
              1: labgob::encode\n             at ./labgob/src/lib.rs:3:4\n      \
@@ -219,7 +224,7 @@ mod tests {
              6: tokio::poll\n             at ./.cargo/registry/src/index/tokio-1/src/lib.rs:1:1\n",
             root.display()
         );
-        let all = read(&stack, root);
+        let all = parse_backtrace(&stack, root);
         let shown: Vec<String> =
             all.iter().filter(|place| place.is_in_lab_code()).map(SourceLine::to_string).collect();
         assert_eq!(
@@ -260,7 +265,7 @@ mod tests {
     fn no_line_of_the_framework_is_shown() {
         let place = |file: String| SourceLine { function: String::new(), file, line: 1 };
         let test = place("tests/suites/kvraft-suite/src/a_test.rs".into());
-        let framework = root().expect("a workspace").join("tests/framework");
+        let framework = workspace_root().expect("a workspace").join("tests/framework");
         let crates =
             fs::read_dir(framework).expect("it is there").map(|entry| entry.expect("a folder"));
         let inner = crates.map(|entry| {
@@ -276,11 +281,11 @@ mod tests {
         for root in [original.path(), &copy] {
             fs::create_dir_all(root.join("labrpc")).expect("the folder can be made");
             fs::write(root.join("labrpc/Cargo.toml"), "").expect("the file can be written");
-            let relative = in_workspace(&root.join("raft/src/node.rs"));
+            let relative = workspace_relative_path(&root.join("raft/src/node.rs"));
             assert_eq!(relative.as_deref(), Some("raft/src/node.rs"));
         }
         fs::remove_dir_all(&copy).expect("the copy can be removed");
-        assert_eq!(in_workspace(&copy.join("labrpc/src/lib.rs")), None);
+        assert_eq!(workspace_relative_path(&copy.join("labrpc/src/lib.rs")), None);
     }
 
     #[test]
@@ -313,7 +318,7 @@ mod tests {
 
     #[test]
     fn the_standard_backtrace_format_is_still_parsed() {
-        let places = read(
+        let places = parse_backtrace(
             &Backtrace::force_capture().to_string(),
             &std::env::current_dir().unwrap_or_default(),
         );

@@ -38,15 +38,15 @@ use crate::{
     processes,
     system::{
         entropy,
-        futex::{self, CONTENDED, Call, ForeignMutex},
+        futex::{self, CONTENDED, ForeignMutex, FutexCall},
     },
 };
 
 /// The maximum number of rounds of calls in `find_mutex`. If its two threads never wait for each
 /// other in that time, they are assumed to share no mutex. A few rounds are usually enough.
-const ROUNDS_MAX: usize = 1000;
+const MUTEX_SEARCH_ROUNDS_MAX: usize = 1000;
 /// The number of calls in one round of `find_mutex`.
-const CALLS: usize = 50;
+const CALLS_PER_SEARCH_ROUND: usize = 50;
 
 /// Preempts calls at one mutex of the code under test.
 pub struct Preemption {
@@ -71,13 +71,13 @@ impl Sim {
     /// change anything, and must own the mutex or a handle to it. Skips the test if there is no
     /// such mutex, or if this run does not support preemption.
     pub fn preemption(&self, locks: impl Fn() + Send + Sync + 'static) -> Preemption {
-        if self.clock() == Clock::Real || processes::are_used() {
+        if self.clock() == Clock::Real || processes::has_server_processes() {
             self.skip("this test preempts a thread, which needs the virtual clock and all servers in one process");
         }
         let _own_work = self.own_work();
         let Some(mutex) = find_mutex(&locks) else {
             self.skip(
-                "this test preempts a thread when it unlocks a std::sync::Mutex, but has found no such unlock",
+                "this test pauses a thread when the thread unlocks a std::sync::Mutex, but found no such mutex in the code under test",
             );
         };
         Preemption { mutex, owner: Arc::new(locks), rng: Lock::new(self.rng("preemption")) }
@@ -99,18 +99,18 @@ fn find_mutex(locks: &(impl Fn() + Sync)) -> Option<ForeignMutex> {
             }
         });
         let mut rounds = 0;
-        while found.get().is_none() && rounds < ROUNDS_MAX && !rival.is_finished() {
+        while found.get().is_none() && rounds < MUTEX_SEARCH_ROUNDS_MAX && !rival.is_finished() {
             let before = calls.load(Ordering::Relaxed);
             // On a single core, the other thread can only be interrupted while it holds the mutex
             // if this thread sleeps and then wakes up.
             thread::sleep(Duration::from_micros(20));
             let found = found.clone();
             let _observing = futex::observe(move |call| {
-                if let Call::Wait { address, expected: CONTENDED } = call {
-                    found.set(Some(ForeignMutex::at(address)));
+                if let FutexCall::Wait { address, expected: CONTENDED } = call {
+                    found.set(Some(ForeignMutex::from_address(address)));
                 }
             });
-            (0..CALLS).for_each(|_| locks());
+            (0..CALLS_PER_SEARCH_ROUND).for_each(|_| locks());
             // Count this attempt only if the other thread made progress. On a busy machine it may
             // not have run at all.
             rounds += usize::from(calls.load(Ordering::Relaxed) > before);
@@ -151,18 +151,18 @@ impl Preemption {
                 None => second.run_to_completion(call),
             }
         });
-        let first = Arc::new(Lock::new(RunThreadState { turns, stops, last: Stop::Pending }));
+        let first = Arc::new(Lock::new(RunThreadState { turns, stops, last: StopReason::Pending }));
         let mut done = None;
-        if poll_fn(|cx| first.lock().poll(cx)).await == Stop::Halted {
+        if poll_fn(|cx| first.lock().poll(cx)).await == StopReason::Halted {
             let blocked = first.clone();
             let observing = futex::observe(move |call| {
-                if let Call::Wait { .. } = call {
-                    blocked.lock().resume(Turn::ResumeUntilBlocked);
+                if let FutexCall::Wait { .. } = call {
+                    blocked.lock().resume(ThreadCommand::ResumeUntilBlocked);
                 }
             });
             done = Some(meanwhile.await);
             drop(observing);
-            first.lock().resume(Turn::Resume);
+            first.lock().resume(ThreadCommand::Resume);
             poll_fn(|cx| first.lock().poll(cx)).await;
         }
         let output = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
@@ -174,7 +174,7 @@ impl Preemption {
 }
 
 /// An instruction from the run's thread to the second thread, which runs the preempted call.
-enum Turn {
+enum ThreadCommand {
     Poll(Waker),
     Resume,
     /// Resume the call, but pause again as soon as it blocks. This is used when the run's thread
@@ -184,7 +184,7 @@ enum Turn {
 
 /// Why the thread that runs the preempted call returned control to the run's thread.
 #[derive(Clone, Copy, PartialEq)]
-enum Stop {
+enum StopReason {
     Pending,
     /// The call was paused in the middle of a poll.
     Halted,
@@ -194,30 +194,30 @@ enum Stop {
 /// The channels through which the run's thread passes control to the preempted call's thread and
 /// gets it back.
 struct RunThreadState {
-    turns: Sender<Turn>,
-    stops: Receiver<Stop>,
-    last: Stop,
+    turns: Sender<ThreadCommand>,
+    stops: Receiver<StopReason>,
+    last: StopReason,
 }
 
 impl RunThreadState {
     /// Sends an instruction to the second thread, and blocks until that thread returns control.
-    fn give(&mut self, turn: Turn) {
+    fn send_command_and_wait(&mut self, turn: ThreadCommand) {
         // Errors on either channel mean that the second thread has ended.
         self.turns.send(turn).ok();
-        self.last = self.stops.recv().unwrap_or(Stop::Ended);
+        self.last = self.stops.recv().unwrap_or(StopReason::Ended);
     }
 
     /// Lets the second thread poll the call once. Returns `Ready` if the call has been paused or
     /// has ended.
-    fn poll(&mut self, cx: &Context<'_>) -> Poll<Stop> {
-        self.give(Turn::Poll(cx.waker().clone()));
-        if self.last == Stop::Pending { Poll::Pending } else { Poll::Ready(self.last) }
+    fn poll(&mut self, cx: &Context<'_>) -> Poll<StopReason> {
+        self.send_command_and_wait(ThreadCommand::Poll(cx.waker().clone()));
+        if self.last == StopReason::Pending { Poll::Pending } else { Poll::Ready(self.last) }
     }
 
     /// Lets the second thread continue if it is paused.
-    fn resume(&mut self, turn: Turn) {
-        if self.last == Stop::Halted {
-            self.give(turn);
+    fn resume(&mut self, turn: ThreadCommand) {
+        if self.last == StopReason::Halted {
+            self.send_command_and_wait(turn);
         }
     }
 }
@@ -227,59 +227,63 @@ impl RunThreadState {
 struct SecondThreadState {
     mutex: ForeignMutex,
     unlocks_left: Cell<usize>,
-    turns: Receiver<Turn>,
-    stops: Sender<Stop>,
+    turns: Receiver<ThreadCommand>,
+    stops: Sender<StopReason>,
 }
 
 impl SecondThreadState {
     /// Runs the call to completion. Returns `None` if the run ends first.
     fn run_to_completion<T>(self: Rc<Self>, call: impl Future<Output = T>) -> Option<T> {
         let mut call = pin!(call);
-        while let Ok(Turn::Poll(waker)) = self.turns.recv() {
-            let observing = futex::observe(self.clone().observer());
+        while let Ok(ThreadCommand::Poll(waker)) = self.turns.recv() {
+            let observing = futex::observe(self.clone().unlock_counting_observer());
             let polled = call.as_mut().poll(&mut Context::from_waker(&waker));
             drop(observing);
             if let Poll::Ready(output) = polled {
                 return Some(output);
             }
-            self.stops.send(Stop::Pending).ok()?;
+            self.stops.send(StopReason::Pending).ok()?;
         }
         None
     }
 
     /// Returns a futex observer that counts the call's unlocks of the mutex during one poll, and
     /// pauses the thread after the chosen unlock.
-    fn observer(self: Rc<Self>) -> impl FnMut(Call) {
+    fn unlock_counting_observer(self: Rc<Self>) -> impl FnMut(FutexCall) {
         let mut in_advance = self.lock_in_advance();
         let mut until_blocked = false;
         move |call| match call {
-            Call::Wait { address, .. } if self.mutex.is_at(address) && in_advance.is_some() => {
+            FutexCall::Wait { address, .. }
+                if self.mutex.is_at(address) && in_advance.is_some() =>
+            {
                 in_advance = None;
             }
-            Call::Wait { .. } if until_blocked => until_blocked = self.halt(),
-            Call::Wake { address } if self.mutex.is_at(address) && self.unlocks_left.get() > 0 => {
+            FutexCall::Wait { .. } if until_blocked => until_blocked = self.pause_until_resumed(),
+            FutexCall::Wake { address }
+                if self.mutex.is_at(address) && self.unlocks_left.get() > 0 =>
+            {
                 self.unlocks_left.update(|left| left - 1);
                 in_advance = self.lock_in_advance();
                 if self.unlocks_left.get() == 0 {
-                    until_blocked = self.halt();
+                    until_blocked = self.pause_until_resumed();
                 }
             }
-            Call::Wait { .. } | Call::Wake { .. } => {}
+            FutexCall::Wait { .. } | FutexCall::Wake { .. } => {}
         }
     }
 
     /// Locks the mutex before the call does, so that the call has to wait and its later unlock
     /// becomes observable. Returns `None` if no more unlocks are counted or the mutex is already
     /// locked.
-    fn lock_in_advance(&self) -> Option<futex::Locked> {
+    fn lock_in_advance(&self) -> Option<futex::ForeignMutexGuard> {
         if self.unlocks_left.get() > 0 { self.mutex.try_lock() } else { None }
     }
 
     /// Pauses this thread until the run's thread lets it continue. Returns `true` if it must pause
     /// again as soon as it blocks.
-    fn halt(&self) -> bool {
-        self.stops.send(Stop::Halted).ok();
-        matches!(self.turns.recv(), Ok(Turn::ResumeUntilBlocked))
+    fn pause_until_resumed(&self) -> bool {
+        self.stops.send(StopReason::Halted).ok();
+        matches!(self.turns.recv(), Ok(ThreadCommand::ResumeUntilBlocked))
     }
 }
 
@@ -289,9 +293,9 @@ mod tests {
 
     use super::*;
 
-    type Shared = Arc<Lock<Vec<u32>>>;
+    type SharedList = Arc<Lock<Vec<u32>>>;
 
-    fn preemption(list: &Shared) -> Preemption {
+    fn preemption(list: &SharedList) -> Preemption {
         let list = list.clone();
         Sim::unwatched(1).preemption(move || drop(list.lock()))
     }
@@ -300,7 +304,7 @@ mod tests {
     /// The call pushes 1, 2 and 3 onto a list, and the run pushes 0 during the pause.
     #[tokio::test(start_paused = true)]
     async fn a_call_is_preempted_after_each_of_its_unlocks() {
-        let list = Shared::default();
+        let list = SharedList::default();
         let preemption = preemption(&list);
         let wanted: [&[u32]; 4] = [&[1, 0, 2, 3], &[1, 2, 0, 3], &[1, 2, 3, 0], &[1, 2, 3]];
         for (nth, wanted) in (1..).zip(wanted) {
@@ -325,7 +329,7 @@ mod tests {
     /// holds, and holds a lock that the call needs afterwards.
     #[tokio::test(start_paused = true)]
     async fn the_threads_alternate_when_they_need_each_others_locks() {
-        let [list, outer, later]: [Shared; 3] = Default::default();
+        let [list, outer, later]: [SharedList; 3] = Default::default();
         let theirs = [&list, &outer, &later].map(Arc::clone);
         let call = async move {
             let [list, outer, later] = theirs;
@@ -348,7 +352,7 @@ mod tests {
     /// and after it is paused.
     #[tokio::test(start_paused = true)]
     async fn a_preempted_call_still_belongs_to_its_server() {
-        let list = Shared::default();
+        let list = SharedList::default();
         let preemption = preemption(&list);
         let call = async move {
             let before = tasks::current();

@@ -9,14 +9,14 @@ use crate::{
     case::Case,
     record::report_start_failure,
     run,
-    system::{entropy, sealed::seal},
-    wire::Wire,
+    system::{entropy, sealed::protect_process_memory},
+    wire::RunOutput,
 };
 
 /// The exit status for invalid arguments.
-const USAGE: u8 = 2;
+const USAGE_EXIT_CODE: u8 = 2;
 /// The exit status if no test has the requested name.
-const NOTHING_MATCHED: u8 = 4;
+const UNKNOWN_TEST_EXIT_CODE: u8 = 4;
 
 /// The `main` function of a suite with these tests, given in the course's order.
 ///
@@ -24,45 +24,45 @@ const NOTHING_MATCHED: u8 = 4;
 /// with `debug TEST [SEED]`. The run then happens in the same process and has no limit on CPU or
 /// wall time.
 pub fn program(mut cases: Vec<Case>) -> ExitCode {
-    cases.push(careless::CASE);
+    cases.push(careless::CARELESS_CODE_CASE);
     let arguments: Vec<String> =
         env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     match arguments[..] {
-        [LIST_ARGUMENT] => list(&cases),
-        [RUN_ARGUMENT] => one_run(&cases),
-        ["debug", test] => debug(&cases, test, "1"),
-        ["debug", test, seed] => debug(&cases, test, seed),
-        _ => refuse(
-            USAGE,
-            "the tests of a suite are run by `lab test`; for a debugger: debug TEST [SEED]",
+        [LIST_ARGUMENT] => print_test_list(&cases),
+        [RUN_ARGUMENT] => run_for_parent_process(&cases),
+        ["debug", test] => run_for_debugger(&cases, test, "1"),
+        ["debug", test, seed] => run_for_debugger(&cases, test, seed),
+        _ => report_error(
+            USAGE_EXIT_CODE,
+            "use `lab test` to run the tests of this suite; to run one test directly, pass these arguments, which are meant for a debugger: debug TEST [SEED]",
         ),
     }
 }
 
 /// Prints an error message and returns `code` as the exit status.
-fn refuse(code: u8, why: &str) -> ExitCode {
+fn report_error(code: u8, why: &str) -> ExitCode {
     eprintln!("error: {why}");
     code.into()
 }
 
 /// Prints the suite's tests as JSON.
-fn list(cases: &[Case]) -> ExitCode {
+fn print_test_list(cases: &[Case]) -> ExitCode {
     let tests = cases.iter().map(|case| case.about).collect();
     println!("{}", Listing::new(entropy::is_seedable(), tests).to_json());
     ExitCode::SUCCESS
 }
 
 /// Performs the run that the parent process specifies over the socket, and then exits.
-fn one_run(cases: &[Case]) -> ExitCode {
-    seal();
-    let (wire, spec) = match Wire::accept() {
+fn run_for_parent_process(cases: &[Case]) -> ExitCode {
+    protect_process_memory();
+    let (wire, spec) = match RunOutput::connect_to_parent() {
         Ok(accepted) => accepted,
         Err(error) => {
-            return refuse(
-                USAGE,
+            return report_error(
+                USAGE_EXIT_CODE,
                 &format!(
-                    "cannot read the specification of the run, which must be started by `lab test` or `lab grade` ({error})"
+                    "this program must be started by `lab test` or `lab grade`; it could not read which test to run: {error}"
                 ),
             );
         }
@@ -70,10 +70,13 @@ fn one_run(cases: &[Case]) -> ExitCode {
     let case =
         cases.iter().find(|case| case.about.part == spec.part && case.about.name == spec.test);
     let Some(case) = case else {
-        return refuse(NOTHING_MATCHED, &format!("no test is called {} {}", spec.part, spec.test));
+        return report_error(
+            UNKNOWN_TEST_EXIT_CODE,
+            &format!("part {} has no test called {}", spec.part, spec.test),
+        );
     };
-    match wire.end_with_parent() {
-        Ok(()) => run::on_a_fresh_thread(*case, spec, wire),
+    match wire.exit_when_parent_exits() {
+        Ok(()) => run::run_on_new_thread(*case, spec, wire),
         Err(error) => {
             report_start_failure(&wire, &spec, &format!("cannot start a thread: {error}"));
         }
@@ -84,9 +87,12 @@ fn one_run(cases: &[Case]) -> ExitCode {
 
 /// Performs one run on the virtual clock and prints it to the terminal. `test` is a name, or a part
 /// and a name as in `4A/TestBasic`.
-fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
+fn run_for_debugger(cases: &[Case], test: &str, seed: &str) -> ExitCode {
     let Ok(seed) = seed.parse() else {
-        return refuse(USAGE, &format!("`{seed}` is not a seed, because it is not a number"));
+        return report_error(
+            USAGE_EXIT_CODE,
+            &format!("`{seed}` is not a seed, because it is not a number"),
+        );
     };
     let is_meant = |case: &&Case| {
         let about = case.about;
@@ -94,8 +100,8 @@ fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
     };
     let Some(case) = cases.iter().find(is_meant) else {
         let names: Vec<&str> = cases.iter().map(|case| case.about.name).collect();
-        return refuse(
-            NOTHING_MATCHED,
+        return report_error(
+            UNKNOWN_TEST_EXIT_CODE,
             &format!("no test here is called `{test}`\n  the tests are: {}", names.join(", ")),
         );
     };
@@ -112,7 +118,7 @@ fn debug(cases: &[Case], test: &str, seed: &str) -> ExitCode {
         play: Play::Chance,
         strict: case.about.kind.is_strict(),
     };
-    let wire = Wire::terminal();
-    run::on_a_fresh_thread(*case, spec, wire.clone());
+    let wire = RunOutput::terminal();
+    run::run_on_new_thread(*case, spec, wire.clone());
     if wire.has_failed() { ExitCode::FAILURE } else { ExitCode::SUCCESS }
 }

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 /// On the virtual clock, time advances only when every task is waiting. If neither the clock nor
 /// the event count advances within this much CPU time, some task will never wait.
-const STUCK: Duration = Duration::from_secs(10);
+const STALL_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// A sample of a run's state.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Sample {
+pub(crate) struct ProgressSample {
     /// The CPU time used so far, excluding the test framework's own lengthy work.
     pub(crate) cpu: Duration,
     /// How long the run has been seen asleep. A run that waits for a CPU also uses no CPU time, but
@@ -35,7 +35,7 @@ impl CpuUsage {
 
     /// Records the total CPU time so far, and whether the framework is doing its own work. Returns
     /// the CPU time used since the previous call.
-    pub(crate) fn see(&mut self, all: Duration, is_excused: bool) -> Duration {
+    pub(crate) fn update(&mut self, all: Duration, is_excused: bool) -> Duration {
         // The total is computed from two separate clock readings, so it may decrease slightly.
         let spent = all.saturating_sub(self.all);
         self.all += spent;
@@ -63,21 +63,21 @@ pub(crate) enum Stall {
 }
 
 /// Compares successive samples of a run on the virtual clock.
-pub(crate) struct Progress {
+pub(crate) struct StallDetector {
     limit: Duration,
     stuck: Duration,
     /// The last sample that showed progress.
-    last: Sample,
+    last: ProgressSample,
 }
 
-impl Progress {
+impl StallDetector {
     /// Creates the tracker for a run that may use `limit` of CPU time.
     pub(crate) fn new(limit: Duration) -> Self {
-        Self { limit, stuck: limit.min(STUCK), last: Sample::default() }
+        Self { limit, stuck: limit.min(STALL_TIME_LIMIT), last: ProgressSample::default() }
     }
 
     /// Records a sample, and returns the problem that it shows, if any.
-    pub(crate) fn see(&mut self, look: Sample) -> Option<Stall> {
+    pub(crate) fn update(&mut self, look: ProgressSample) -> Option<Stall> {
         let got_on = look.now != self.last.now || look.events != self.last.events;
         if got_on {
             self.last = look;
@@ -104,14 +104,14 @@ mod tests {
     }
 
     /// Creates a sample from times in seconds and a number of events.
-    fn look(cpu: f64, asleep: f64, now: f64, events: u64) -> Sample {
-        Sample { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
+    fn progress_sample(cpu: f64, asleep: f64, now: f64, events: u64) -> ProgressSample {
+        ProgressSample { cpu: seconds(cpu), asleep: seconds(asleep), now: seconds(now), events }
     }
 
     /// Returns the first problem that these samples show under a limit of 60 seconds of CPU time.
-    fn judge(looks: &[Sample]) -> Option<Stall> {
-        let mut progress = Progress::new(seconds(60.0));
-        looks.iter().filter_map(|look| progress.see(*look)).next()
+    fn first_stall(looks: &[ProgressSample]) -> Option<Stall> {
+        let mut progress = StallDetector::new(seconds(60.0));
+        looks.iter().filter_map(|look| progress.update(*look)).next()
     }
 
     /// The time that the framework spends checking a long history is not charged to the code under
@@ -122,16 +122,19 @@ mod tests {
         for (all, is_excused, spent) in
             [(3.0, false, 2.0), (63.0, true, 60.0), (62.0, false, 0.0), (64.0, false, 1.0)]
         {
-            assert_eq!(used.see(seconds(all), is_excused), seconds(spent));
+            assert_eq!(used.update(seconds(all), is_excused), seconds(spent));
         }
         assert_eq!(used.excluding_framework(), seconds(4.0));
     }
 
     #[test]
     fn cpu_use_distinguishes_a_loop_from_a_blocked_thread() {
-        assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(10.2, 0.1, 1.0, 5)]), Some(Stall::Loops));
         assert_eq!(
-            judge(&[look(0.1, 0.1, 1.0, 5), look(0.101, 10.2, 1.0, 5)]),
+            first_stall(&[progress_sample(0.1, 0.1, 1.0, 5), progress_sample(10.2, 0.1, 1.0, 5)]),
+            Some(Stall::Loops)
+        );
+        assert_eq!(
+            first_stall(&[progress_sample(0.1, 0.1, 1.0, 5), progress_sample(0.101, 10.2, 1.0, 5)]),
             Some(Stall::Blocks)
         );
     }
@@ -140,9 +143,10 @@ mod tests {
     /// time is short.
     #[test]
     fn a_loop_that_reaches_the_cpu_limit_is_reported_as_a_loop() {
-        let looks: Vec<Sample> = (1..=8).map(|n| look(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();
-        let mut progress = Progress::new(seconds(1.0));
-        let found: Vec<_> = looks.iter().filter_map(|look| progress.see(*look)).collect();
+        let looks: Vec<ProgressSample> =
+            (1..=8).map(|n| progress_sample(f64::from(n) / 4.0, 0.0, 0.0, 1)).collect();
+        let mut progress = StallDetector::new(seconds(1.0));
+        let found: Vec<_> = looks.iter().filter_map(|look| progress.update(*look)).collect();
         assert_eq!(found.first(), Some(&Stall::Loops));
     }
 
@@ -150,21 +154,29 @@ mod tests {
     /// makes progress.
     #[test]
     fn a_run_that_waits_for_a_cpu_is_not_reported_as_stuck() {
-        assert_eq!(judge(&[look(0.1, 0.1, 1.0, 5), look(0.1, 0.1, 1.0, 5)]), None);
         assert_eq!(
-            judge(&[look(1.0, 100.0, 1.0, 5), look(2.0, 500.0, 9.0, 9), look(2.0, 500.2, 9.0, 9)]),
+            first_stall(&[progress_sample(0.1, 0.1, 1.0, 5), progress_sample(0.1, 0.1, 1.0, 5)]),
+            None
+        );
+        assert_eq!(
+            first_stall(&[
+                progress_sample(1.0, 100.0, 1.0, 5),
+                progress_sample(2.0, 500.0, 9.0, 9),
+                progress_sample(2.0, 500.2, 9.0, 9)
+            ]),
             None
         );
     }
 
     #[test]
     fn a_run_that_progresses_but_exceeds_its_cpu_limit_is_slow() {
-        let getting_on = |second: u32| look(second.into(), 0.0, f64::from(second) / 9.0, 0);
-        let looks: Vec<Sample> = (1..=60).map(getting_on).collect();
-        assert_eq!(judge(&looks[..59]), None);
-        assert_eq!(judge(&looks), Some(Stall::TooSlow));
+        let getting_on =
+            |second: u32| progress_sample(second.into(), 0.0, f64::from(second) / 9.0, 0);
+        let looks: Vec<ProgressSample> = (1..=60).map(getting_on).collect();
+        assert_eq!(first_stall(&looks[..59]), None);
+        assert_eq!(first_stall(&looks), Some(Stall::TooSlow));
         // No time passes, but entries are applied.
-        let applying = |second: u32| look(second.into(), 0.0, 1.0, second.into());
-        assert_eq!(judge(&(1..=60).map(applying).collect::<Vec<_>>()), Some(Stall::TooSlow));
+        let applying = |second: u32| progress_sample(second.into(), 0.0, 1.0, second.into());
+        assert_eq!(first_stall(&(1..=60).map(applying).collect::<Vec<_>>()), Some(Stall::TooSlow));
     }
 }

@@ -2,20 +2,20 @@
 
 use protocol::{Failure, FailureKind, Message, RunRecord, RunSpec};
 
-use crate::{context::Sim, recorder::Recorder, wire::Wire};
+use crate::{context::Sim, recorder::Recorder, wire::RunOutput};
 
 /// Sends this run's record, which is its last message. Both the test's thread and the guard may
 /// call this. The first caller sends the record and the other waits until it is sent, because both
 /// exit the process afterwards.
-pub(crate) fn report(sim: &Sim, recorder: Option<&Recorder>) {
-    sim.shared.reported.call_once(|| send(sim, recorder));
+pub(crate) fn report_run_once(sim: &Sim, recorder: Option<&Recorder>) {
+    sim.shared.reported.call_once(|| send_run_record(sim, recorder));
 }
 
-fn send(sim: &Sim, recorder: Option<&Recorder>) {
+fn send_run_record(sim: &Sim, recorder: Option<&Recorder>) {
     sim.note_violation();
     let failure = sim.failure();
     let failure = match &sim.shared.scheduler {
-        Some(scheduler) => scheduler.ended(failure),
+        Some(scheduler) => scheduler.finish_run(failure),
         None => failure,
     };
     let spec = &sim.shared.spec;
@@ -27,7 +27,7 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
         seed: spec.seed,
         clock: spec.clock,
         warning: sim.checks().warning().filter(|_| failure.is_none()).map(str::to_owned),
-        unchecked: sim.checks().advice(),
+        unchecked: sim.checks().skipped_checks_note(),
         failure,
         sections: sim.sections(),
         seconds: sim.now().as_secs_f64(),
@@ -41,7 +41,7 @@ fn send(sim: &Sim, recorder: Option<&Recorder>) {
 
 /// Creates a failure that has only a kind and a message, without a location, a time or the servers'
 /// state.
-pub(crate) fn failure(kind: FailureKind, message: String) -> Failure {
+pub(crate) fn failure_without_location(kind: FailureKind, message: String) -> Failure {
     let (file, step) = (String::new(), String::new());
     Failure {
         kind,
@@ -56,8 +56,9 @@ pub(crate) fn failure(kind: FailureKind, message: String) -> Failure {
 }
 
 /// Sends the record of a run that could not start because the machine lacks a resource.
-pub(crate) fn report_start_failure(wire: &Wire, spec: &RunSpec, why: &str) {
-    let failure = failure(FailureKind::Machine, format!("the run could not begin: {why}"));
+pub(crate) fn report_start_failure(wire: &RunOutput, spec: &RunSpec, why: &str) {
+    let failure =
+        failure_without_location(FailureKind::Machine, format!("the run could not begin: {why}"));
     wire.send(&Message::Done(Box::new(RunRecord {
         nonce: spec.nonce.clone(),
         part: spec.part.clone(),
@@ -79,7 +80,7 @@ pub(crate) fn report_start_failure(wire: &Wire, spec: &RunSpec, why: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::Storm;
+    use crate::checks::MessageStorm;
 
     /// A failure is reported even if it occurs just before the run ends, and the first of several
     /// failures is the one reported. The test uses runs whose body has already succeeded.
@@ -87,8 +88,10 @@ mod tests {
     fn the_last_events_of_a_run_are_reported() {
         let leaders: fn(&Sim) =
             |sim| ["0", "1"].iter().for_each(|server| sim.checks().state(server, 7, true));
-        let storm: fn(&Sim) =
-            |sim| sim.checks().storm(Storm { whose: "9 requests".into(), places: Vec::new() });
+        let storm: fn(&Sim) = |sim| {
+            sim.checks()
+                .record_storm(MessageStorm { whose: "9 requests".into(), places: Vec::new() })
+        };
         let panic: fn(&Sim) =
             |sim| sim.note_failure(FailureKind::Panic, "late".into(), "raft/src/log.rs", 1);
         let ways = [
@@ -101,13 +104,13 @@ mod tests {
         for (fails, expected) in ways {
             let sim = Sim::unwatched(1);
             fails.iter().for_each(|fail| fail(&sim));
-            report(&sim, None);
+            report_run_once(&sim, None);
             assert!(sim.wire().has_failed(), "{expected}: the run must be reported as failed");
             let failure = sim.failure().expect("it was reported");
             assert!(failure.message.starts_with(expected), "{expected}: {}", failure.message);
         }
         let sim = Sim::unwatched(1);
-        report(&sim, None);
+        report_run_once(&sim, None);
         assert!(!sim.wire().has_failed(), "nothing has gone wrong");
     }
 }

@@ -24,15 +24,15 @@ use trace::{Fields as _, Name};
 use tracing::{Event, Level, Metadata, Subscriber, span};
 
 use crate::{
-    checks::{Checks, Storm},
+    checks::{Checks, MessageStorm},
     context::Sim,
     lock::Lock,
     places,
-    row::{Row, Value},
+    row::{EventFields, Value},
 };
 
 /// The crates whose events belong to a run.
-const TARGETS: [&str; 9] = [
+const RECORDED_CRATES: [&str; 9] = [
     "labrpc",
     "raft",
     "kvraft",
@@ -44,10 +44,10 @@ const TARGETS: [&str; 9] = [
     "tests",
 ];
 /// The crate whose very numerous events the checks do not need.
-const UNCHECKED: &str = "labrpc";
+const UNCHECKED_CRATE: &str = "labrpc";
 /// The target of labrpc's event for a message storm. It is the only labrpc event that is always
 /// needed, because it ends the run.
-const STORM: &str = "labrpc::storm";
+const STORM_EVENT_TARGET: &str = "labrpc::storm";
 
 /// The number of events so far. The guard treats new events as progress.
 static EVENTS: AtomicU64 = AtomicU64::new(0);
@@ -65,7 +65,7 @@ impl Sim {
 }
 
 /// Returns the number of events so far.
-pub(crate) fn events() -> u64 {
+pub(crate) fn event_count() -> u64 {
     EVENTS.load(Ordering::Relaxed)
 }
 
@@ -105,7 +105,7 @@ impl Recorder {
             TraceMode::Off => None,
             TraceMode::Hash => Some(tape(None)),
             TraceMode::File(path) | TraceMode::Picture(path) => {
-                Some(tape(Some(begin(path, spec, schedule)?)))
+                Some(tape(Some(create_trace_file(path, spec, schedule)?)))
             }
         };
         let recorder = Recorder { tape, checks, start: Instant::now() };
@@ -128,16 +128,16 @@ impl Recorder {
     }
 
     /// Processes an event from one of the run's crates.
-    pub(crate) fn take(&self, target: &str, row: &Row) {
+    pub(crate) fn check_and_record_event(&self, target: &str, row: &EventFields) {
         EVENTS.fetch_add(1, Ordering::Relaxed);
-        let krate = krate(target);
+        let krate = crate_of_target(target);
         if krate == "raft" && row.text(Name::Role).is_some() {
             SOLUTION_REPORTS_STATE.store(true, Ordering::Relaxed);
         }
         // A crashed Raft instance may still emit events. Check a Raft event only if it has an
         // incarnation number, which distinguishes the crashed instance from the restarted one.
         let is_vouched_for = krate != "raft" || row.number(Name::Incarnation).is_some();
-        if krate != UNCHECKED && is_vouched_for && row.is_checked() {
+        if krate != UNCHECKED_CRATE && is_vouched_for && row.is_checked() {
             self.checks.observe(row);
         }
         if let Some(tape) = &self.tape {
@@ -147,7 +147,7 @@ impl Recorder {
 
     /// Formats an event that is printed immediately, such as
     /// `0.522 s  server 0: votes for 2, term = 3`.
-    fn format_for_terminal(&self, row: &Row) -> String {
+    fn format_for_terminal(&self, row: &EventFields) -> String {
         let seconds = self.start.elapsed().as_secs_f64();
         let sender = match row.text(Name::Server) {
             Some(number) if number.parse::<usize>().is_ok() => format!("server {number}: "),
@@ -157,7 +157,7 @@ impl Recorder {
         let mut line =
             format!("{seconds:8.3} s  {sender}{}", row.text(Name::Event).unwrap_or_default());
         for (name, value) in
-            row.written().filter(|(name, _)| !["event", "server", "topic"].contains(name))
+            row.fields_for_trace().filter(|(name, _)| !["event", "server", "topic"].contains(name))
         {
             write!(line, ", {name} = {value}").expect("a String takes everything");
         }
@@ -165,10 +165,10 @@ impl Recorder {
     }
 
     /// Adds the current time and the target to an event, and writes it to the trace.
-    fn write(&self, tape: &Lock<TraceWriter>, row: &Row, target: &str) {
+    fn write(&self, tape: &Lock<TraceWriter>, row: &EventFields, target: &str) {
         let micros = self.start.elapsed().as_micros() as u64;
         let mut fields = vec![("t", Value::Number(micros)), ("target", Value::Text(target))];
-        fields.extend(row.written());
+        fields.extend(row.fields_for_trace());
         fields.sort_unstable_by_key(|(name, _)| *name);
         tape.lock().write(&fields);
     }
@@ -203,32 +203,35 @@ impl TraceWriter {
 
 impl Subscriber for Recorder {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        let krate = krate(metadata.target());
-        let is_wanted = self.tape.is_some() || krate != UNCHECKED || metadata.target() == STORM;
-        metadata.is_event() && TARGETS.contains(&krate) && is_wanted
+        let krate = crate_of_target(metadata.target());
+        let is_wanted = self.tape.is_some()
+            || krate != UNCHECKED_CRATE
+            || metadata.target() == STORM_EVENT_TARGET;
+        metadata.is_event() && RECORDED_CRATES.contains(&krate) && is_wanted
     }
 
     fn event(&self, event: &Event<'_>) {
         let target = event.metadata().target();
-        let mut row = Row::new(self.tape.is_some() || target == STORM);
-        row.fill(event);
-        if target == STORM {
+        let mut row = EventFields::new(self.tape.is_some() || target == STORM_EVENT_TARGET);
+        row.fill_from_event(event);
+        if target == STORM_EVENT_TARGET {
             // The storm event is emitted while a request is being sent, so the current stack shows
             // the sender.
-            let sender = places::of(&Backtrace::force_capture()).places.into_iter().next();
+            let sender =
+                places::relevant_frames_of(&Backtrace::force_capture()).places.into_iter().next();
             let places = sender
                 .map(|place| format!("the last of these requests was sent at {place}"))
                 .into_iter()
                 .collect();
-            self.checks.storm(Storm { whose: row.storm(), places });
+            self.checks.record_storm(MessageStorm { whose: row.describe_storm(), places });
         }
-        if !["labrpc", "tests"].contains(&krate(target)) {
-            complete(&mut row);
+        if !["labrpc", "tests"].contains(&crate_of_target(target)) {
+            add_missing_fields(&mut row);
         }
         if *event.metadata().level() == Level::DEBUG {
             println!("{}", self.format_for_terminal(&row));
         }
-        self.take(target, &row);
+        self.check_and_record_event(target, &row);
     }
 
     // Spans are ignored.
@@ -242,13 +245,13 @@ impl Subscriber for Recorder {
 }
 
 /// Returns the crate name in an event's target.
-fn krate(target: &str) -> &str {
+fn crate_of_target(target: &str) -> &str {
     target.split("::").next().unwrap_or_default()
 }
 
 /// Adds the fields that a lab's event may omit: the topic, and the server that owns the current
 /// task.
-fn complete(row: &mut Row) {
+fn add_missing_fields(row: &mut EventFields) {
     if row.text(Name::Topic).is_none() {
         row.add_text("topic", "NOTE");
     }
@@ -260,7 +263,11 @@ fn complete(row: &mut Row) {
 }
 
 /// Creates the trace file and writes its header.
-fn begin(path: &Path, spec: &RunSpec, schedule: Vec<String>) -> std::io::Result<BufWriter<File>> {
+fn create_trace_file(
+    path: &Path,
+    spec: &RunSpec,
+    schedule: Vec<String>,
+) -> std::io::Result<BufWriter<File>> {
     let RunSpec { part, test, seed, clock, .. } = spec.clone();
     let mut file = BufWriter::new(File::create(path)?);
     let header = trace::Header { trace: trace::VERSION, part, test, seed, clock, schedule };
@@ -271,7 +278,7 @@ fn begin(path: &Path, spec: &RunSpec, schedule: Vec<String>) -> std::io::Result<
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::row::Cell;
+    use crate::row::FieldValue;
 
     /// A violated invariant ends a run immediately, and events count as progress. Here two servers
     /// claim to lead the same term.
@@ -283,14 +290,17 @@ mod tests {
             let (role, log, last_log_index) = ("leader", "", 0_u64);
             tracing::trace!(target: "raft", topic = "LEADER", server, term = 1_u64, life = 0_u64, role, commit = 0_u64, log, last_log_index, "elected");
         };
-        let before = events();
+        let before = event_count();
         tracing::subscriber::with_default(recorder, || {
             elected("0");
-            assert!(events() > before);
-            assert!(checks.take().is_none(), "there is one leader");
+            assert!(event_count() > before);
+            assert!(checks.take_violation().is_none(), "there is one leader");
             elected("1");
         });
-        assert_eq!(checks.take().map(|found| found.rule), Some("Election Safety (Figure 3, §5.2)"));
+        assert_eq!(
+            checks.take_violation().map(|found| found.rule),
+            Some("Election Safety (Figure 3, §5.2)")
+        );
     }
 
     /// A student's one-line event shows when and on which server it happened. Here a server's task
@@ -299,10 +309,10 @@ mod tests {
     async fn an_event_has_its_time_and_its_server() {
         let recorder = Recorder { tape: None, checks: Checks::default(), start: Instant::now() };
         tokio::time::advance(std::time::Duration::from_millis(522)).await;
-        let mut row = Row::new(true);
+        let mut row = EventFields::new(true);
         row.add_text("message", "votes for 2");
-        row.add("term", Cell::Number(3));
-        tasks::on_behalf_of("1", || complete(&mut row));
+        row.add("term", FieldValue::Number(3));
+        tasks::on_behalf_of("1", || add_missing_fields(&mut row));
         assert_eq!(
             recorder.format_for_terminal(&row),
             "   0.522 s  server 1: votes for 2, term = 3"
@@ -321,12 +331,12 @@ mod tests {
                 tracing::trace!(target: "raft", topic = "LEADER", server, term = 1, role = "leader", commit = 0, log = "", last_log_index = 0, "elected");
             }
         });
-        assert!(checks.take().is_none());
+        assert!(checks.take_violation().is_none());
     }
 
     /// Returns the hash and the number of the events that `emit` emits `ms` milliseconds into the
     /// run.
-    async fn hash(emit: fn(), ms: u64) -> (String, u64) {
+    async fn trace_hash_of(emit: fn(), ms: u64) -> (String, u64) {
         let tape =
             TraceWriter { hash: DefaultHasher::new(), events: 0, file: None, line: Vec::new() };
         let tape = Some(Arc::new(Lock::new(tape)));
@@ -343,7 +353,7 @@ mod tests {
             || tracing::trace!(target: "raft", topic = "X", a = 1, b = 2, "event"),
             || tracing::trace!(target: "raft", topic = "X", b = 2, a = 1, "event"),
         ];
-        assert_eq!(hash(one, 0).await, hash(other, 0).await);
+        assert_eq!(trace_hash_of(one, 0).await, trace_hash_of(other, 0).await);
     }
 
     /// Every difference between two runs changes the hash. The test varies the time, a value, the
@@ -356,10 +366,12 @@ mod tests {
             || tracing::trace!(target: "tests", topic = "X", a = 1, "event"),
             || (0..2).for_each(|_| tracing::trace!(target: "raft", topic = "X", a = 1, "event")),
         ];
-        let mut hashes =
-            std::collections::BTreeSet::from([hash(emit, 0).await.0, hash(emit, 1).await.0]);
+        let mut hashes = std::collections::BTreeSet::from([
+            trace_hash_of(emit, 0).await.0,
+            trace_hash_of(emit, 1).await.0,
+        ]);
         for other in others {
-            hashes.insert(hash(other, 0).await.0);
+            hashes.insert(trace_hash_of(other, 0).await.0);
         }
         assert_eq!(hashes.len(), 5);
     }

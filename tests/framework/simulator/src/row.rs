@@ -18,8 +18,8 @@ use crate::filter::Filter;
 
 /// An event's fields. The message is stored under `event`. A run has hundreds of thousands of
 /// events, so all strings share one allocation.
-pub(crate) struct Row {
-    cells: Vec<(&'static str, Cell)>,
+pub(crate) struct EventFields {
+    cells: Vec<(&'static str, FieldValue)>,
     /// For each field name that the checks use, the one-based position of that field in `cells`,
     /// or 0 if the event lacks the field.
     places: [u8; Name::COUNT],
@@ -37,13 +37,13 @@ thread_local! {
     /// same fields.
     static FIELDS_BY_CALL_SITE: RefCell<FxHashMap<Identifier, KnownFields>> = RefCell::default();
     /// The previous row's buffers, which the next row reuses.
-    static SPARE: std::cell::Cell<Buffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
+    static SPARE: std::cell::Cell<EventBuffers> = const { std::cell::Cell::new((Vec::new(), String::new())) };
 }
 
 /// A row's `cells` and `texts`, kept so that their allocations can be reused.
-type Buffers = (Vec<(&'static str, Cell)>, String);
+type EventBuffers = (Vec<(&'static str, FieldValue)>, String);
 
-impl Drop for Row {
+impl Drop for EventFields {
     fn drop(&mut self) {
         let (mut cells, mut texts) =
             (std::mem::take(&mut self.cells), std::mem::take(&mut self.texts));
@@ -55,7 +55,7 @@ impl Drop for Row {
 }
 
 /// The value of one field of an event.
-pub(crate) enum Cell {
+pub(crate) enum FieldValue {
     Number(u64),
     Signed(i64),
     Flag(bool),
@@ -85,22 +85,22 @@ impl fmt::Display for Value<'_> {
 }
 
 /// Returns the last `characters` characters of a text.
-fn last(text: &str, characters: usize) -> &str {
+fn last_characters(text: &str, characters: usize) -> &str {
     let skipped = text.chars().count().saturating_sub(characters);
     text.char_indices().nth(skipped).map_or("", |(at, _)| &text[at..])
 }
 
-impl Row {
+impl EventFields {
     /// Creates an empty row. Unless `wants_all` is true, it stores only the fields that the checks
     /// need.
     pub(crate) fn new(wants_all: bool) -> Self {
         let (cells, texts) = SPARE.try_with(std::cell::Cell::take).unwrap_or_default();
         let places = [0; Name::COUNT];
-        Row { cells, places, known: &[], texts, filter: Filter::new(wants_all) }
+        EventFields { cells, places, known: &[], texts, filter: Filter::new(wants_all) }
     }
 
     /// Stores the fields of this event.
-    pub(crate) fn fill(&mut self, event: &Event<'_>) {
+    pub(crate) fn fill_from_event(&mut self, event: &Event<'_>) {
         self.known = FIELDS_BY_CALL_SITE.with_borrow_mut(|places| {
             let place = event.metadata().callsite();
             *places.entry(place).or_insert_with(|| {
@@ -121,12 +121,12 @@ impl Row {
     }
 
     /// Returns all fields in the form in which they are serialized.
-    pub(crate) fn written(&self) -> impl Iterator<Item = (&'static str, Value<'_>)> {
-        self.cells.iter().map(|(name, cell)| (*name, self.value(name, cell)))
+    pub(crate) fn fields_for_trace(&self) -> impl Iterator<Item = (&'static str, Value<'_>)> {
+        self.cells.iter().map(|(name, cell)| (*name, self.value_for_trace(name, cell)))
     }
 
     /// Describes the message storm that this network event reports.
-    pub(crate) fn storm(&self) -> String {
+    pub(crate) fn describe_storm(&self) -> String {
         let (text, number) = (
             |field: Name| self.text(field).unwrap_or_default(),
             |field: Name| self.number(field).unwrap_or(0),
@@ -139,18 +139,18 @@ impl Row {
     }
 
     /// Stores the value of a field that `tracing` is visiting.
-    fn put(&mut self, field: &Field, cell: Cell) {
-        self.place(name_in_trace(field.name()), self.known[field.index()], cell);
+    fn add_visited_field(&mut self, field: &Field, cell: FieldValue) {
+        self.push_field(name_in_trace(field.name()), self.known[field.index()], cell);
     }
 
     /// Adds a field.
-    pub(crate) fn add(&mut self, name: &'static str, cell: Cell) {
+    pub(crate) fn add(&mut self, name: &'static str, cell: FieldValue) {
         let name = name_in_trace(name);
-        self.place(name, Name::of(name), cell);
+        self.push_field(name, Name::of(name), cell);
     }
 
     /// Appends a field, and remembers its position if the checks look it up by name.
-    fn place(&mut self, name: &'static str, known: Option<Name>, cell: Cell) {
+    fn push_field(&mut self, name: &'static str, known: Option<Name>, cell: FieldValue) {
         self.cells.push((name, cell));
         if let Some(known) = known {
             self.places[known as usize] = u8::try_from(self.cells.len()).unwrap_or(0);
@@ -159,28 +159,28 @@ impl Row {
 
     /// Adds a text field.
     pub(crate) fn add_text(&mut self, name: &'static str, text: &str) {
-        let cell = self.keep(text);
+        let cell = self.store_text(text);
         self.add(name, cell);
     }
 
     /// Copies the text into the row's shared buffer, and returns a cell that refers to it.
-    fn keep(&mut self, text: &str) -> Cell {
+    fn store_text(&mut self, text: &str) -> FieldValue {
         let start = self.texts.len();
         self.texts.push_str(text);
-        Cell::Text(start, self.texts.len())
+        FieldValue::Text(start, self.texts.len())
     }
 
     /// Returns a cell's value for the trace. Only the end of a long `value` or `output` field is
     /// kept.
-    fn value(&self, name: &str, cell: &Cell) -> Value<'_> {
+    fn value_for_trace(&self, name: &str, cell: &FieldValue) -> Value<'_> {
         match *cell {
-            Cell::Number(number) => Value::Number(number),
-            Cell::Signed(number) => Value::Signed(number),
-            Cell::Flag(flag) => Value::Flag(flag),
-            Cell::Text(start, end) if matches!(name, "value" | "output") => {
-                Value::Text(last(&self.texts[start..end], VALUE_CHARACTERS))
+            FieldValue::Number(number) => Value::Number(number),
+            FieldValue::Signed(number) => Value::Signed(number),
+            FieldValue::Flag(flag) => Value::Flag(flag),
+            FieldValue::Text(start, end) if matches!(name, "value" | "output") => {
+                Value::Text(last_characters(&self.texts[start..end], VALUE_CHARACTERS))
             }
-            Cell::Text(start, end) => Value::Text(&self.texts[start..end]),
+            FieldValue::Text(start, end) => Value::Text(&self.texts[start..end]),
         }
     }
 }
@@ -190,64 +190,64 @@ fn name_in_trace(name: &'static str) -> &'static str {
     if name == "message" { "event" } else { name }
 }
 
-impl Row {
-    fn cell(&self, name: Name) -> Option<&Cell> {
+impl EventFields {
+    fn field_value(&self, name: Name) -> Option<&FieldValue> {
         let place = usize::from(self.places[name as usize]).checked_sub(1)?;
         Some(&self.cells[place].1)
     }
 }
 
-impl Fields for Row {
+impl Fields for EventFields {
     fn any_text(&self, field: Name) -> Option<&str> {
-        match *self.cell(field)? {
-            Cell::Text(start, end) => Some(&self.texts[start..end]),
+        match *self.field_value(field)? {
+            FieldValue::Text(start, end) => Some(&self.texts[start..end]),
             _ => None,
         }
     }
 
     fn number(&self, field: Name) -> Option<u64> {
-        match *self.cell(field)? {
-            Cell::Number(number) => Some(number),
-            Cell::Signed(number) => number.try_into().ok(),
+        match *self.field_value(field)? {
+            FieldValue::Number(number) => Some(number),
+            FieldValue::Signed(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
     fn flag(&self, field: Name) -> Option<bool> {
-        match *self.cell(field)? {
-            Cell::Flag(flag) => Some(flag),
+        match *self.field_value(field)? {
+            FieldValue::Flag(flag) => Some(flag),
             _ => None,
         }
     }
 }
 
-impl Visit for Row {
+impl Visit for EventFields {
     fn record_u64(&mut self, field: &Field, value: u64) {
         // An event may give the server as a number, as in `server = me`. That number is the
         // server's name, so store it as text.
         if field.name() == "server" {
             return self.record_str(field, &value.to_string());
         }
-        self.put(field, Cell::Number(value));
+        self.add_visited_field(field, FieldValue::Number(value));
     }
     fn record_i64(&mut self, field: &Field, value: i64) {
-        self.put(field, Cell::Signed(value));
+        self.add_visited_field(field, FieldValue::Signed(value));
     }
     fn record_bool(&mut self, field: &Field, value: bool) {
-        self.put(field, Cell::Flag(value));
+        self.add_visited_field(field, FieldValue::Flag(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
         self.filter.see(field.name(), value);
         if self.filter.wants_event() {
-            let cell = self.keep(value);
-            self.put(field, cell);
+            let cell = self.store_text(value);
+            self.add_visited_field(field, cell);
         }
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         if self.filter.wants_field(field.name()) {
             let start = self.texts.len();
             write!(self.texts, "{value:?}").expect("a String takes everything");
-            self.put(field, Cell::Text(start, self.texts.len()));
+            self.add_visited_field(field, FieldValue::Text(start, self.texts.len()));
         }
     }
 }
@@ -260,12 +260,12 @@ mod tests {
     #[test]
     fn numbers_are_recorded_as_numbers() {
         for (cell, number) in [
-            (Cell::Number(3), Some(3)),
-            (Cell::Signed(3), Some(3)),
-            (Cell::Signed(-3), None),
-            (Cell::Flag(true), None),
+            (FieldValue::Number(3), Some(3)),
+            (FieldValue::Signed(3), Some(3)),
+            (FieldValue::Signed(-3), None),
+            (FieldValue::Flag(true), None),
         ] {
-            let mut row = Row::new(false);
+            let mut row = EventFields::new(false);
             row.add("term", cell);
             assert_eq!(row.number(Name::Term), number);
         }
@@ -273,13 +273,13 @@ mod tests {
 
     #[test]
     fn only_the_end_of_a_long_value_is_recorded() {
-        let mut row = Row::new(true);
+        let mut row = EventFields::new(true);
         let long = "a".repeat(VALUE_CHARACTERS) + "é";
         for name in ["message", "value", "output", "why"] {
             row.add_text(name, &long);
         }
         let written: Vec<(&str, usize)> = row
-            .written()
+            .fields_for_trace()
             .map(|(name, value)| match value {
                 Value::Text(text) => (name, text.chars().count()),
                 _ => panic!("it is text"),

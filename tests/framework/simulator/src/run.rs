@@ -17,12 +17,12 @@ use crate::{
     guard,
     idle::ClockJumps,
     places, processes,
-    record::{report, report_start_failure},
+    record::{report_run_once, report_start_failure},
     recorder::Recorder,
     scheduler::Scheduler,
     system::{entropy, stuck},
     waits,
-    wire::Wire,
+    wire::RunOutput,
 };
 
 /// No test may take longer than this on its own clock.
@@ -31,10 +31,12 @@ const TIME_LIMIT: Duration = Duration::from_secs(120);
 const LAB_1_TIME_LIMIT: Duration = Duration::from_secs(180);
 
 /// Runs one test on a new thread, because thread-local random generators keep their first seed.
-pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
+pub(crate) fn run_on_new_thread(case: Case, spec: RunSpec, wire: RunOutput) {
     report_early_panics(&wire, &spec);
     let (sender, order) = (wire.clone(), spec.clone());
-    let run = std::thread::Builder::new().name("test".into()).spawn(move || run(case, spec, wire));
+    let run = std::thread::Builder::new()
+        .name("test".into())
+        .spawn(move || build_runtime_and_run(case, spec, wire));
     match run {
         Ok(run) => run.join().expect("the run reports its own panics"),
         Err(error) => {
@@ -45,7 +47,7 @@ pub(crate) fn on_a_fresh_thread(case: Case, spec: RunSpec, wire: Wire) {
 
 /// Installs a panic hook for the time before the test body starts. It reports a panic as a lack of
 /// machine resources, because tokio, for example, panics if it cannot start its threads.
-fn report_early_panics(wire: &Wire, spec: &RunSpec) {
+fn report_early_panics(wire: &RunOutput, spec: &RunSpec) {
     let (wire, spec) = (wire.clone(), spec.clone());
     std::panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
         report_start_failure(
@@ -57,19 +59,19 @@ fn report_early_panics(wire: &Wire, spec: &RunSpec) {
     }));
 }
 
-fn run(case: Case, spec: RunSpec, wire: Wire) {
+fn build_runtime_and_run(case: Case, spec: RunSpec, wire: RunOutput) {
     let jumps = ClockJumps::default();
     let runtime = match spec.clock {
         Clock::Virtual => {
             entropy::seed_this_thread(entropy_seed(spec.seed));
-            stuck::note_this_thread();
+            stuck::register_test_thread();
             let jumps = jumps.clone();
             tokio::runtime::Builder::new_current_thread()
                 .enable_time()
                 .start_paused(true)
                 .on_thread_park(move || {
-                    if !processes::rest() {
-                        jumps.note();
+                    if !processes::wake_task_waiting_for_idle() {
+                        jumps.record_jump();
                     }
                 })
                 .build()
@@ -85,7 +87,7 @@ fn run(case: Case, spec: RunSpec, wire: Wire) {
             runtime.shutdown_background();
         }
         Err(error) => {
-            report_start_failure(&wire, &spec, &format!("cannot build a runtime: {error}"));
+            report_start_failure(&wire, &spec, &format!("cannot build a tokio runtime: {error}"));
         }
     }
 }
@@ -95,7 +97,7 @@ fn entropy_seed(seed: u64) -> u64 {
     seed ^ 0x6c61_6220_656e_7472
 }
 
-async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
+async fn run_body(case: Case, spec: RunSpec, wire: RunOutput, jumps: &ClockJumps) {
     let checks = Checks::new(spec.strict);
     let scheduler = match Scheduler::for_run(&spec, case.schedule) {
         Ok(scheduler) => scheduler,
@@ -103,7 +105,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
             return report_start_failure(
                 &wire,
                 &spec,
-                &format!("its schedule cannot be loaded: {error}"),
+                &format!("the run's schedule cannot be loaded: {error}"),
             );
         }
     };
@@ -116,7 +118,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
     if matches!(spec.trace, TraceMode::File(_)) {
         tasks::remember_senders();
     }
-    let schedule = scheduler.as_ref().map_or_else(Vec::new, |scheduler| scheduler.schedule());
+    let schedule = scheduler.as_ref().map_or_else(Vec::new, |scheduler| scheduler.schedule_lines());
     let recorder = Recorder::install(&spec, schedule, checks.clone());
     let sim = Sim::new(spec, case.about.title, wire, checks, scheduler);
     let cannot = |e| {
@@ -129,7 +131,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
     };
     let recorder = recorder.map_err(cannot).ok();
     processes::register_run(&sim, recorder.as_ref());
-    if is_watched && let Err(error) = guard::watch(&sim, recorder.clone()) {
+    if is_watched && let Err(error) = guard::spawn_watchdog(&sim, recorder.clone()) {
         return report_start_failure(
             sim.wire(),
             &sim.shared.spec,
@@ -146,7 +148,7 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
     tokio::select! {
         biased;
         () = sim.shared.failed.notified() => {}
-        () = sim.checks().violated() => {}
+        () = sim.checks().wait_for_violation() => {}
         // A failed body has already recorded its failure. So has a body that panicked, unless the
         // code under test replaced our panic hook.
         ended = &mut body => if ended.is_err() && !sim.is_skipped() {
@@ -154,14 +156,14 @@ async fn run_body(case: Case, spec: RunSpec, wire: Wire, jumps: &ClockJumps) {
         },
         () = tokio::time::sleep(limit) => note_time_limit(&sim, limit, jumps, &mut body).await,
     }
-    report(&sim, recorder.as_ref());
+    report_run_once(&sim, recorder.as_ref());
 }
 
 /// Records that the time limit has passed. The virtual clock may have jumped straight to the limit
 /// because no event was left, which is a deadlock.
 async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: impl Future) {
-    let standstill = jumps.standstill_since();
-    let standing = waits::ask(body).await;
+    let standstill = jumps.deadlocked_since();
+    let standing = waits::locate_waiting_tasks(body).await;
     let (kind, message) = match standstill {
         Some(since) => {
             let seconds = (sim.now() - since.elapsed()).as_secs_f64();
@@ -170,7 +172,8 @@ async fn note_time_limit(sim: &Sim, limit: Duration, jumps: &ClockJumps, body: i
         }
         None => {
             let seconds = limit.as_secs();
-            let done = if sim.clock() == Clock::Real { sim.done() } else { String::new() };
+            let done =
+                if sim.clock() == Clock::Real { sim.describe_work_done() } else { String::new() };
             let colon = if done.is_empty() { "" } else { ": " };
             (
                 FailureKind::TimeLimit,
@@ -189,13 +192,13 @@ fn install_panic_hook(sim: &Sim) {
         let message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
         let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
         let file = &*places::normalize_path(file);
-        let kind = kind_at(file);
+        let kind = failure_kind_of_panic_in(file);
         // In an unfinished lab, the tasks of every server hit the same `todo!()`, so print that
         // panic only once.
         let is_echo = message.starts_with("not yet implemented") && sim.failure().is_some();
         if !is_echo {
             eprintln!("panic at {file}:{line}: {message}");
-            places::whole_stack()
+            places::full_backtrace_if_requested()
                 .into_iter()
                 .for_each(|stack| eprintln!("stack of that panic:\n{stack}"));
         }
@@ -208,7 +211,7 @@ fn install_panic_hook(sim: &Sim) {
 /// delivered, also returns where it was sent.
 fn callers(file: &str, line: u32) -> Vec<String> {
     let callers = |verb: &str, stack: &Backtrace| -> Vec<String> {
-        let places = places::of(stack).places;
+        let places = places::relevant_frames_of(stack).places;
         places
             .iter()
             .filter(|place| !place.is_at(file, line))
@@ -225,7 +228,7 @@ fn callers(file: &str, line: u32) -> Vec<String> {
 
 /// Classifies a panic. In a test's own file it is a failed check. Anywhere else it is a bug in the
 /// code under test.
-fn kind_at(file: &str) -> FailureKind {
+fn failure_kind_of_panic_in(file: &str) -> FailureKind {
     if file.starts_with("tests/") { FailureKind::Check } else { FailureKind::Panic }
 }
 
@@ -247,17 +250,19 @@ mod tests {
     #[test]
     fn a_panic_that_no_hook_has_seen_fails_the_run() {
         /// The environment variable that marks the child process in which the run happens.
-        const ALONE: &str = "SIMULATOR_TEST_ALONE";
-        if env::var_os(ALONE).is_some() {
+        const CHILD_PROCESS_VARIABLE: &str = "SIMULATOR_TEST_ALONE";
+        if env::var_os(CHILD_PROCESS_VARIABLE).is_some() {
             let case = case!("sim", Fixture, "TestOwnHook", replace_panic_hook_and_panic, "");
-            return on_a_fresh_thread(
+            return run_on_new_thread(
                 case,
                 Sim::unwatched(1).shared.spec.clone(),
-                Wire::terminal(),
+                RunOutput::terminal(),
             );
         }
         let mut again = Command::new(env::current_exe().expect("this program has a name"));
-        again.args(["--nocapture", "a_panic_that_no_hook_has_seen_fails_the_run"]).env(ALONE, "1");
+        again
+            .args(["--nocapture", "a_panic_that_no_hook_has_seen_fails_the_run"])
+            .env(CHILD_PROCESS_VARIABLE, "1");
         let printed = again.output().expect("it can be started").stdout;
         let printed = String::from_utf8_lossy(&printed);
         assert!(
@@ -268,7 +273,7 @@ mod tests {
 
     /// The system randomness that the code under test receives depends on every bit of the seed.
     #[test]
-    fn every_seed_has_a_stream_of_its_own() {
+    fn every_seed_gives_different_system_randomness() {
         let streams: std::collections::BTreeSet<u64> =
             std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(entropy_seed).collect();
         assert_eq!(streams.len(), 65);
@@ -276,7 +281,8 @@ mod tests {
 
     #[test]
     fn a_failed_check_is_not_classified_as_a_panic() {
-        let kinds = ["tests/suites/raft-suite/src/config.rs", "raft/src/node.rs"].map(kind_at);
+        let kinds = ["tests/suites/raft-suite/src/config.rs", "raft/src/node.rs"]
+            .map(failure_kind_of_panic_in);
         assert_eq!(kinds, [FailureKind::Check, FailureKind::Panic]);
     }
 }

@@ -32,7 +32,7 @@ impl Sim {
 
     /// Returns whether the run has no faults except those that a schedule or a search chooses.
     pub fn is_steered(&self) -> bool {
-        self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.steers())
+        self.shared.scheduler.as_ref().is_some_and(|scheduler| scheduler.chooses_all_faults())
     }
 
     /// Returns whether a schedule or a search may still inject a fault into a server.
@@ -51,7 +51,7 @@ impl Sim {
     pub fn have_disks(&self, is_so: bool) {
         let Some(scheduler) = &self.shared.scheduler else { return };
         if is_so {
-            scheduler.have_disks();
+            scheduler.enable_disk_faults();
         } else if scheduler.needs_disks() {
             self.skip("the schedule gives a server a new disk, which needs DISK=1");
         }
@@ -60,7 +60,8 @@ impl Sim {
     /// Returns the schedule's timed actions for servers, links and clients. The caller picks the
     /// actions that it is responsible for, waits for each with [`Sim::comes`], and performs it.
     pub fn timetable(&self) -> Vec<Due> {
-        let played = self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.played());
+        let played =
+            self.shared.scheduler.as_ref().and_then(|scheduler| scheduler.followed_schedule());
         if let Some(played) = played { played.timetable() } else { Vec::new() }
     }
 
@@ -68,14 +69,14 @@ impl Sim {
     pub async fn comes(&self, due: &Due) {
         tokio::time::sleep(due.at.saturating_sub(self.now())).await;
         if let Some(scheduler) = &self.shared.scheduler {
-            scheduler.begins(due);
+            scheduler.record_action_start(due);
         }
     }
 
     /// Returns the start time of a search that begins in the middle of a run. Server faults are
     /// possible immediately at that time.
     pub fn searches_from(&self) -> Option<Duration> {
-        self.shared.scheduler.as_ref()?.searches_from()
+        self.shared.scheduler.as_ref()?.search_start_time()
     }
 
     /// Returns each client with its scheduled calls, in order of time.
@@ -98,21 +99,21 @@ impl Sim {
     /// effects of the last action.
     pub fn stage_time(&self) -> Duration {
         /// The minimum duration of the test.
-        const AT_LEAST: Duration = Duration::from_millis(2500);
+        const DURATION_MIN: Duration = Duration::from_millis(2500);
         /// How long the test continues after the schedule's last action.
-        const AFTER_THE_LAST: Duration = Duration::from_millis(1500);
+        const TIME_AFTER_LAST_ACTION: Duration = Duration::from_millis(1500);
         let last = self.timetable().iter().map(|due| due.at).max().unwrap_or_default();
         // Round up to half a second, so that the end of the run does not move with every added
         // action.
-        AT_LEAST.max(Duration::from_secs_f64(
-            ((last + AFTER_THE_LAST).as_secs_f64() * 2.0).ceil() / 2.0,
+        DURATION_MIN.max(Duration::from_secs_f64(
+            ((last + TIME_AFTER_LAST_ACTION).as_secs_f64() * 2.0).ceil() / 2.0,
         ))
     }
 
     /// Returns the number of servers, if the schedule sets it. It applies to tests that do not fix
     /// the number.
     pub fn servers(&self) -> Option<usize> {
-        self.shared.scheduler.as_ref()?.played()?.servers()
+        self.shared.scheduler.as_ref()?.followed_schedule()?.servers()
     }
 
     /// Returns whether the test may inject this fault, e.g. `crash`, into the server. A schedule
@@ -127,7 +128,10 @@ impl Sim {
     /// Returns how long it takes from now for every delayed message to arrive. Those messages must
     /// also be harmless when they do.
     pub fn allow_faults(&self, allowed: AllowedFaults) -> Duration {
-        self.shared.scheduler.as_ref().map_or(Duration::ZERO, |scheduler| scheduler.open(allowed))
+        self.shared
+            .scheduler
+            .as_ref()
+            .map_or(Duration::ZERO, |scheduler| scheduler.allow_faults(allowed))
     }
 
     /// An alias of [`Sim::allow_faults`], kept for compatibility.
@@ -141,7 +145,7 @@ impl Sim {
     /// repeat an earlier one slightly later.
     pub fn nothing_new(&self) {
         if let Some(scheduler) = &self.shared.scheduler {
-            scheduler.nothing_new();
+            scheduler.forbid_first_faults();
         }
     }
 }
@@ -175,10 +179,10 @@ mod tests {
             .shared
             .scheduler
             .as_ref()
-            .and_then(|scheduler| scheduler.played())
+            .and_then(|scheduler| scheduler.followed_schedule())
             .expect("it is played");
         assert_eq!(
-            played.unmet(),
+            played.unreached_decisions(),
             ["x 1 from 0 to 1: lost"],
             "all other decisions must have taken effect"
         );

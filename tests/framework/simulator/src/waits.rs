@@ -10,17 +10,17 @@ use crate::{
 };
 
 /// Printed instead of a location for a task that nothing can wake.
-const NOWHERE: &str = "something that can never wake it";
+const NO_WAKER_TEXT: &str = "a future that will never wake its task";
 
 /// The hint that a report prints below the backtrace of a thread that was in `std::thread::sleep`.
-const SLEPT: &str = "the thread sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
+const THREAD_SLEEP_HINT: &str = "the thread sleeps in std::thread::sleep: that blocks all other tasks and stops virtual time; \
                      use tokio::time::sleep(…).await instead";
 
 /// The maximum number of servers or other task owners that one line of the report names.
-const NAMES_MAX: usize = 5;
+const OWNERS_PER_LINE_MAX: usize = 5;
 
 /// The maximum number of lines in the report of where tasks wait.
-const LINES_MAX: usize = 16;
+const REPORT_LINES_MAX: usize = 16;
 
 /// A description of a run that makes no progress.
 #[derive(Default)]
@@ -33,7 +33,7 @@ pub(crate) struct StallReport {
 
 /// Asks all tracked tasks where they are waiting. `body`, the test itself, must be polled so that
 /// it can answer.
-pub(crate) async fn ask(body: impl Future) -> StallReport {
+pub(crate) async fn locate_waiting_tasks(body: impl Future) -> StallReport {
     let waiting = tokio::select! {
         biased;
         waiting = tasks::waits() => waiting,
@@ -45,25 +45,28 @@ pub(crate) async fn ask(body: impl Future) -> StallReport {
         .iter()
         .find(|task| task.owner.is_none() && !task.nested)
         .and_then(|task| task.stacks.first());
-    StallReport { test: test.and_then(|stack| places::of(stack).test), places: sentences(&waiting) }
+    StallReport {
+        test: test.and_then(|stack| places::relevant_frames_of(stack).test),
+        places: describe_wait_locations(&waiting),
+    }
 }
 
 /// Returns where the test's thread is running or blocked.
 pub(crate) fn thread_location() -> StallReport {
-    let Some(stack) = stuck::stack() else { return StallReport::default() };
-    let RelevantFrames { places, test } = places::of(&stack);
+    let Some(stack) = stuck::test_thread_backtrace() else { return StallReport::default() };
+    let RelevantFrames { places, test } = places::relevant_frames_of(&stack);
     let verbs = iter::once("the test's thread was at").chain(iter::repeat("called from"));
     let mut places: Vec<String> =
         places.iter().zip(verbs).map(|(place, verb)| format!("{verb} {place}")).collect();
-    if places::has_slept(&stack) {
-        places.push(SLEPT.to_owned());
+    if places::is_in_thread_sleep(&stack) {
+        places.push(THREAD_SLEEP_HINT.to_owned());
     }
     StallReport { test, places }
 }
 
 /// Returns the innermost line of a lab or a test that the test's thread is executing.
 pub(crate) fn current_source_line() -> Option<SourceLine> {
-    places::of(&stuck::stack()?).places.into_iter().next()
+    places::relevant_frames_of(&stuck::test_thread_backtrace()?).places.into_iter().next()
 }
 
 /// Returns the location that occurs most often among the successful samples.
@@ -75,20 +78,20 @@ pub(crate) fn most_sampled_line(looks: impl Iterator<Item = SourceLine>) -> Stal
     }
     let most = by_place.iter().max_by_key(|(_, times)| **times);
     let sentence = most.map(|(place, times)| {
-        format!("the test's thread was most often at {place} ({times} of {count} samples)")
+        format!("the test's thread was most often at {place} ({times} of {count} stack samples showed this line)")
     });
     StallReport { test: None, places: sentence.into_iter().collect() }
 }
 
 /// Returns a sentence for each location, listing the tasks that wait there.
-fn sentences(waiting: &[Waiting]) -> Vec<String> {
+fn describe_wait_locations(waiting: &[Waiting]) -> Vec<String> {
     let mut by_place: BTreeMap<String, BTreeMap<String, usize>> = BTreeMap::new();
     for task in waiting.iter().filter(|task| !task.nested) {
-        let owner = task.owner.as_deref().map_or_else(|| "the test".to_owned(), name);
-        let mut seen: Vec<String> = task.stacks.iter().filter_map(place).collect();
+        let owner = task.owner.as_deref().map_or_else(|| "the test".to_owned(), owner_display_name);
+        let mut seen: Vec<String> = task.stacks.iter().filter_map(format_wait_location).collect();
         if task.stacks.is_empty() {
             // Nothing has cloned the task's waker, so nothing can wake it.
-            seen.push(NOWHERE.to_owned());
+            seen.push(NO_WAKER_TEXT.to_owned());
         }
         seen.sort_unstable();
         seen.dedup();
@@ -96,28 +99,29 @@ fn sentences(waiting: &[Waiting]) -> Vec<String> {
             *by_place.entry(place).or_default().entry(owner.clone()).or_default() += 1;
         }
     }
-    let hidden = by_place.len().saturating_sub(LINES_MAX);
-    let mut lines: Vec<String> = by_place.into_iter().take(LINES_MAX).map(sentence).collect();
+    let hidden = by_place.len().saturating_sub(REPORT_LINES_MAX);
+    let mut lines: Vec<String> =
+        by_place.into_iter().take(REPORT_LINES_MAX).map(format_report_line).collect();
     // Move the test's lines to the front. The lines are sorted by source path so far, which does
     // not put the test first.
     lines.sort_by_key(|line| !line.starts_with("the test"));
     if hidden > 0 {
-        lines.push(format!("and at {hidden} more places"));
+        lines.push(format!("{hidden} more source lines with waiting tasks are not shown"));
     }
     lines
 }
 
 /// Returns the display name of a task's owner. An owner that is just a number is a server, so `0`
 /// becomes `server 0`.
-fn name(owner: &str) -> String {
+fn owner_display_name(owner: &str) -> String {
     let is_number = owner.bytes().all(|byte| byte.is_ascii_digit());
     if is_number { format!("server {owner}") } else { owner.to_owned() }
 }
 
 /// Formats the innermost relevant source line of a backtrace, followed by the test's line if that
 /// is different.
-fn place(stack: &Backtrace) -> Option<String> {
-    let RelevantFrames { places, test } = places::of(stack);
+fn format_wait_location(stack: &Backtrace) -> Option<String> {
+    let RelevantFrames { places, test } = places::relevant_frames_of(stack);
     let innermost = places.into_iter().next()?;
     let test = test.filter(|test| *test != innermost);
     Some(
@@ -130,18 +134,18 @@ fn place(stack: &Backtrace) -> Option<String> {
 
 /// Formats one line of the report, such as `server 0 waits at raft/src/node.rs:7`. `owners` maps
 /// each owner to the number of its tasks that wait there.
-fn sentence((place, owners): (String, BTreeMap<String, usize>)) -> String {
+fn format_report_line((place, owners): (String, BTreeMap<String, usize>)) -> String {
     let several = |(owner, tasks): (&String, &usize)| match tasks {
         1 => owner.clone(),
         tasks => format!("{owner} ({tasks} tasks)"),
     };
     let verb = if owners.len() == 1 { "waits" } else { "wait" };
-    let named: Vec<String> = owners.iter().take(NAMES_MAX).map(several).collect();
+    let named: Vec<String> = owners.iter().take(OWNERS_PER_LINE_MAX).map(several).collect();
     let more = match owners.len() - named.len() {
         0 => String::new(),
         more => format!(" and {more} more"),
     };
-    let at = if place == NOWHERE { "for" } else { "at" };
+    let at = if place == NO_WAKER_TEXT { "for" } else { "at" };
     format!("{}{more} {verb} {at} {place}", named.join(", "))
 }
 
@@ -160,15 +164,17 @@ mod tests {
         let places = most_sampled_line(looks.into_iter()).places;
         assert_eq!(
             places,
-            ["the test's thread was most often at raft/src/log.rs:2 (2 of 3 samples)"]
+            [
+                "the test's thread was most often at raft/src/log.rs:2 (2 of 3 stack samples showed this line)"
+            ]
         );
     }
 
     #[test]
     fn a_long_list_of_waiting_servers_is_truncated() {
         let line = |owners: &[&str]| {
-            let owners = owners.iter().map(|owner| (name(owner), 1)).collect();
-            sentence(("raft/src/node.rs:7".into(), owners))
+            let owners = owners.iter().map(|owner| (owner_display_name(owner), 1)).collect();
+            format_report_line(("raft/src/node.rs:7".into(), owners))
         };
         assert_eq!(line(&["0"]), "server 0 waits at raft/src/node.rs:7");
         assert_eq!(

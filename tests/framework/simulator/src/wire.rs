@@ -18,35 +18,35 @@ use crate::lock::Lock;
 
 /// The destination of a run's messages. Clones share it.
 #[derive(Clone)]
-pub(crate) struct Wire {
-    end: Arc<End>,
+pub(crate) struct RunOutput {
+    end: Arc<Destination>,
 }
 
 /// Where a run's messages go: to the parent process, or to the terminal.
-enum End {
+enum Destination {
     Parent(Lock<UnixStream>),
     /// Messages are printed to standard output. The flag records whether the run has failed.
     Terminal(AtomicBool),
 }
 
-impl Wire {
+impl RunOutput {
     /// Moves the socket off standard input, so that the code under test cannot use it by accident,
     /// and reads the run's specification.
-    pub(crate) fn accept() -> std::io::Result<(Wire, RunSpec)> {
+    pub(crate) fn connect_to_parent() -> std::io::Result<(RunOutput, RunSpec)> {
         let socket = UnixStream::from(std::io::stdin().as_fd().try_clone_to_owned()?);
-        take_standard_input()?;
+        redirect_stdin_to_null()?;
         let mut line = Vec::new();
         BufReader::new(socket.try_clone()?).read_until(b'\n', &mut line)?;
         let spec = RunSpec::from_line(&line)?;
-        Ok((Wire { end: Arc::new(End::Parent(Lock::new(socket))) }, spec))
+        Ok((RunOutput { end: Arc::new(Destination::Parent(Lock::new(socket))) }, spec))
     }
 
     /// Makes this process exit when its parent does, whatever the test is doing.
     ///
     /// # Errors
     /// Fails if the thread cannot be started.
-    pub(crate) fn end_with_parent(&self) -> std::io::Result<()> {
-        let End::Parent(socket) = &*self.end else { return Ok(()) };
+    pub(crate) fn exit_when_parent_exits(&self) -> std::io::Result<()> {
+        let Destination::Parent(socket) = &*self.end else { return Ok(()) };
         let mut socket = socket.lock().try_clone()?;
         let wait = move || {
             let mut byte = [0];
@@ -57,25 +57,25 @@ impl Wire {
     }
 
     /// Creates a destination that prints the run's messages to standard output.
-    pub(crate) fn terminal() -> Wire {
-        Wire { end: Arc::new(End::Terminal(AtomicBool::new(false))) }
+    pub(crate) fn terminal() -> RunOutput {
+        RunOutput { end: Arc::new(Destination::Terminal(AtomicBool::new(false))) }
     }
 
     /// Returns whether a failure was printed to the terminal.
     pub(crate) fn has_failed(&self) -> bool {
-        matches!(&*self.end, End::Terminal(failed) if failed.load(Ordering::Acquire))
+        matches!(&*self.end, Destination::Terminal(failed) if failed.load(Ordering::Acquire))
     }
 
     /// Sends one message. Exits if the parent is gone, because the result is no longer needed.
     pub(crate) fn send(&self, message: &Message) {
         match &*self.end {
-            End::Terminal(failed) => {
+            Destination::Terminal(failed) => {
                 let is_failure =
                     matches!(message, Message::Done(record) if record.failure.is_some());
                 failed.fetch_or(is_failure, Ordering::AcqRel);
-                print!("{}", describe(message));
+                print!("{}", format_for_terminal(message));
             }
-            End::Parent(socket) => {
+            Destination::Parent(socket) => {
                 let mut socket = socket.lock();
                 if socket.write_all(&message.to_line()).is_err() {
                     std::process::exit(1);
@@ -86,7 +86,7 @@ impl Wire {
 }
 
 /// Formats a message for the terminal.
-fn describe(message: &Message) -> String {
+fn format_for_terminal(message: &Message) -> String {
     match message {
         Message::Begin(title) => format!("{title} ...\n"),
         Message::Passed(section) => format!("{}\n", section.line),
@@ -108,7 +108,7 @@ fn describe(message: &Message) -> String {
                     "failed (seed {}, {:.3} s)\n{}\n",
                     record.seed,
                     failure.seconds,
-                    place(failure)
+                    format_failure(failure)
                 )
             }
         },
@@ -116,7 +116,7 @@ fn describe(message: &Message) -> String {
 }
 
 /// Formats a failure with its source location, its step and the servers' states.
-fn place(failure: &Failure) -> String {
+fn format_failure(failure: &Failure) -> String {
     let Failure { message, file, line, step, servers, places, .. } = failure;
     let rest = places.iter().chain(servers).map(|line| format!("\n{line}")).collect::<String>();
     format!("{file}:{line}: {message}\nduring: {step}{rest}")
@@ -124,7 +124,7 @@ fn place(failure: &Failure) -> String {
 
 /// Redirects standard input to `/dev/null`.
 #[allow(unsafe_code)]
-fn take_standard_input() -> std::io::Result<()> {
+fn redirect_stdin_to_null() -> std::io::Result<()> {
     let nothing = std::fs::File::open("/dev/null")?;
     // SAFETY: both descriptors are open, and nothing has borrowed standard input's descriptor.
     let copied = unsafe { libc::dup2(nothing.as_raw_fd(), libc::STDIN_FILENO) };

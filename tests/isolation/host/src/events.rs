@@ -21,11 +21,11 @@ use tracing::{
 use crate::outside;
 
 /// The crates whose `tracing` events are forwarded to the test process.
-const TARGETS: [&str; 2] = ["raft", "shardkv"];
+const FORWARDED_CRATES: [&str; 2] = ["raft", "shardkv"];
 
 /// Forwards `tracing` events to the test process. If `is_traced` is false, it forwards only the
 /// events that the test's checks need.
-pub(crate) struct Listener {
+pub(crate) struct EventForwarder {
     pub(crate) is_traced: bool,
     /// The call sites that have emitted an event, indexed by site number.
     pub(crate) sites: Mutex<Vec<Identifier>>,
@@ -33,10 +33,10 @@ pub(crate) struct Listener {
     pub(crate) spare: Mutex<Fields>,
 }
 
-impl Listener {
+impl EventForwarder {
     /// Returns the number of this event's call site. If the site is new, also sends its description
     /// to the test process.
-    fn site(&self, metadata: &Metadata<'_>) -> u32 {
+    fn call_site_number(&self, metadata: &Metadata<'_>) -> u32 {
         let mut sites = self.sites.lock().unwrap_or_else(PoisonError::into_inner);
         let known = sites.iter().position(|site| *site == metadata.callsite());
         known.unwrap_or_else(|| {
@@ -51,19 +51,19 @@ impl Listener {
     }
 }
 
-impl Subscriber for Listener {
+impl Subscriber for EventForwarder {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         let krate = metadata.target().split("::").next().unwrap_or_default();
-        metadata.is_event() && TARGETS.contains(&krate)
+        metadata.is_event() && FORWARDED_CRATES.contains(&krate)
     }
 
     fn event(&self, event: &Event<'_>) {
         let buffer = mem::take(&mut *self.spare.lock().unwrap_or_else(PoisonError::into_inner));
         let fields = Fields::reusing(buffer);
-        let mut row = Row { fields, filter: Filter::new(self.is_traced) };
+        let mut row = EventFieldCollector { fields, filter: Filter::new(self.is_traced) };
         event.record(&mut row);
         if row.filter.wants_event() {
-            outside::emit(self.site(event.metadata()), &row.fields);
+            outside::queue_trace_event(self.call_site_number(event.metadata()), &row.fields);
         }
         *self.spare.lock().unwrap_or_else(PoisonError::into_inner) = row.fields;
     }
@@ -79,14 +79,14 @@ impl Subscriber for Listener {
 }
 
 /// The fields of one event.
-struct Row {
+struct EventFieldCollector {
     fields: Fields,
     filter: Filter,
 }
 
-impl Row {
+impl EventFieldCollector {
     /// Appends a field to the event, unless the filter has rejected the event.
-    fn put(&mut self, field: &Field, value: Value<'_>) {
+    fn add_field(&mut self, field: &Field, value: Value<'_>) {
         // The field's index fits into a `u8`, because no event has more than 32 fields.
         if self.filter.wants_event() {
             self.fields.add(field.index() as u8, value);
@@ -94,23 +94,23 @@ impl Row {
     }
 }
 
-impl Visit for Row {
+impl Visit for EventFieldCollector {
     fn record_u64(&mut self, field: &Field, value: u64) {
-        self.put(field, Value::Number(value));
+        self.add_field(field, Value::Number(value));
     }
     fn record_i64(&mut self, field: &Field, value: i64) {
-        self.put(field, Value::Signed(value));
+        self.add_field(field, Value::Signed(value));
     }
     fn record_bool(&mut self, field: &Field, value: bool) {
-        self.put(field, Value::Flag(value));
+        self.add_field(field, Value::Flag(value));
     }
     fn record_str(&mut self, field: &Field, value: &str) {
         self.filter.see(field.name(), value);
-        self.put(field, Value::Text(value));
+        self.add_field(field, Value::Text(value));
     }
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         if self.filter.wants_field(field.name()) {
-            self.put(field, Value::Text(&format!("{value:?}")));
+            self.add_field(field, Value::Text(&format!("{value:?}")));
         }
     }
 }

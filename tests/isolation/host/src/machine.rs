@@ -4,7 +4,7 @@
 //! Both are C library functions, which a program overrides by defining them itself. The module
 //! `entropy` of the crate `simulator` replaces the source of random numbers in the same way.
 
-#![allow(unsafe_code, reason = "a C symbol can only be defined this way")]
+#![allow(unsafe_code, reason = "defining a C symbol requires unsafe code")]
 
 use std::{
     ffi::{c_int, c_void},
@@ -14,12 +14,12 @@ use std::{
 use crate::outside;
 
 /// The number of nanoseconds in a second.
-const SECOND: u64 = 1_000_000_000;
+const NANOS_PER_SECOND: u64 = 1_000_000_000;
 /// The initial value of the monotonic clock, in seconds. It is not zero, so that code can subtract
 /// an hour from the current time.
-const MONOTONIC_START: i64 = 1_000_000;
+const MONOTONIC_START_SECONDS: i64 = 1_000_000;
 /// The Unix time at which the calendar clock starts, around the course's first lecture.
-const CALENDAR_START: i64 = 1_642_000_000;
+const CALENDAR_START_UNIX_SECONDS: i64 = 1_642_000_000;
 
 /// The current time in nanoseconds, as the test process last sent it.
 static NOW: AtomicU64 = AtomicU64::new(0);
@@ -36,8 +36,13 @@ pub(crate) fn set_clock(now: u64) {
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn clock_gettime(clock: libc::clockid_t, time: *mut libc::timespec) -> c_int {
     let now = NOW.load(Ordering::Relaxed);
-    let start = if clock == libc::CLOCK_REALTIME { CALENDAR_START } else { MONOTONIC_START };
-    let (seconds, rest) = ((now / SECOND).cast_signed(), (now % SECOND).cast_signed());
+    let start = if clock == libc::CLOCK_REALTIME {
+        CALENDAR_START_UNIX_SECONDS
+    } else {
+        MONOTONIC_START_SECONDS
+    };
+    let (seconds, rest) =
+        ((now / NANOS_PER_SECOND).cast_signed(), (now % NANOS_PER_SECOND).cast_signed());
     // SAFETY: the caller guarantees that `time` is valid for writes.
     unsafe { time.write(libc::timespec { tv_sec: start + seconds, tv_nsec: rest }) };
     0

@@ -20,7 +20,7 @@ use tokio::sync::oneshot;
 
 use crate::{machine, serve};
 
-static STATE: Mutex<State> = Mutex::new(State {
+static STATE: Mutex<ConnectionState> = Mutex::new(ConnectionState {
     line: None,
     actions: Vec::new(),
     events: Vec::new(),
@@ -32,7 +32,7 @@ static STATE: Mutex<State> = Mutex::new(State {
 });
 
 /// This process's connection to the test process, and the messages and calls in progress on it.
-struct State {
+struct ConnectionState {
     line: Option<Connection<File, File>>,
     /// The actions that have been queued since the last message to the test process.
     actions: Vec<Action>,
@@ -49,13 +49,13 @@ struct State {
     next_call: u64,
 }
 
-fn state() -> MutexGuard<'static, State> {
+fn lock_state() -> MutexGuard<'static, ConnectionState> {
     STATE.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Sets up the pipe. Standard output of the code under test is redirected to standard error.
 #[allow(unsafe_code, reason = "redirecting a standard stream has no safe interface")]
-pub(crate) fn open(from: File, to: File) -> io::Result<()> {
+pub(crate) fn connect_to_test_process(from: File, to: File) -> io::Result<()> {
     let nothing = File::open("/dev/null")?;
     for (whose, stream) in
         [(nothing.as_raw_fd(), libc::STDIN_FILENO), (libc::STDERR_FILENO, libc::STDOUT_FILENO)]
@@ -65,31 +65,31 @@ pub(crate) fn open(from: File, to: File) -> io::Result<()> {
             return Err(io::Error::last_os_error());
         }
     }
-    state().line = Some(Connection::new(from, to));
+    lock_state().line = Some(Connection::new(from, to));
     Ok(())
 }
 
 /// Queues an action, which is sent to the test process in this process's next message.
 pub(crate) fn queue_action(what: Action) {
-    state().actions.push(what);
+    lock_state().actions.push(what);
 }
 
 /// Queues a trace event, in order with the other actions.
-pub(crate) fn emit(site: u32, fields: &Fields) {
-    let mut state = state();
+pub(crate) fn queue_trace_event(site: u32, fields: &Fields) {
+    let mut state = lock_state();
     state.actions.push(Action::Event);
     events::write(&mut state.events, site, fields);
 }
 
 /// Waits for the first message from the test process.
-pub(crate) fn first_order() -> Order {
-    receive(&mut state())
+pub(crate) fn receive_first_message() -> Order {
+    receive_from_test_process(&mut lock_state())
 }
 
 /// Sends the queued actions to the test process, and blocks until its next message arrives.
 pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
     serve::report_changes();
-    let mut state = state();
+    let mut state = lock_state();
     let turn = Turn {
         outside: mem::take(&mut state.actions),
         events: mem::take(&mut state.events).into(),
@@ -99,12 +99,12 @@ pub(crate) fn end_turn_and_wait(wake: Wake) -> Order {
     if line.send(&turn).is_err() {
         std::process::exit(0);
     }
-    receive(&mut state)
+    receive_from_test_process(&mut state)
 }
 
 /// Blocks until the next message from the test process arrives, and sets the clock to the time in
 /// that message. Exits this process if no message can be read.
-fn receive(state: &mut State) -> Order {
+fn receive_from_test_process(state: &mut ConnectionState) -> Order {
     let received = state.line.as_mut().map(Connection::receive::<Order>);
     match received {
         Some(Ok(order)) => {
@@ -122,7 +122,7 @@ fn receive(state: &mut State) -> Order {
 pub(crate) fn end_idle_turn(timer: Option<u32>) {
     let order = end_turn_and_wait(timer.map_or(Wake::Never, Wake::After));
     let waker = {
-        let mut state = state();
+        let mut state = lock_state();
         state.order = Some(order);
         state.waker.take()
     };
@@ -130,8 +130,8 @@ pub(crate) fn end_idle_turn(timer: Option<u32>) {
 }
 
 /// Polls for the test process's message that arrived while all tasks were waiting.
-pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
-    let mut state = state();
+pub(crate) fn poll_next_message(cx: &mut Context<'_>) -> Poll<Order> {
+    let mut state = lock_state();
     match state.order.take() {
         Some(order) => Poll::Ready(order),
         None => {
@@ -143,7 +143,7 @@ pub(crate) fn poll_order(cx: &mut Context<'_>) -> Poll<Order> {
 
 /// Completes a call with its reply, or fails it if `reply` is `None`.
 pub(crate) fn complete_call(call: u64, reply: Option<Vec<u8>>) {
-    let caller = state().calls.remove(&call);
+    let caller = lock_state().calls.remove(&call);
     if let (Some(caller), Some(reply)) = (caller, reply) {
         // The send fails if the caller has stopped waiting.
         drop(caller.send(reply));
@@ -152,27 +152,27 @@ pub(crate) fn complete_call(call: u64, reply: Option<Vec<u8>>) {
 
 /// Returns this process's initial endpoints. `names` holds the name of the server that each
 /// endpoint is connected to.
-pub(crate) fn first_ends(names: Vec<Option<String>>) -> Vec<End> {
+pub(crate) fn initial_endpoints(names: Vec<Option<String>>) -> Vec<End> {
     let numbers = 0..names.len() as u64;
-    state().ends = names;
-    numbers.map(|number| End::carried(Arc::new(Pipe), number)).collect()
+    lock_state().ends = names;
+    numbers.map(|number| End::carried(Arc::new(PipeCarrier), number)).collect()
 }
 
 /// Creates an endpoint for the server with this name.
 pub(crate) fn make_end(server: &str) -> End {
-    let mut state = state();
+    let mut state = lock_state();
     state.ends.push(Some(server.to_owned()));
     state.actions.push(Action::MakeEnd(server.to_owned()));
-    End::carried(Arc::new(Pipe), state.ends.len() as u64 - 1)
+    End::carried(Arc::new(PipeCarrier), state.ends.len() as u64 - 1)
 }
 
 /// Forwards RPCs to the test process, which sends them over its simulated network.
-struct Pipe;
+struct PipeCarrier;
 
-impl Carrier for Pipe {
+impl Carrier for PipeCarrier {
     fn call(&self, end: u64, method: &str, request: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
         let (caller, reply) = oneshot::channel();
-        let mut state = state();
+        let mut state = lock_state();
         let id = state.next_call;
         state.next_call += 1;
         state.calls.insert(id, caller);
@@ -186,6 +186,6 @@ impl Carrier for Pipe {
     }
 
     fn server_name(&self, end: u64) -> Option<String> {
-        state().ends.get(end as usize).cloned().flatten()
+        lock_state().ends.get(end as usize).cloned().flatten()
     }
 }

@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, io};
 use seccompiler::{SeccompAction, SeccompFilter, TargetArch};
 
 /// The memory limit in bytes. A server in the tests needs a few megabytes.
-const MEMORY_MAX: u64 = 512 << 20;
+const MEMORY_BYTES_MAX: u64 = 512 << 20;
 
 /// The allowed system calls. All others fail with `EPERM`, including those for processes and
 /// threads, files, sockets, signals to other processes, file locks, and the machine's real clocks.
-const ALLOWED: [libc::c_long; 24] = [
+const ALLOWED_SYSCALLS: [libc::c_long; 24] = [
     libc::SYS_read,
     libc::SYS_write,
     libc::SYS_writev,
@@ -42,7 +42,7 @@ const ALLOWED: [libc::c_long; 24] = [
 
 /// Applies the resource limits and the system call filter.
 #[allow(unsafe_code, reason = "calls of the C library")]
-pub(crate) fn seal() -> io::Result<()> {
+pub(crate) fn enter_sandbox() -> io::Result<()> {
     let limit = |resource, most| {
         let limit = libc::rlimit { rlim_cur: most, rlim_max: most };
         // SAFETY: the call only reads `limit`, which is a valid local value.
@@ -53,7 +53,7 @@ pub(crate) fn seal() -> io::Result<()> {
         }
     };
     limit(libc::RLIMIT_CORE, 0)?;
-    limit(libc::RLIMIT_DATA, MEMORY_MAX)?;
+    limit(libc::RLIMIT_DATA, MEMORY_BYTES_MAX)?;
     // SAFETY: the calls take only integer arguments.
     unsafe {
         // Kill this process if the test process dies.
@@ -61,7 +61,8 @@ pub(crate) fn seal() -> io::Result<()> {
         // Prevent other processes of this user from inspecting this process.
         libc::prctl(libc::PR_SET_DUMPABLE, 0, 0, 0, 0);
     }
-    let rules: BTreeMap<i64, _> = ALLOWED.into_iter().map(|call| (call, Vec::new())).collect();
+    let rules: BTreeMap<i64, _> =
+        ALLOWED_SYSCALLS.into_iter().map(|call| (call, Vec::new())).collect();
     let refused = SeccompAction::Errno(libc::EPERM.cast_unsigned());
     let architecture = TargetArch::try_from(std::env::consts::ARCH).map_err(io::Error::other)?;
     let filter = SeccompFilter::new(rules, refused, SeccompAction::Allow, architecture)

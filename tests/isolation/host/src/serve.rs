@@ -19,7 +19,7 @@ use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
 use tarpc::context;
 use tokio::{sync::watch, task::JoinHandle};
 
-use crate::{events::Listener, outside, seal};
+use crate::{events::EventForwarder, outside, seal};
 
 /// The arguments for creating a server or a clerk.
 pub struct StartArgs {
@@ -68,7 +68,7 @@ pub struct Start<C> {
 }
 
 /// The parts of the server that are checked for changes before each message to the test process.
-struct Watched {
+struct WatchedChannels {
     applied: Option<ApplyReceiver>,
     /// How many times the apply channel had changed when its contents were last sent to the test
     /// process.
@@ -76,7 +76,7 @@ struct Watched {
     state: Option<watch::Receiver<(u64, bool)>>,
 }
 
-static WATCHED: Mutex<Option<Watched>> = Mutex::new(None);
+static WATCHED: Mutex<Option<WatchedChannels>> = Mutex::new(None);
 
 /// The `main` function of a host process.
 pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
@@ -87,12 +87,12 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
         return ExitCode::from(2);
     };
     simulator::entropy::seed_this_thread(seed);
-    let runtime = outside::open(from, to).and_then(|()| {
-        let first = outside::first_order();
+    let runtime = outside::connect_to_test_process(from, to).and_then(|()| {
+        let first = outside::receive_first_message();
         // Build the runtime after the first message has arrived, so that its clock starts at the
         // test's current time.
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        seal::seal()?;
+        seal::enter_sandbox()?;
         Ok((runtime, first))
     });
     match runtime {
@@ -118,8 +118,11 @@ pub fn run<C: Clerk>(start: Start<C>) -> ExitCode {
 /// Runs a server or a clerk, whichever the test process has assigned to this process.
 async fn run_role<C: Clerk>(start: Start<C>, place: Assignment) -> ExitCode {
     std::panic::set_hook(Box::new(report_panic));
-    let listener =
-        Listener { is_traced: place.is_traced, sites: Mutex::default(), spare: Mutex::default() };
+    let listener = EventForwarder {
+        is_traced: place.is_traced,
+        sites: Mutex::default(),
+        spare: Mutex::default(),
+    };
     if tracing::subscriber::set_global_default(listener).is_err() {
         return ExitCode::FAILURE;
     }
@@ -135,7 +138,7 @@ async fn run_role<C: Clerk>(start: Start<C>, place: Assignment) -> ExitCode {
 /// Builds the arguments for the server or clerk from the test process's first message. Every save
 /// to the returned storage is forwarded to the test process.
 fn start_args(place: Assignment) -> StartArgs {
-    let mut ends = outside::first_ends(place.ends);
+    let mut ends = outside::initial_endpoints(place.ends);
     let lab = place.lab;
     let Role::Server { me, peers, head, first, records, snapshot } = place.role else {
         return StartArgs { lab, peers: Vec::new(), me: 0, persister: Persister::new(), ends };
@@ -180,18 +183,19 @@ async fn serve(server: Server) -> ! {
         outside::queue_action(Action::Changed(term, leads));
     }
     *WATCHED.lock().unwrap_or_else(PoisonError::into_inner) =
-        Some(Watched { applied, turns: 0, state });
+        Some(WatchedChannels { applied, turns: 0, state });
     let services = Arc::new(services);
     // Ask the test process to wake this process again at once, because the tasks that the new
     // server has spawned have not run yet.
     let mut order = outside::end_turn_and_wait(Wake::After(0));
     loop {
         let has_news = order.events.len() > 1;
-        let asked = order.events.into_iter().fold(None, |_, event| handle(&raft, &services, event));
+        let asked =
+            order.events.into_iter().fold(None, |_, event| handle_event(&raft, &services, event));
         order = match asked {
             Some(_) if has_news => outside::end_turn_and_wait(Wake::After(0)),
             Some(wake) => outside::end_turn_and_wait(wake),
-            None => poll_fn(outside::poll_order).await,
+            None => poll_fn(outside::poll_next_message).await,
         };
     }
 }
@@ -199,7 +203,7 @@ async fn serve(server: Server) -> ! {
 /// Handles one event from the test process. If the event is a synchronous call such as `Start` or
 /// `GetState`, returns the time at which this process must be woken next. The caller must then
 /// reply to the test process before any task runs. Returns `None` for all other events.
-fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
+fn handle_event(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<Wake> {
     match event {
         Event::Request { id, service, request } => {
             let handler = services.try_dispatch(&service, context::current(), request.into());
@@ -210,7 +214,7 @@ fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<W
             });
         }
         Event::Reply { call, reply } => outside::complete_call(call, reply.map(Into::into)),
-        Event::Taken { turn } => taken(turn),
+        Event::Taken { turn } => remove_delivered_apply_messages(turn),
         Event::Start(command) => {
             let (index, term, leads) = raft.start(command);
             outside::queue_action(Action::Started(index, term, leads));
@@ -234,7 +238,7 @@ fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<W
             return Some(Wake::AsBefore);
         }
         Event::Status => {
-            outside::queue_action(Action::Status(views::status(raft).map(to_message)));
+            outside::queue_action(Action::Status(views::status(raft).map(status_to_message)));
             return Some(Wake::AsBefore);
         }
         Event::Begin(_) | Event::Do { .. } => {}
@@ -243,7 +247,7 @@ fn handle(raft: &Raft, services: &Arc<labrpc::Server>, event: Event) -> Option<W
 }
 
 /// Converts a server's status to the type that is sent to the test process.
-fn to_message(status: raft::Status) -> Status {
+fn status_to_message(status: raft::Status) -> Status {
     Status {
         server: status.server as u64,
         role: status.role.to_owned(),
@@ -260,7 +264,7 @@ fn to_message(status: raft::Status) -> Status {
 /// Removes messages from this process's apply channel, because the service in the test process has
 /// received its copies of them. `turn` is the channel's change count when the copies were sent.
 /// Does nothing if the channel has changed since then.
-fn taken(turn: u64) {
+fn remove_delivered_apply_messages(turn: u64) {
     let watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(applied) = watched.as_ref().and_then(|watched| watched.applied.as_ref())
         && applied.turns() == turn
@@ -272,7 +276,7 @@ fn taken(turn: u64) {
 /// Reports how the server's state and its apply channel have changed since the last report.
 pub(crate) fn report_changes() {
     let mut watched = WATCHED.lock().unwrap_or_else(PoisonError::into_inner);
-    let Some(Watched { applied, turns, state }) = watched.as_mut() else { return };
+    let Some(WatchedChannels { applied, turns, state }) = watched.as_mut() else { return };
     if let Some(state) = state
         && state.has_changed().unwrap_or(false)
     {
@@ -283,13 +287,14 @@ pub(crate) fn report_changes() {
         && applied.turns() != *turns
     {
         *turns = applied.turns();
-        let messages =
-            applied.offered().map(|messages| messages.into_iter().map(to_applied).collect());
+        let messages = applied
+            .offered()
+            .map(|messages| messages.into_iter().map(apply_msg_for_test_process).collect());
         outside::queue_action(Action::Offer { turn: *turns, messages });
     }
 }
 
-fn to_applied(message: ApplyMsg) -> Applied {
+fn apply_msg_for_test_process(message: ApplyMsg) -> Applied {
     match message {
         ApplyMsg::Command { index, command } => Applied::Command(index, command),
         ApplyMsg::Snapshot { index, term, snapshot } => Applied::Snapshot(index, term, snapshot),
@@ -317,6 +322,6 @@ async fn run_clerk<C: Clerk>(start: Start<C>, start_args: StartArgs) -> ! {
                 _ => {}
             }
         }
-        order = poll_fn(outside::poll_order).await;
+        order = poll_fn(outside::poll_next_message).await;
     }
 }

@@ -16,10 +16,10 @@ pub enum Value<'a> {
 }
 
 /// The first of four codes that identify the kind of an encoded value.
-const NUMBER: u8 = 0;
-const SIGNED: u8 = 1;
-const FLAG: u8 = 2;
-const TEXT: u8 = 3;
+const NUMBER_TAG: u8 = 0;
+const SIGNED_TAG: u8 = 1;
+const FLAG_TAG: u8 = 2;
+const TEXT_TAG: u8 = 3;
 
 /// The fields of an event that is being written.
 #[derive(Debug, Default)]
@@ -35,10 +35,10 @@ impl Fields {
     /// Appends a field.
     pub fn add(&mut self, field: u8, value: Value<'_>) {
         let (kind, word) = match value {
-            Value::Number(number) => (NUMBER, number),
-            Value::Signed(number) => (SIGNED, number.cast_unsigned()),
-            Value::Flag(flag) => (FLAG, flag.into()),
-            Value::Text(text) => (TEXT, text.len() as u64),
+            Value::Number(number) => (NUMBER_TAG, number),
+            Value::Signed(number) => (SIGNED_TAG, number.cast_unsigned()),
+            Value::Flag(flag) => (FLAG_TAG, flag.into()),
+            Value::Text(text) => (TEXT_TAG, text.len() as u64),
         };
         self.0.extend([field, kind]);
         self.0.extend(word.to_le_bytes());
@@ -64,18 +64,18 @@ pub fn read<'a>(events: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
 
 /// Iterates over an event's fields, and stops at the first malformed one.
 pub fn fields(mut fields: &[u8]) -> impl Iterator<Item = (u8, Value<'_>)> {
-    std::iter::from_fn(move || field(&mut fields))
+    std::iter::from_fn(move || read_field(&mut fields))
 }
 
 /// Removes one field from the start of `rest`, and returns its number and its value. Returns `None`
 /// if the field is malformed.
-fn field<'a>(rest: &mut &'a [u8]) -> Option<(u8, Value<'a>)> {
+fn read_field<'a>(rest: &mut &'a [u8]) -> Option<(u8, Value<'a>)> {
     let (field, kind) = (*rest.split_off_first()?, *rest.split_off_first()?);
     let value = match kind {
-        NUMBER => Value::Number(read_u64(rest)?),
-        SIGNED => Value::Signed(read_u64(rest)?.cast_signed()),
-        FLAG => Value::Flag(read_u64(rest)? != 0),
-        TEXT => Value::Text(std::str::from_utf8(read_length_prefixed(rest)?).ok()?),
+        NUMBER_TAG => Value::Number(read_u64(rest)?),
+        SIGNED_TAG => Value::Signed(read_u64(rest)?.cast_signed()),
+        FLAG_TAG => Value::Flag(read_u64(rest)? != 0),
+        TEXT_TAG => Value::Text(std::str::from_utf8(read_length_prefixed(rest)?).ok()?),
         _ => return None,
     };
     Some((field, value))
@@ -132,6 +132,6 @@ mod tests {
         let mut nonsense = &[0xff; 40][..];
         assert_eq!(read(&mut nonsense), None);
         assert_eq!(fields(&[0, 9, 0, 0]).count(), 0);
-        assert_eq!(fields(&[0, TEXT, 2, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]).count(), 0);
+        assert_eq!(fields(&[0, TEXT_TAG, 2, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff]).count(), 0);
     }
 }

@@ -86,7 +86,7 @@ pub fn serve_forks() -> io::Result<Setup> {
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     loop {
         let Some(setup) = receive_fork_request(&orders)? else { std::process::exit(0) };
-        match fork_for_parent() {
+        match fork_as_sibling() {
             0 => return Ok(setup),
             // `setup` is dropped here, which closes the fork server's copies of the pipes. The test
             // process and the new process have their own copies.
@@ -95,7 +95,10 @@ pub fn serve_forks() -> io::Result<Setup> {
     }
 }
 
-#[allow(unsafe_code, reason = "a descriptor received over a socket is a raw number")]
+#[allow(
+    unsafe_code,
+    reason = "taking ownership of a raw descriptor received over a socket is unsafe"
+)]
 fn receive_fork_request(orders: &UnixStream) -> io::Result<Option<Setup>> {
     let mut seed = [0; 8];
     let mut space = cmsg_space!([RawFd; 2]);
@@ -123,8 +126,8 @@ fn receive_fork_request(orders: &UnixStream) -> io::Result<Option<Setup>> {
 /// therefore notified when the new process exits, and the process ID cannot be reused before that.
 /// Returns 0 in the new process. In the caller it returns the new process ID, or a negated error
 /// code.
-#[allow(unsafe_code, reason = "the C library has no function for it")]
-fn fork_for_parent() -> i32 {
+#[allow(unsafe_code, reason = "the C library has no safe function for this kind of fork")]
+fn fork_as_sibling() -> i32 {
     let flags = libc::c_long::from(libc::CLONE_PARENT | libc::SIGCHLD);
     // SAFETY: as with `fork`, the new process has a copy of all memory. It has one thread, as this
     // process has.

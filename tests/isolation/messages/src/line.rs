@@ -10,7 +10,7 @@ const BUFFER_BYTES: usize = 32 << 10;
 /// is misbehaving.
 const MESSAGE_BYTES_MAX: usize = 64 << 20;
 /// The size of a message's length prefix.
-const LENGTH_BYTES: usize = 4;
+const LENGTH_PREFIX_BYTES: usize = 4;
 
 /// Sends and receives length-prefixed messages.
 pub struct Connection<R, W> {
@@ -32,10 +32,11 @@ impl<R: Read, W: Write> Connection<R, W> {
     /// If the other side is gone, or the message is too large.
     pub fn send(&mut self, message: &impl Serialize) -> io::Result<()> {
         self.out.clear();
-        self.out.extend([0; LENGTH_BYTES]);
+        self.out.extend([0; LENGTH_PREFIX_BYTES]);
         labgob::encode_into(message, &mut self.out).map_err(io::Error::other)?;
-        let length = u32::try_from(self.out.len() - LENGTH_BYTES).map_err(io::Error::other)?;
-        self.out[..LENGTH_BYTES].copy_from_slice(&length.to_le_bytes());
+        let length =
+            u32::try_from(self.out.len() - LENGTH_PREFIX_BYTES).map_err(io::Error::other)?;
+        self.out[..LENGTH_PREFIX_BYTES].copy_from_slice(&length.to_le_bytes());
         self.to.write_all(&self.out)?;
         self.out.shrink_to(BUFFER_BYTES);
         Ok(())
@@ -46,13 +47,13 @@ impl<R: Read, W: Write> Connection<R, W> {
     /// # Errors
     /// `UnexpectedEof` if the other side is gone, or `InvalidData` if the message is malformed.
     pub fn receive<T: DeserializeOwned>(&mut self) -> io::Result<T> {
-        let mut length = [0; LENGTH_BYTES];
+        let mut length = [0; LENGTH_PREFIX_BYTES];
         self.from.read_exact(&mut length)?;
         let length = u32::from_le_bytes(length) as usize;
         if length > MESSAGE_BYTES_MAX {
             return Err(io::Error::new(
                 ErrorKind::InvalidData,
-                format!("a message of {length} bytes"),
+                format!("a message of {length} bytes exceeds the size limit"),
             ));
         }
         // Allocate memory for the bytes that arrive, not for the announced length.

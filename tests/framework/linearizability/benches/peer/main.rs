@@ -20,11 +20,11 @@ use linearizability::{Budget, Model, Operation, Verdict, check};
 
 /// The time limit for Porcupine's algorithm (the "peer" in the results) on one history. Some
 /// histories would otherwise take far too long.
-const PEER_MAX: Duration = Duration::from_secs(20);
+const PORCUPINE_TIME_LIMIT: Duration = Duration::from_secs(20);
 
 /// A measurement that is shorter than this is repeated, because the CPU clock advances in steps of
 /// several milliseconds.
-const SHORT: Duration = Duration::from_millis(60);
+const MEASURED_TIME_MIN: Duration = Duration::from_millis(60);
 
 /// What makes a history wrong.
 #[derive(Clone, Copy)]
@@ -37,14 +37,18 @@ enum Corruption {
 }
 
 /// One row of the results table: a history to generate and to measure.
-struct Row {
+struct BenchmarkCase {
     name: String,
     shape: Shape,
     wrong: Corruption,
 }
 
-fn rows() -> Vec<Row> {
-    let row = |name: &str, shape: Shape, wrong: Corruption| Row { name: name.into(), shape, wrong };
+fn benchmark_cases() -> Vec<BenchmarkCase> {
+    let row = |name: &str, shape: Shape, wrong: Corruption| BenchmarkCase {
+        name: name.into(),
+        shape,
+        wrong,
+    };
     let shape =
         |clients, operations, keys, lost| Shape { clients, operations, keys, lost, seed: 1 };
     let mut rows = vec![
@@ -79,7 +83,11 @@ fn rows() -> Vec<Row> {
                         continue;
                     }
                     let name = format!("growth: {keys} keys, {lost} % lost, {kind}, 10^{power}");
-                    rows.push(Row { name, shape: shape(50, operations, keys, lost), wrong });
+                    rows.push(BenchmarkCase {
+                        name,
+                        shape: shape(50, operations, keys, lost),
+                        wrong,
+                    });
                 }
             }
         }
@@ -93,18 +101,20 @@ fn main() {
     if let [flag, name] = arguments.as_slice()
         && flag == "--row"
     {
-        return measure(&rows().into_iter().find(|row| row.name == *name).expect("a row"));
+        return measure_and_print_case(
+            &benchmark_cases().into_iter().find(|row| row.name == *name).expect("a row"),
+        );
     }
     let chosen = arguments.first().map_or("", String::as_str);
     println!(
         "{:<48} {:>8} {:>10} {:>10} {:>8} {:>8} {:>8}",
-        "history", "verdict", "ours, ms", "peer, ms", "ratio", "MB", "of them history"
+        "history", "verdict", "ours, ms", "peer, ms", "ratio", "peak MB", "MB of history"
     );
     if let Some(folder) = std::env::var_os("PORCUPINE_DATA").filter(|_| "public".contains(chosen)) {
-        public_files(Path::new(&folder));
+        measure_public_histories(Path::new(&folder));
     }
     let own = std::env::current_exe().expect("this program");
-    for row in rows().iter().filter(|row| row.name.contains(chosen)) {
+    for row in benchmark_cases().iter().filter(|row| row.name.contains(chosen)) {
         let status =
             Command::new(&own).args(["--row", &row.name]).stderr(Stdio::inherit()).status();
         if !status.is_ok_and(|status| status.success()) {
@@ -115,34 +125,36 @@ fn main() {
 
 /// Measures one row of the results table in this process. Our checker runs before Porcupine's
 /// algorithm, so the printed memory covers only our checker and the history.
-fn measure(row: &Row) {
+fn measure_and_print_case(row: &BenchmarkCase) {
     let history = match row.wrong {
         Corruption::Nothing => linearizable(&row.shape),
         Corruption::Short => illegal(&row.shape),
         Corruption::Stale(percent) => stale(&row.shape, f64::from(percent) / 100.0),
     };
     let before = peak_memory();
-    let (verdict, ours) = mean(|| check(&KvModel, &history, &Budget::default()).verdict);
+    let (verdict, ours) = run_and_time(|| check(&KvModel, &history, &Budget::default()).verdict);
     let memory = peak_memory();
     // Porcupine's algorithm is not run on the rows named "growth", because it would not finish
     // them.
-    let peer = (!row.name.starts_with("growth")).then(|| peer(&porcupine::StringKv, &history));
-    print(&row.name, verdict, ours, peer.flatten(), (memory, before));
+    let peer = (!row.name.starts_with("growth"))
+        .then(|| time_porcupine(&porcupine::StringKvModel, &history));
+    print_result_row(&row.name, verdict, ours, peer.flatten(), (memory, before));
 }
 
 /// Runs Porcupine's algorithm. Returns whether the history is linearizable and the mean time, or
 /// `None` if the algorithm timed out.
-fn peer<M: Model>(
+fn time_porcupine<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
 ) -> Option<(bool, Duration)> {
-    let (verdict, time) = mean(|| porcupine::check(model, history, Instant::now() + PEER_MAX));
+    let (verdict, time) =
+        run_and_time(|| porcupine::check(model, history, Instant::now() + PORCUPINE_TIME_LIMIT));
     Some((verdict?, time))
 }
 
 /// Prints one row of the results table, after asserting that the two checkers agree. `memory` is
 /// the peak memory in bytes after and before our checker ran.
-fn print(
+fn print_result_row(
     name: &str,
     verdict: Verdict,
     ours: Duration,
@@ -167,15 +179,15 @@ fn print(
 
 /// Returns the result of `run` and its mean time. Repeats `run` until the total time is long enough
 /// to measure.
-fn mean<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
+fn run_and_time<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
     for runs in (0..).map(|power| 1 << power) {
-        let begin = now();
+        let begin = thread_cpu_time();
         let mut result = run();
         for _ in 1..runs {
             result = run();
         }
-        let time = now() - begin;
-        if time >= SHORT {
+        let time = thread_cpu_time() - begin;
+        if time >= MEASURED_TIME_MIN {
             return (result, time / runs);
         }
     }
@@ -183,7 +195,7 @@ fn mean<T>(mut run: impl FnMut() -> T) -> (T, Duration) {
 }
 
 /// Measures both checkers on every public history in `folder`, and prints our lowest speedup.
-fn public_files(folder: &Path) {
+fn measure_public_histories(folder: &Path) {
     let files = |kind: &str| {
         let folder = folder.join(kind);
         let entries = std::fs::read_dir(&folder)
@@ -197,10 +209,18 @@ fn public_files(folder: &Path) {
     };
     let mut ratios = Vec::new();
     for (name, text) in files("kv") {
-        ratios.extend(both(&name, (&KvModel, &porcupine::StringKv), &public::kv(&text)));
+        ratios.extend(compare_checkers(
+            &name,
+            (&KvModel, &porcupine::StringKvModel),
+            &public::parse_kv_history(&text),
+        ));
     }
     for (name, text) in files("jepsen") {
-        ratios.extend(both(&name, (&RegisterModel, &RegisterModel), &public::register(&text)));
+        ratios.extend(compare_checkers(
+            &name,
+            (&RegisterModel, &RegisterModel),
+            &public::parse_register_history(&text),
+        ));
     }
     let worst = |least: Duration| {
         let above = ratios.iter().filter(|(time, _)| *time >= least).map(|&(_, ratio)| ratio);
@@ -214,20 +234,20 @@ fn public_files(folder: &Path) {
 
 /// Measures both checkers on one public history. Returns the time of Porcupine's algorithm and its
 /// ratio to our time, or `None` if that algorithm timed out.
-fn both<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
+fn compare_checkers<M: Model, P: Model<Input = M::Input, Output = M::Output>>(
     name: &str,
     models: (&M, &P),
     history: &[Operation<M::Input, M::Output>],
 ) -> Option<(Duration, f64)> {
-    let (verdict, ours) = mean(|| check(models.0, history, &Budget::default()).verdict);
-    let peer = peer(models.1, history);
-    print(name, verdict, ours, peer, (0, 0));
+    let (verdict, ours) = run_and_time(|| check(models.0, history, &Budget::default()).verdict);
+    let peer = time_porcupine(models.1, history);
+    print_result_row(name, verdict, ours, peer, (0, 0));
     peer.map(|(_, time)| (time, time.as_secs_f64() / ours.as_secs_f64()))
 }
 
 /// Returns this thread's CPU time if the system reports it, and otherwise the time since the first
 /// call. Both checkers are single-threaded.
-fn now() -> Duration {
+fn thread_cpu_time() -> Duration {
     static BEGIN: OnceLock<Instant> = OnceLock::new();
     let stat = std::fs::read_to_string("/proc/thread-self/schedstat").ok();
     let nanoseconds = stat.and_then(|stat| stat.split_whitespace().next()?.parse().ok());

@@ -10,9 +10,9 @@ use linearizability::kv::{Input, KvModel, Op};
 use linearizability::{Model, Operation};
 
 /// The key/value model of Porcupine's tests: the state is the whole value, copied at each step.
-pub(crate) struct StringKv;
+pub(crate) struct StringKvModel;
 
-impl Model for StringKv {
+impl Model for StringKvModel {
     type State = String;
     type Input = Input;
     type Output = String;
@@ -44,7 +44,7 @@ impl Model for StringKv {
 
 /// A node of the linked list: the call or the return of an operation.
 #[derive(Clone, Copy)]
-struct Node {
+struct EventNode {
     operation: usize,
     /// For a call, the index of its return.
     matching: Option<usize>,
@@ -53,11 +53,11 @@ struct Node {
 }
 
 /// The operations of one independent part of a history, such as those on one key.
-type PartOf<'a, M> = Vec<&'a Operation<<M as Model>::Input, <M as Model>::Output>>;
+type PartOperations<'a, M> = Vec<&'a Operation<<M as Model>::Input, <M as Model>::Output>>;
 
 /// A cache entry: the set of operations linearized so far, one bit each, and the state that they
 /// lead to.
-type Entry<S> = (Vec<u64>, S);
+type CacheEntry<S> = (Vec<u64>, S);
 
 /// Returns whether the history is linearizable, or `None` if `deadline` passes first.
 pub(crate) fn check<M: Model>(
@@ -65,7 +65,7 @@ pub(crate) fn check<M: Model>(
     history: &[Operation<M::Input, M::Output>],
     deadline: Instant,
 ) -> Option<bool> {
-    let mut parts: Vec<(Option<&str>, PartOf<'_, M>)> = Vec::new();
+    let mut parts: Vec<(Option<&str>, PartOperations<'_, M>)> = Vec::new();
     let mut numbers = HashMap::new();
     for operation in history {
         let key = model.partition(&operation.input);
@@ -86,7 +86,7 @@ pub(crate) fn check<M: Model>(
 
 /// Builds a circular linked list of all calls and returns in time order. The last node is the
 /// list's head.
-fn list<I, O>(part: &[&Operation<I, O>]) -> Vec<Node> {
+fn build_event_list<I, O>(part: &[&Operation<I, O>]) -> Vec<EventNode> {
     let mut moments: Vec<_> = part
         .iter()
         .enumerate()
@@ -99,14 +99,14 @@ fn list<I, O>(part: &[&Operation<I, O>]) -> Vec<Node> {
     let mut nodes: Vec<_> = moments
         .iter()
         .enumerate()
-        .map(|(at, &(_, _, operation))| Node {
+        .map(|(at, &(_, _, operation))| EventNode {
             operation,
             matching: None,
             next: at + 1,
             previous: if at == 0 { head } else { at - 1 },
         })
         .collect();
-    nodes.push(Node {
+    nodes.push(EventNode {
         operation: usize::MAX,
         matching: None,
         next: 0,
@@ -123,20 +123,20 @@ fn list<I, O>(part: &[&Operation<I, O>]) -> Vec<Node> {
     nodes
 }
 
-fn unlink(nodes: &mut [Node], at: usize) {
-    let Node { next, previous, .. } = nodes[at];
+fn unlink(nodes: &mut [EventNode], at: usize) {
+    let EventNode { next, previous, .. } = nodes[at];
     nodes[previous].next = next;
     nodes[next].previous = previous;
 }
 
-fn relink(nodes: &mut [Node], at: usize) {
-    let Node { next, previous, .. } = nodes[at];
+fn relink(nodes: &mut [EventNode], at: usize) {
+    let EventNode { next, previous, .. } = nodes[at];
     nodes[previous].next = at;
     nodes[next].previous = at;
 }
 
 /// Hashes a set of linearized operations and a state into a key for the cache.
-fn key<S: Hash>(placed: &[u64], state: &S) -> u64 {
+fn cache_key<S: Hash>(placed: &[u64], state: &S) -> u64 {
     let set =
         placed.iter().fold(0_u64, |hash, word| (hash ^ word).wrapping_mul(0xff51_afd7_ed55_8ccd));
     let mut hasher = DefaultHasher::new();
@@ -150,10 +150,10 @@ fn check_part<M: Model>(
     part: &[&Operation<M::Input, M::Output>],
     deadline: Instant,
 ) -> Option<bool> {
-    let mut nodes = list(part);
+    let mut nodes = build_event_list(part);
     let head = nodes.len() - 1;
     let mut placed = vec![0_u64; part.len().div_ceil(64)];
-    let mut cache: HashMap<u64, Vec<Entry<M::State>>> = HashMap::new();
+    let mut cache: HashMap<u64, Vec<CacheEntry<M::State>>> = HashMap::new();
     let mut calls: Vec<(usize, M::State)> = Vec::new();
     let mut state = model.init();
     let mut at = nodes[head].next;
@@ -163,7 +163,7 @@ fn check_part<M: Model>(
         if moves.is_multiple_of(1_024) && Instant::now() > deadline {
             return None;
         }
-        let Node { operation, matching, next, .. } = nodes[at];
+        let EventNode { operation, matching, next, .. } = nodes[at];
         let Some(matching) = matching else {
             let Some((call, before)) = calls.pop() else { return Some(false) };
             state = before;
@@ -179,7 +179,7 @@ fn check_part<M: Model>(
         let Operation { input, output, .. } = part[operation];
         let Some(after) = model.step(&state, input, output) else { continue };
         placed[operation / 64] |= 1 << (operation % 64);
-        let bucket = cache.entry(key(&placed, &after)).or_default();
+        let bucket = cache.entry(cache_key(&placed, &after)).or_default();
         if bucket.iter().any(|(known, state)| *known == placed && *state == after) {
             placed[operation / 64] &= !(1 << (operation % 64));
             continue;

@@ -9,7 +9,7 @@ use linearizability::{Operation, PENDING};
 /// Parses a key/value history, which has lines such as
 /// `{:process 9, :type :invoke, :f :append, :key "0", :value "x"}`. The line number serves as the
 /// timestamp.
-pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {
+pub(crate) fn parse_kv_history(text: &str) -> Vec<Operation<Input, String>> {
     let mut open: HashMap<usize, Operation<Input, String>> = HashMap::new();
     let mut history = Vec::new();
     for (at, line) in (0..).zip(text.lines()) {
@@ -48,7 +48,7 @@ pub(crate) fn kv(text: &str) -> Vec<Operation<Input, String>> {
 
 /// A history of a register: lines such as `INFO  jepsen.util - 2 :invoke :cas [2 4]`, with tabs. A
 /// read that timed out is left out.
-pub(crate) fn register(text: &str) -> Vec<Operation<RegisterInput, RegisterOutput>> {
+pub(crate) fn parse_register_history(text: &str) -> Vec<Operation<RegisterInput, RegisterOutput>> {
     let mut open: HashMap<usize, Operation<RegisterInput, RegisterOutput>> = HashMap::new();
     let mut history = Vec::new();
     for (at, line) in (0..).zip(text.lines()) {

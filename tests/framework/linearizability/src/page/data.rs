@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 
 use super::caption::Caption;
-use super::order::{Order, points, replay};
-use super::space::{Space, orders};
-use super::text::{FULL_MAX, abbreviate};
+use super::order::{Order, linearization_points, states_along_order};
+use super::space::{TextLimits, orders_to_show};
+use super::text::{EXPLANATION_TEXT_LENGTH_MAX, abbreviate};
 use crate::{Annotation, Model, Operation, PENDING, PartReport, Report};
 
 /// The maximum number of model states listed for the first operation that cannot be linearized.
-const STATES_MAX: usize = 6;
+const LISTED_STATES_MAX: usize = 6;
 
 /// The whole page. Times are positions on the axis, which numbers the distinct stamps 0, 1, 2, … in
 /// order. A long pause therefore takes no space, and the scripts stay exact although they have no
@@ -84,11 +84,14 @@ impl Page {
         annotations: &[Annotation],
         caption: &Caption,
     ) -> Self {
-        let axis = Axis::new(history, annotations);
+        let axis = TimeAxis::new(history, annotations);
         let bad = report.first_bad().map(|bad| axis.interval(&history[bad]));
-        let space = Space::new(history.len(), report, bad);
-        let parts: Vec<_> =
-            report.parts.iter().map(|part| axis.part(model, history, part, &space)).collect();
+        let space = TextLimits::new(history.len(), report, bad);
+        let parts: Vec<_> = report
+            .parts
+            .iter()
+            .map(|part| axis.part_for_page(model, history, part, &space))
+            .collect();
         Self {
             title: caption.title.clone(),
             run: caption.run.clone(),
@@ -96,10 +99,15 @@ impl Page {
             view: caption.view.clone(),
             verdict: report.verdict.to_string(),
             states: report.states_explored,
-            operations: axis.boxes(model, history, report, &space),
-            annotations: annotations.iter().map(|annotation| axis.mark(annotation)).collect(),
+            operations: axis.operation_boxes(model, history, report, &space),
+            annotations: annotations
+                .iter()
+                .map(|annotation| axis.annotation_mark(annotation))
+                .collect(),
             first_bad: report.first_bad(),
-            explanation: report.illegal_part().and_then(|part| axis.explain(model, history, part)),
+            explanation: report
+                .illegal_part()
+                .and_then(|part| axis.explain_illegal_operation(model, history, part)),
             stamps: axis.0.iter().map(u64::to_string).collect(),
             micros: axis
                 .0
@@ -113,9 +121,9 @@ impl Page {
 }
 
 /// All stamps of a run, sorted.
-struct Axis(Vec<u64>);
+struct TimeAxis(Vec<u64>);
 
-impl Axis {
+impl TimeAxis {
     fn new<I, O>(history: &[Operation<I, O>], annotations: &[Annotation]) -> Self {
         let operations = history.iter().flat_map(|operation| [operation.call, operation.ret]);
         let marks = annotations.iter().flat_map(|mark| [Some(mark.at), mark.until]).flatten();
@@ -135,12 +143,12 @@ impl Axis {
     }
 
     /// Converts every operation of the history to its box on the chart.
-    fn boxes<M: Model>(
+    fn operation_boxes<M: Model>(
         &self,
         model: &M,
         history: &[Operation<M::Input, M::Output>],
         report: &Report,
-        space: &Space,
+        space: &TextLimits,
     ) -> Vec<Box> {
         let mut part_of = vec![0; history.len()];
         for (part, found) in report.parts.iter().enumerate() {
@@ -149,21 +157,21 @@ impl Axis {
         let draw = |(operation, part): (&Operation<M::Input, M::Output>, usize)| {
             let (from, to) = self.interval(operation);
             let text = model.describe_operation(&operation.input, &operation.output);
-            let text = abbreviate(&text, space.characters(from));
+            let text = abbreviate(&text, space.text_length_max(from));
             Box { client: operation.client, from, to, pending: operation.is_pending(), text, part }
         };
         history.iter().zip(part_of).map(draw).collect()
     }
 
     /// Converts the report on one part of the history to the data that the page needs.
-    fn part<M: Model>(
+    fn part_for_page<M: Model>(
         &self,
         model: &M,
         history: &[Operation<M::Input, M::Output>],
         part: &PartReport,
-        space: &Space,
+        space: &TextLimits,
     ) -> Part {
-        let orders = orders(part);
+        let orders = orders_to_show(part);
         let draw = |order: &Vec<usize>| {
             Order::new(model, history, order, |index| self.interval(&history[index]), space)
         };
@@ -178,18 +186,18 @@ impl Axis {
     }
 
     /// Converts an annotation's timestamps to positions on the axis.
-    fn mark(&self, annotation: &Annotation) -> Mark {
+    fn annotation_mark(&self, annotation: &Annotation) -> Mark {
         Mark {
             from: self.position(annotation.at),
             to: annotation.until.map(|until| self.position(until)),
             text: annotation.text.clone(),
-            kind: annotation.kind.name(),
+            kind: annotation.kind.css_name(),
         }
     }
 
     /// Describes the first operation that cannot be linearized, and lists the last few states that
     /// the best partial order passes through between that operation's call and return.
-    fn explain<M: Model>(
+    fn explain_illegal_operation<M: Model>(
         &self,
         model: &M,
         history: &[Operation<M::Input, M::Output>],
@@ -197,13 +205,14 @@ impl Axis {
     ) -> Option<Explanation> {
         let bad = &history[part.first_bad?];
         let (from, to) = self.interval(bad);
-        let points = points(part.best.iter().map(|&index| self.interval(&history[index]).0));
+        let points =
+            linearization_points(part.best.iter().map(|&index| self.interval(&history[index]).0));
         let before = points.partition_point(|&point| point < from as f64);
         let after = points.partition_point(|&point| point <= to as f64);
-        let mut seen = replay(model, history, &part.best)[before..=after].to_vec();
+        let mut seen = states_along_order(model, history, &part.best)[before..=after].to_vec();
         seen.dedup();
-        let states = seen.iter().skip(seen.len().saturating_sub(STATES_MAX));
-        let full = |text: String| abbreviate(&text, FULL_MAX);
+        let states = seen.iter().skip(seen.len().saturating_sub(LISTED_STATES_MAX));
+        let full = |text: String| abbreviate(&text, EXPLANATION_TEXT_LENGTH_MAX);
         Some(Explanation {
             operation: full(model.describe_operation(&bad.input, &bad.output)),
             states: states.map(|state| full(model.describe_state(state))).collect(),

@@ -1,8 +1,8 @@
 //! Places the operations of one linearization order on the page's time axis.
 use serde::Serialize;
 
-use super::space::Space;
-use super::text::{SHORT_MAX, abbreviate};
+use super::space::TextLimits;
+use super::text::{CHART_TEXT_LENGTH_MAX, abbreviate};
 use crate::{Model, Operation};
 
 /// An order to draw.
@@ -23,14 +23,14 @@ impl Order {
         history: &[Operation<M::Input, M::Output>],
         operations: &[usize],
         interval: impl Fn(usize) -> (usize, usize),
-        space: &Space,
+        space: &TextLimits,
     ) -> Self {
-        let points = points(operations.iter().map(|&index| interval(index).0));
-        let states = replay(model, history, operations);
+        let points = linearization_points(operations.iter().map(|&index| interval(index).0));
+        let states = states_along_order(model, history, operations);
         // The initial state has no position on the axis, so its text may always have the maximum
         // length.
-        let characters = std::iter::once(SHORT_MAX)
-            .chain(points.iter().map(|&point| space.characters(point as usize)));
+        let characters = std::iter::once(CHART_TEXT_LENGTH_MAX)
+            .chain(points.iter().map(|&point| space.text_length_max(point as usize)));
         let states = states
             .iter()
             .zip(characters)
@@ -41,7 +41,7 @@ impl Order {
 }
 
 /// Returns the initial state, followed by the state after each operation.
-pub(super) fn replay<M: Model>(
+pub(super) fn states_along_order<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     operations: &[usize],
@@ -59,7 +59,7 @@ pub(super) fn replay<M: Model>(
 /// its own call and after the previous operation. `calls` holds the positions of the calls.
 /// Operations that would get the same position are spread over the following unit of the axis, in
 /// which no operation returns.
-pub(super) fn points(calls: impl Iterator<Item = usize>) -> Vec<f64> {
+pub(super) fn linearization_points(calls: impl Iterator<Item = usize>) -> Vec<f64> {
     let mut latest = 0;
     let earliest: Vec<usize> = calls
         .map(|call| {
@@ -81,7 +81,7 @@ mod tests {
     /// the same position.
     #[test]
     fn points_increase_and_follow_their_calls() {
-        assert_eq!(super::points([3, 0, 0, 5].into_iter()), [3.25, 3.5, 3.75, 5.5]);
-        assert_eq!(super::points(std::iter::empty()), [0.0; 0]);
+        assert_eq!(super::linearization_points([3, 0, 0, 5].into_iter()), [3.25, 3.5, 3.75, 5.5]);
+        assert_eq!(super::linearization_points(std::iter::empty()), [0.0; 0]);
     }
 }

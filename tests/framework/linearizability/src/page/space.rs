@@ -3,54 +3,60 @@
 //! legal order.
 use std::ops::Range;
 
-use super::text::SHORT_MAX;
+use super::text::CHART_TEXT_LENGTH_MAX;
 use crate::{PartReport, Report};
 
 /// The maximum number of linearization orders that the page offers for one part of the history.
 /// Each order may contain all of the part's operations.
-const ORDERS_MAX: usize = 8;
+const SHOWN_ORDERS_MAX: usize = 8;
 
 /// The maximum total number of operations in the orders that the page offers for one part of the
 /// history. The best order is included even if it is longer.
-const ORDERED_MAX: usize = 30_000;
+const OPERATIONS_IN_ORDERS_MAX: usize = 30_000;
 
 /// How many characters all texts may have together.
-const CHARACTERS_MAX: usize = 2_000_000;
+const PAGE_CHARACTERS_MAX: usize = 2_000_000;
 
 /// A text is never limited to fewer characters than this, however long the history is.
-const SHORT_MIN: usize = 40;
+const CHART_TEXT_LENGTH_MIN: usize = 40;
 
 /// Texts get the maximum length if they are within this many axis positions of the operation that
 /// fits into no legal order.
-const NEARBY_MOMENTS: usize = 200;
+const FULL_TEXT_DISTANCE_MAX: usize = 200;
 
 /// The number of characters that each text on the page may have.
-pub(super) struct Space {
+pub(super) struct TextLimits {
     characters: usize,
     near: Range<usize>,
 }
 
-impl Space {
+impl TextLimits {
     /// Computes the limits on text length for a page with this many operations. `bad` holds the
     /// axis positions of the call and return of the first operation that cannot be linearized.
     pub(super) fn new(operations: usize, report: &Report, bad: Option<(usize, usize)>) -> Self {
-        let near =
-            bad.map_or(0..0, |(from, to)| from.saturating_sub(NEARBY_MOMENTS)..to + NEARBY_MOMENTS);
-        let ordered = |part: &PartReport| orders(part).into_iter().map(Vec::len).sum::<usize>();
+        let near = bad.map_or(0..0, |(from, to)| {
+            from.saturating_sub(FULL_TEXT_DISTANCE_MAX)..to + FULL_TEXT_DISTANCE_MAX
+        });
+        let ordered =
+            |part: &PartReport| orders_to_show(part).into_iter().map(Vec::len).sum::<usize>();
         let texts = operations + report.parts.iter().map(ordered).sum::<usize>();
-        Self { characters: (CHARACTERS_MAX / texts.max(1)).clamp(SHORT_MIN, SHORT_MAX), near }
+        Self {
+            characters: (PAGE_CHARACTERS_MAX / texts.max(1))
+                .clamp(CHART_TEXT_LENGTH_MIN, CHART_TEXT_LENGTH_MAX),
+            near,
+        }
     }
 
     /// Returns the maximum length of a text at this position of the axis.
-    pub(super) fn characters(&self, position: usize) -> usize {
-        if self.near.contains(&position) { SHORT_MAX } else { self.characters }
+    pub(super) fn text_length_max(&self, position: usize) -> usize {
+        if self.near.contains(&position) { CHART_TEXT_LENGTH_MAX } else { self.characters }
     }
 }
 
 /// Returns as many of a part's linearization orders as fit on the page, starting with the best one.
-pub(super) fn orders(part: &PartReport) -> Vec<&Vec<usize>> {
+pub(super) fn orders_to_show(part: &PartReport) -> Vec<&Vec<usize>> {
     let others = part.linearizations.iter().filter(|&order| *order != part.best);
-    let count = (ORDERED_MAX / part.best.len().max(1)).clamp(1, ORDERS_MAX);
+    let count = (OPERATIONS_IN_ORDERS_MAX / part.best.len().max(1)).clamp(1, SHOWN_ORDERS_MAX);
     std::iter::once(&part.best).chain(others).take(count).collect()
 }
 
@@ -64,8 +70,19 @@ mod tests {
     #[test]
     fn texts_are_longer_near_the_illegal_operation() {
         let report = check(&RegisterModel, &[], &Budget::default());
-        let space = Space::new(1_000_000, &report, Some((500, 510)));
-        let characters = [0, 299, 300, 505, 709, 710].map(|position| space.characters(position));
-        assert_eq!(characters, [SHORT_MIN, SHORT_MIN, SHORT_MAX, SHORT_MAX, SHORT_MAX, SHORT_MIN]);
+        let space = TextLimits::new(1_000_000, &report, Some((500, 510)));
+        let characters =
+            [0, 299, 300, 505, 709, 710].map(|position| space.text_length_max(position));
+        assert_eq!(
+            characters,
+            [
+                CHART_TEXT_LENGTH_MIN,
+                CHART_TEXT_LENGTH_MIN,
+                CHART_TEXT_LENGTH_MAX,
+                CHART_TEXT_LENGTH_MAX,
+                CHART_TEXT_LENGTH_MAX,
+                CHART_TEXT_LENGTH_MIN
+            ]
+        );
     }
 }

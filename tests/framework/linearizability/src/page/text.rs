@@ -1,10 +1,10 @@
 //! Shortens and escapes text for the page.
 
 /// The longest text of an operation or a state on the chart, in characters.
-pub(super) const SHORT_MAX: usize = 160;
+pub(super) const CHART_TEXT_LENGTH_MAX: usize = 160;
 
 /// The longest text in the explanation, in characters.
-pub(super) const FULL_MAX: usize = 20_000;
+pub(super) const EXPLANATION_TEXT_LENGTH_MAX: usize = 20_000;
 
 /// Returns the text, or its two ends with a note on how much was omitted. More of the end is kept,
 /// because that is where growing values differ.
@@ -20,6 +20,6 @@ pub(super) fn abbreviate(text: &str, characters_max: usize) -> String {
 }
 
 /// Escapes JSON for an HTML script element. Without `<`, it cannot contain `</script>` or `<!--`.
-pub(super) fn embeddable(json: &str) -> String {
+pub(super) fn escape_for_script_element(json: &str) -> String {
     json.replace('<', "\\u003c")
 }

@@ -3,19 +3,19 @@ use crate::bank::{BankInput, BankModel, BankOutput};
 use crate::{Budget, Model, Operation, PENDING, Verdict, check};
 
 /// An operation's input and output, followed by the timestamps of its call and return.
-type Entry = (BankInput, BankOutput, u64, u64);
+type TimedBankOperation = (BankInput, BankOutput, u64, u64);
 
-fn transfer(amount: i64, call: u64, ret: u64) -> Entry {
+fn transfer(amount: i64, call: u64, ret: u64) -> TimedBankOperation {
     (BankInput::Transfer { from: 0, to: 1, amount }, None, call, ret)
 }
 
-fn read(balances: &[i64], call: u64, ret: u64) -> Entry {
+fn read(balances: &[i64], call: u64, ret: u64) -> TimedBankOperation {
     (BankInput::Read, Some(balances.to_vec()), call, ret)
 }
 
 /// Checks a history twice: with the opening balances `[10]`, and with unknown opening balances.
-fn verdicts(entries: &[Entry]) -> [Verdict; 2] {
-    let operation = |(input, output, call, ret): &Entry| Operation {
+fn verdicts_with_and_without_opening_balances(entries: &[TimedBankOperation]) -> [Verdict; 2] {
+    let operation = |(input, output, call, ret): &TimedBankOperation| Operation {
         client: 0,
         input: *input,
         output: output.clone(),
@@ -54,7 +54,7 @@ fn reads_see_whole_transfers() {
             [Ok, Ok],
         ),
     ] {
-        assert_eq!(verdicts(&entries), verdict, "{entries:?}");
+        assert_eq!(verdicts_with_and_without_opening_balances(&entries), verdict, "{entries:?}");
     }
 }
 

@@ -2,17 +2,18 @@
 use std::time::{Duration, Instant};
 
 use super::models::SlowModel;
-use super::{Kv, append, get, put};
-use crate::explain::Unaided;
+use super::{KvOperation, append, get, put};
+use crate::explain::WithoutPruning;
 use crate::kv::KvModel;
 use crate::{Budget, Limit, Operation, Verdict, check};
 
 /// A budget that in practice limits only the number of explored states.
-const SMALL: Budget = Budget { states: 50_000, memory: usize::MAX, wall: Duration::from_secs(600) };
+const SMALL_BUDGET: Budget =
+    Budget { states: 50_000, memory: usize::MAX, wall: Duration::from_secs(600) };
 
 /// Returns twenty concurrent appends and a Get that none of their 20! orders explains. This is hard
 /// for a search without inference.
-fn hard(key: &str) -> Vec<Kv> {
+fn hard_history(key: &str) -> Vec<KvOperation> {
     let appends = (0..20).map(|number| append(key, &format!("<{number}>"), 1, 100));
     appends.chain([get(key, "never written", 200, 210)]).collect()
 }
@@ -22,11 +23,14 @@ fn hard(key: &str) -> Vec<Kv> {
 #[test]
 fn an_easy_illegal_key_is_found_among_hard_ones() {
     let easy = [put("m", "new", 300, 310), get("m", "", 320, 330)];
-    let history = [hard("a"), easy.to_vec(), hard("z")].concat();
-    let report = check(&Unaided(&KvModel), &history, &SMALL);
+    let history = [hard_history("a"), easy.to_vec(), hard_history("z")].concat();
+    let report = check(&WithoutPruning(&KvModel), &history, &SMALL_BUDGET);
     let verdicts: Vec<_> = report.parts.iter().map(|part| part.verdict).collect();
     assert_eq!(verdicts, [Verdict::Unknown, Verdict::Illegal, Verdict::Unknown]);
-    assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(hard("a").len() + 1)));
+    assert_eq!(
+        (report.verdict, report.first_bad()),
+        (Verdict::Illegal, Some(hard_history("a").len() + 1))
+    );
     assert!(
         report.states_explored < 10_000,
         "found early, not after {} states",
@@ -38,11 +42,11 @@ fn an_easy_illegal_key_is_found_among_hard_ones() {
 /// stays within the budget.
 #[test]
 fn a_spent_budget_is_unknown() {
-    let report = check(&Unaided(&KvModel), &hard("a"), &SMALL);
+    let report = check(&WithoutPruning(&KvModel), &hard_history("a"), &SMALL_BUDGET);
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Unknown, None));
     assert_eq!(
         report.states_explored,
-        SMALL.states + 1,
+        SMALL_BUDGET.states + 1,
         "the search must stop at the first state beyond the limit"
     );
     assert!(
@@ -59,8 +63,9 @@ fn the_state_limit_is_respected() {
     let sequence: Vec<_> = (0..100).map(|at| append("k", "x", 2 * at, 2 * at + 1)).collect();
     let illegal = [sequence.clone(), vec![get("k", "y", 500, 501)]].concat();
     for (history, verdict) in [(sequence, Verdict::Ok), (illegal, Verdict::Illegal)] {
-        let decide =
-            |states| check(&Unaided(&KvModel), &history, &Budget { states, ..SMALL }).verdict;
+        let decide = |states| {
+            check(&WithoutPruning(&KvModel), &history, &Budget { states, ..SMALL_BUDGET }).verdict
+        };
         assert_eq!([0, 1, 98].map(decide), [Verdict::Unknown; 3]);
         assert_eq!([100, 101].map(decide), [verdict; 2]);
     }
@@ -70,28 +75,29 @@ fn the_state_limit_is_respected() {
 /// Method: use a limit that doubling the list of states would exceed; a larger limit decides the
 /// same history.
 #[test]
-fn memory_ends_the_search() {
-    let budget = Budget { memory: 1 << 20, ..SMALL };
-    let report = check(&Unaided(&KvModel), &[hard("a"), hard("b")].concat(), &budget);
+fn the_memory_limit_ends_the_search() {
+    let budget = Budget { memory: 1 << 20, ..SMALL_BUDGET };
+    let report =
+        check(&WithoutPruning(&KvModel), &[hard_history("a"), hard_history("b")].concat(), &budget);
     assert_eq!((report.verdict, report.stopped_by), (Verdict::Unknown, Some(Limit::Memory)));
     assert!(
         (1_000..10_000).contains(&report.states_explored),
         "{} states in a megabyte",
         report.states_explored
     );
-    let spent = check(&Unaided(&KvModel), &hard("a"), &SMALL);
+    let spent = check(&WithoutPruning(&KvModel), &hard_history("a"), &SMALL_BUDGET);
     assert_eq!((spent.verdict, spent.stopped_by), (Verdict::Unknown, Some(Limit::States)));
 }
 
 /// Goal: the heap memory of states counts too. Method: use a hundred identical appends of ten
 /// kilobytes, so that nothing can be inferred from the answer.
 #[test]
-fn long_values_take_memory() {
+fn long_values_count_towards_the_memory_limit() {
     let text = "x".repeat(10_000);
     let appends = (0..100).map(|at| append("k", &text, 2 * at, 2 * at + 1));
     let history: Vec<_> = appends.chain([get("k", &text.repeat(100), 500, 501)]).collect();
     let found = [500_000, 5_000_000].map(|memory| {
-        let report = check(&KvModel, &history, &Budget { memory, ..SMALL });
+        let report = check(&KvModel, &history, &Budget { memory, ..SMALL_BUDGET });
         (report.verdict, report.stopped_by)
     });
     assert_eq!(found, [(Verdict::Unknown, Some(Limit::Memory)), (Verdict::Ok, None)]);
@@ -103,7 +109,7 @@ fn long_values_take_memory() {
 fn the_limit_is_shared_by_all_parts() {
     let history: Vec<_> =
         (0..100).map(|at| append(&(at % 10).to_string(), "x", 2 * at, 2 * at + 1)).collect();
-    let report = check(&Unaided(&KvModel), &history, &Budget { states: 50, ..SMALL });
+    let report = check(&WithoutPruning(&KvModel), &history, &Budget { states: 50, ..SMALL_BUDGET });
     let decided = report.parts.iter().filter(|part| part.verdict == Verdict::Ok).count();
     assert_eq!((report.verdict, decided, report.states_explored), (Verdict::Unknown, 5, 51));
 }
@@ -111,10 +117,10 @@ fn the_limit_is_shared_by_all_parts() {
 /// Goal: if only the number of states is limited, the same history always gives the same report.
 #[test]
 fn reports_are_deterministic() {
-    let history = [hard("a"), hard("b")].concat();
+    let history = [hard_history("a"), hard_history("b")].concat();
     assert_eq!(
-        check(&Unaided(&KvModel), &history, &SMALL),
-        check(&Unaided(&KvModel), &history, &SMALL)
+        check(&WithoutPruning(&KvModel), &history, &SMALL_BUDGET),
+        check(&WithoutPruning(&KvModel), &history, &SMALL_BUDGET)
     );
 }
 
@@ -138,9 +144,9 @@ fn wall_time_ends_the_search() {
 /// Goal: parts that were skipped for lack of time are Unknown too, and are listed as usual, with
 /// parts sorted by key and operations by call. Method: allow no time at all.
 #[test]
-fn without_time_nothing_is_decided() {
+fn a_time_limit_of_zero_leaves_all_parts_undecided() {
     let history = [get("z", "", 5, 6), put("a", "x", 3, 4), put("a", "y", 1, 2)];
-    let report = check(&KvModel, &history, &Budget { wall: Duration::ZERO, ..SMALL });
+    let report = check(&KvModel, &history, &Budget { wall: Duration::ZERO, ..SMALL_BUDGET });
     assert_eq!((report.verdict, report.stopped_by), (Verdict::Unknown, Some(Limit::Wall)));
     let parts = report.parts.iter().map(|part| (part.key.as_deref(), part.operations.as_slice()));
     assert_eq!(parts.collect::<Vec<_>>(), [(Some("a"), [2, 1].as_slice()), (Some("z"), &[0])]);

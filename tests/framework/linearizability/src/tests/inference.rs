@@ -2,16 +2,16 @@
 //! histories.
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
-use super::models::SearchedKv;
-use super::random::histories;
-use super::{Kv, append, get, oracle, put};
-use crate::explain::Unaided;
+use super::models::KvModelWithoutInference;
+use super::random::history_count;
+use super::{KvOperation, append, get, oracle, put};
+use crate::explain::WithoutPruning;
 use crate::kv::{Input, KvModel, Op};
 use crate::{Budget, Operation, PENDING, Verdict, check, explain};
 
 /// Generates a small history for one key as a correct store would produce it, and may then corrupt
 /// it. Values may repeat, answers may be lost, and stamps may tie.
-fn small(random: &mut SmallRng) -> Vec<Kv> {
+fn random_small_history(random: &mut SmallRng) -> Vec<KvOperation> {
     let operations = random.random_range(2..9);
     let ties = random.random_bool(0.3);
     let values = if random.random_bool(0.75) { 0 } else { random.random_range(1..4) };
@@ -24,7 +24,7 @@ fn small(random: &mut SmallRng) -> Vec<Kv> {
         .collect();
     moments.sort_unstable();
     let puts = random.random_range(0..4);
-    let mut history: Vec<Kv> = (0..)
+    let mut history: Vec<KvOperation> = (0..)
         .zip(moments)
         .map(|(number, (call, ret))| {
             // If this history must not have equal timestamps, make them all distinct, with calls
@@ -36,19 +36,26 @@ fn small(random: &mut SmallRng) -> Vec<Kv> {
                 3 | 4 => Op::Append,
                 _ => Op::Get,
             };
-            operation(random, op, number, values, call, ret)
+            random_operation(random, op, number, values, call, ret)
         })
         .collect();
-    answer(random, &mut history);
+    fill_in_answers(random, &mut history);
     for _ in 0..random.random_range(0..4) {
-        spoil(random, &mut history);
+        corrupt_history(random, &mut history);
     }
     history
 }
 
 /// Generates an operation without an answer. If `values` is 0, the written value is unique.
 /// Otherwise it is one of the first `values + 1` fixed strings.
-fn operation(random: &mut SmallRng, op: Op, number: u64, values: u64, call: u64, ret: u64) -> Kv {
+fn random_operation(
+    random: &mut SmallRng,
+    op: Op,
+    number: u64,
+    values: u64,
+    call: u64,
+    ret: u64,
+) -> KvOperation {
     let value = match (op, values) {
         (Op::Get, _) => String::new(),
         (_, 0) => format!("{number}."),
@@ -67,7 +74,7 @@ fn operation(random: &mut SmallRng, op: Op, number: u64, values: u64, call: u64,
 
 /// Lets each operation take effect at some moment in its interval, and sets the Gets' answers
 /// accordingly. Some answers are lost.
-fn answer(random: &mut SmallRng, history: &mut Vec<Kv>) {
+fn fill_in_answers(random: &mut SmallRng, history: &mut Vec<KvOperation>) {
     let lost = [0.0, 0.2, 0.5][random.random_range(0..3)];
     let mut effects: Vec<(u64, usize)> = history
         .iter()
@@ -93,7 +100,7 @@ fn answer(random: &mut SmallRng, history: &mut Vec<Kv>) {
 }
 
 /// Corrupts the history by changing an answer or moving an operation in time.
-fn spoil(random: &mut SmallRng, history: &mut [Kv]) {
+fn corrupt_history(random: &mut SmallRng, history: &mut [KvOperation]) {
     if history.is_empty() {
         return;
     }
@@ -113,11 +120,11 @@ fn spoil(random: &mut SmallRng, history: &mut [Kv]) {
 }
 
 /// Returns the stamp of the first return after which the history seen so far is not linearizable.
-fn first_bad_by_brute_force(history: &[Kv]) -> u64 {
+fn first_bad_by_brute_force(history: &[KvOperation]) -> u64 {
     let mut returns: Vec<u64> = history.iter().map(|operation| operation.ret).collect();
     returns.sort_unstable();
     let illegal =
-        |&ret: &u64| !oracle::is_linearizable(&KvModel, &oracle::seen_before(history, ret + 1));
+        |&ret: &u64| !oracle::is_linearizable(&KvModel, &oracle::history_before(history, ret + 1));
     returns
         .into_iter()
         .filter(|&ret| ret != PENDING)
@@ -127,10 +134,10 @@ fn first_bad_by_brute_force(history: &[Kv]) -> u64 {
 
 /// Checks one history by inference, by search and by brute force, and asserts that the results
 /// agree. Returns whether the history is linearizable.
-fn agree(history: &[Kv], seed: u64) -> bool {
+fn assert_checkers_agree(history: &[KvOperation], seed: u64) -> bool {
     let report = check(&KvModel, history, &Budget::default());
-    let plain = check(&Unaided(&KvModel), history, &Budget::default());
-    let searched = check(&SearchedKv, history, &Budget::default());
+    let plain = check(&WithoutPruning(&KvModel), history, &Budget::default());
+    let searched = check(&KvModelWithoutInference, history, &Budget::default());
     assert_eq!(
         (report.verdict, searched.verdict),
         (plain.verdict, plain.verdict),
@@ -160,9 +167,11 @@ fn agree(history: &[Kv], seed: u64) -> bool {
 /// `LAB_HISTORIES` to check more than a normal test run has time for.
 #[test]
 fn small_histories_agree_with_search_and_brute_force() {
-    let histories = histories(20_000);
+    let histories = history_count(20_000);
     let ok = (0..histories)
-        .filter(|&seed| agree(&small(&mut SmallRng::seed_from_u64(seed)), seed))
+        .filter(|&seed| {
+            assert_checkers_agree(&random_small_history(&mut SmallRng::seed_from_u64(seed)), seed)
+        })
         .count() as u64;
     assert!(
         (histories / 4..histories * 3 / 4 + 1).contains(&ok),
@@ -189,7 +198,7 @@ fn inferred_orders_need_no_search() {
 /// history that breaks only that rule.
 #[test]
 fn each_inference_rule_is_exercised() {
-    let illegal = |history: &[Kv]| {
+    let illegal = |history: &[KvOperation]| {
         let report = check(&KvModel, history, &Budget { states: 0, ..Budget::default() });
         assert_eq!(report.verdict, Verdict::Illegal, "{history:#?}");
     };

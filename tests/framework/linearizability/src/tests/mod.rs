@@ -18,26 +18,26 @@ use super::kv::{Input, Op};
 use super::{Operation, Verdict};
 
 /// An operation of the key/value model.
-type Kv = Operation<Input, String>;
+type KvOperation = Operation<Input, String>;
 
 /// A key/value operation of client 0. `text` is the value written or read.
-fn kv(op: Op, key: &str, text: &str, call: u64, ret: u64) -> Kv {
+fn kv_operation_at(op: Op, key: &str, text: &str, call: u64, ret: u64) -> KvOperation {
     let read = if op == Op::Get { text } else { "" };
     let written = if op == Op::Get { "" } else { text };
     let input = Input { op, key: key.into(), value: written.into() };
     Operation { client: 0, input, output: read.into(), call, ret }
 }
 
-fn get(key: &str, text: &str, call: u64, ret: u64) -> Kv {
-    kv(Op::Get, key, text, call, ret)
+fn get(key: &str, text: &str, call: u64, ret: u64) -> KvOperation {
+    kv_operation_at(Op::Get, key, text, call, ret)
 }
 
-fn put(key: &str, text: &str, call: u64, ret: u64) -> Kv {
-    kv(Op::Put, key, text, call, ret)
+fn put(key: &str, text: &str, call: u64, ret: u64) -> KvOperation {
+    kv_operation_at(Op::Put, key, text, call, ret)
 }
 
-fn append(key: &str, text: &str, call: u64, ret: u64) -> Kv {
-    kv(Op::Append, key, text, call, ret)
+fn append(key: &str, text: &str, call: u64, ret: u64) -> KvOperation {
+    kv_operation_at(Op::Append, key, text, call, ret)
 }
 
 /// Ok for `true`, Illegal for `false`.

@@ -8,9 +8,9 @@ use crate::part::Part;
 use crate::value::Value;
 
 /// The key/value service with all keys in one state. Partitioned checks must agree with it.
-pub(super) struct WholeKv;
+pub(super) struct UnpartitionedKvModel;
 
-impl Model for WholeKv {
+impl Model for UnpartitionedKvModel {
     type State = BTreeMap<String, String>;
     type Input = Input;
     type Output = String;
@@ -41,11 +41,11 @@ impl Model for WholeKv {
 
 /// A non-deterministic model of a store that may keep any subset of the values that it is given.
 /// Its state is the set of all contents that are still possible (the power-set construction).
-pub(super) struct AnyModel;
+pub(super) struct NondeterministicModel;
 
 /// A request to the non-deterministic store.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum AnyInput {
+pub(super) enum NondeterministicInput {
     /// Stores some subset of the values.
     PutAny,
     /// Reads some of the contents.
@@ -54,9 +54,9 @@ pub(super) enum AnyInput {
     GetAll,
 }
 
-impl Model for AnyModel {
+impl Model for NondeterministicModel {
     type State = BTreeSet<Vec<i64>>;
-    type Input = AnyInput;
+    type Input = NondeterministicInput;
     type Output = Vec<i64>;
 
     fn init(&self) -> Self::State {
@@ -66,26 +66,26 @@ impl Model for AnyModel {
     fn step(
         &self,
         state: &Self::State,
-        input: &AnyInput,
+        input: &NondeterministicInput,
         values: &Vec<i64>,
     ) -> Option<Self::State> {
         let next: BTreeSet<Vec<i64>> = match input {
-            AnyInput::PutAny => {
+            NondeterministicInput::PutAny => {
                 (0..1_u32 << values.len()).map(|choice| subset(values, choice)).collect()
             }
-            AnyInput::GetAny => {
+            NondeterministicInput::GetAny => {
                 let possible =
                     |content: &&Vec<i64>| values.iter().all(|value| content.contains(value));
                 state.iter().filter(possible).cloned().collect()
             }
-            AnyInput::GetAll => {
+            NondeterministicInput::GetAll => {
                 state.iter().filter(|content| *content == values).cloned().collect()
             }
         };
         (!next.is_empty()).then_some(next)
     }
 
-    fn describe_operation(&self, input: &AnyInput, values: &Vec<i64>) -> String {
+    fn describe_operation(&self, input: &NondeterministicInput, values: &Vec<i64>) -> String {
         format!("{input:?} {values:?}")
     }
 
@@ -137,9 +137,9 @@ impl Model for SlowModel {
 }
 
 /// The key/value model without inference: every part is searched.
-pub(super) struct SearchedKv;
+pub(super) struct KvModelWithoutInference;
 
-impl Model for SearchedKv {
+impl Model for KvModelWithoutInference {
     type State = Value;
     type Input = Input;
     type Output = String;
@@ -184,9 +184,9 @@ impl Model for SearchedKv {
 }
 
 /// A model that implements inference only under the names of earlier releases.
-struct ReleasedKv;
+struct KvModelWithFormerNames;
 
-impl Model for ReleasedKv {
+impl Model for KvModelWithFormerNames {
     type State = Value;
     type Input = Input;
     type Output = String;
@@ -218,6 +218,6 @@ impl Model for ReleasedKv {
 #[test]
 fn the_former_names_of_the_inference_api_still_work() {
     let history = [super::append("k", "a", 1, 2), super::append("k", "b", 3, 4)];
-    let report = crate::check(&ReleasedKv, &history, &crate::Budget::default());
+    let report = crate::check(&KvModelWithFormerNames, &history, &crate::Budget::default());
     assert_eq!((report.verdict, report.states_explored), (crate::Verdict::Ok, 0));
 }

@@ -5,12 +5,12 @@ type History<M> = [Operation<<M as Model>::Input, <M as Model>::Output>];
 
 /// True if some order of the operations is legal. Pending operations may be part of it or not.
 pub(super) fn is_linearizable<M: Model>(model: &M, history: &History<M>) -> bool {
-    extends(model, history, &mut vec![false; history.len()], &model.init())
+    can_extend_to_legal_order(model, history, &mut vec![false; history.len()], &model.init())
 }
 
 /// Returns whether the operations marked in `placed`, which lead to `state`, can be extended to a
 /// legal order of the whole history.
-fn extends<M: Model>(
+fn can_extend_to_legal_order<M: Model>(
     model: &M,
     history: &History<M>,
     placed: &mut [bool],
@@ -31,7 +31,7 @@ fn extends<M: Model>(
             continue;
         };
         placed[next] = true;
-        let found = extends(model, history, placed, &state);
+        let found = can_extend_to_legal_order(model, history, placed, &state);
         placed[next] = false;
         if found {
             return true;
@@ -48,7 +48,7 @@ fn may_come_next<I, O>(history: &[Operation<I, O>], placed: &[bool], next: usize
 
 /// Returns the history as it was known just before the timestamp `until`. It contains the
 /// operations called by then, which are pending if they had not returned.
-pub(super) fn seen_before<I: Clone, O: Clone>(
+pub(super) fn history_before<I: Clone, O: Clone>(
     history: &[Operation<I, O>],
     until: u64,
 ) -> Vec<Operation<I, O>> {
@@ -84,13 +84,16 @@ pub(super) fn assert_part_report_is_correct<M: Model>(
         "best is not kept: {part:?}"
     );
     match part.verdict {
-        Verdict::Ok => assert!(places_all_before(history, part, PENDING), "a full order: {part:?}"),
+        Verdict::Ok => assert!(
+            best_order_contains_all_before(history, part, PENDING),
+            "a full order: {part:?}"
+        ),
         Verdict::Illegal => {
             let bad = part
                 .first_bad
                 .expect("the report on an illegal part must name the first illegal operation");
             assert!(!part.best.contains(&bad), "{bad} is placed in {part:?}");
-            let all = places_all_before(history, part, history[bad].ret);
+            let all = best_order_contains_all_before(history, part, history[bad].ret);
             assert!(
                 all,
                 "the best order must contain every operation that returned before operation {bad}: {part:?}"
@@ -101,7 +104,11 @@ pub(super) fn assert_part_report_is_correct<M: Model>(
 }
 
 /// True if every operation of the part that returned before `until` is in its best order.
-fn places_all_before<I, O>(history: &[Operation<I, O>], part: &PartReport, until: u64) -> bool {
+fn best_order_contains_all_before<I, O>(
+    history: &[Operation<I, O>],
+    part: &PartReport,
+    until: u64,
+) -> bool {
     part.operations.iter().all(|&index| history[index].ret >= until || part.best.contains(&index))
 }
 

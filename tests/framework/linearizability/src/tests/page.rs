@@ -5,17 +5,17 @@ use crate::kv::KvModel;
 use crate::{Annotation, AnnotationKind, Budget, Caption, Operation, check, write_html};
 
 /// Checks a history and writes its page. Returns the page's HTML and its embedded JSON data.
-fn page(
-    history: &[super::Kv],
+fn render_page(
+    history: &[super::KvOperation],
     annotations: &[Annotation],
     title: &str,
 ) -> (String, serde_json::Value) {
-    captioned(history, annotations, &Caption::titled(title))
+    render_page_with_caption(history, annotations, &Caption::titled(title))
 }
 
-/// Like `page`, but takes a whole caption instead of only a title.
-fn captioned(
-    history: &[super::Kv],
+/// Like `render_page`, but takes a whole caption instead of only a title.
+fn render_page_with_caption(
+    history: &[super::KvOperation],
     annotations: &[Annotation],
     caption: &Caption,
 ) -> (String, serde_json::Value) {
@@ -36,7 +36,7 @@ fn captioned(
 #[test]
 fn texts_are_escaped() {
     let hostile = "</script><b>&\"'/*SCRIPT*//*DATA*/<!--\u{2028}";
-    let (html, data) = page(&[put("k", hostile, 1, 2)], &[], hostile);
+    let (html, data) = render_page(&[put("k", hostile, 1, 2)], &[], hostile);
     assert_eq!(data["title"], hostile);
     assert_eq!(data["operations"][0]["text"], format!("put('k', '{hostile}')"));
     assert!(!html.contains("<b>&") && html.matches("</html>").count() == 1);
@@ -45,7 +45,7 @@ fn texts_are_escaped() {
 /// Goal: the page makes no network requests.
 #[test]
 fn the_page_is_self_contained() {
-    let (html, _) = page(&[put("k", "x", 1, 2)], &[], "title");
+    let (html, _) = render_page(&[put("k", "x", 1, 2)], &[], "title");
     for reference in ["http:", "https:", "//cdn", "src=", "@import", "url(", "fetch("] {
         assert!(!html.contains(reference), "{reference}");
     }
@@ -67,7 +67,7 @@ fn the_page_has_positions_annotations_and_an_explanation() {
         Annotation { at: 20, until: Some(30), text: "crash".into(), kind: AnnotationKind::Crash };
     let moment =
         Annotation { at: 30, until: None, text: "leads".into(), kind: AnnotationKind::Leader };
-    let (_, data) = page(&history, &[crash, moment], "title");
+    let (_, data) = render_page(&history, &[crash, moment], "title");
     assert_eq!(data["stamps"].as_array().expect("a list").len(), 7);
     assert_eq!(data["stamps"][6], "5000000000000000003");
     assert_eq!(
@@ -111,20 +111,20 @@ fn stamps_are_shown_as_times() {
         view: Some("view.html".into()),
         ..Caption::titled("title")
     };
-    let (_, data) = captioned(&history, &[], &caption(&[10, 20, 20, 40]));
+    let (_, data) = render_page_with_caption(&history, &[], &caption(&[10, 20, 20, 40]));
     assert_eq!(data["micros"], serde_json::json!([10, 20, 20, 40]));
     assert_eq!(
         ["run", "replay", "view"].map(|field| &data[field]),
         ["the run", "the command", "view.html"]
     );
-    let (_, data) = captioned(&history, &[], &caption(&[10, 20, 20]));
+    let (_, data) = render_page_with_caption(&history, &[], &caption(&[10, 20, 20]));
     assert_eq!(data["micros"], serde_json::json!([]));
 }
 
 /// Goal: long values do not make an enormous page.
 #[test]
 fn long_texts_are_abbreviated() {
-    let (html, data) = page(&[put("k", &"long ".repeat(100_000), 1, 2)], &[], "title");
+    let (html, data) = render_page(&[put("k", &"long ".repeat(100_000), 1, 2)], &[], "title");
     assert!(html.len() < 60_000, "{} bytes", html.len());
     let text = data["operations"][0]["text"].as_str().expect("a text");
     assert!(
@@ -141,7 +141,7 @@ fn long_texts_are_abbreviated() {
 fn the_page_of_a_long_history_stays_small() {
     for keys in [1, 10] {
         let shape = Shape { clients: 50, keys, ..Shape::default() };
-        let (html, data) = page(&illegal(&shape), &[], "title");
+        let (html, data) = render_page(&illegal(&shape), &[], "title");
         assert!(html.len() < 5_000_000, "{} bytes for {keys} keys", html.len());
         let bad = data["first_bad"].as_u64().expect("a wrong answer") as usize;
         let text = data["operations"][bad]["text"].as_str().expect("a text");
@@ -160,7 +160,7 @@ fn annotations_have_colours() {
     use AnnotationKind::{Crash, Leader, Note, Partition, Restart};
     let kinds = [Partition, Crash, Restart, Leader, Note];
     let marks = kinds.map(|kind| Annotation { at: 1, until: None, text: String::new(), kind });
-    let (html, data) = page(&[put("k", "x", 1, 2)], &marks, "title");
+    let (html, data) = render_page(&[put("k", "x", 1, 2)], &marks, "title");
     let names: Vec<_> =
         (0..kinds.len()).filter_map(|mark| data["annotations"][mark]["kind"].as_str()).collect();
     assert_eq!(names, ["partition", "crash", "restart", "leader", "note"]);
@@ -175,12 +175,12 @@ fn the_latest_states_and_all_orders_are_shown() {
     let puts =
         (0..10).map(|number| put("k", &number.to_string(), 10 * number + 2, 10 * number + 3));
     let history: Vec<_> = puts.chain([get("k", "x", 1, 200)]).collect();
-    let (_, data) = page(&history, &[], "title");
+    let (_, data) = render_page(&history, &[], "title");
     assert_eq!(
         data["explanation"]["states"],
         serde_json::json!(["'4'", "'5'", "'6'", "'7'", "'8'", "'9'"])
     );
-    let (_, data) = page(&super::partial::history()[..7], &[], "title");
+    let (_, data) = render_page(&super::partial::published_history()[..7], &[], "title");
     let orders = data["parts"][0]["orders"].as_array().expect("a list");
     let lengths = orders.iter().map(|order| order["operations"].as_array().map_or(0, Vec::len));
     assert_eq!(lengths.collect::<Vec<_>>(), [6, 3]);

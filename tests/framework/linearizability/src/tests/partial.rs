@@ -1,11 +1,11 @@
 //! Tests of the report for an illegal history, based on published test vector 9.
-use super::{Kv, append, get, put};
+use super::{KvOperation, append, get, put};
 use crate::kv::KvModel;
 use crate::{Budget, Model, Verdict, check, explain};
 
 /// Returns the history of published test vector 9, in which key `x` is illegal and key `y` is
 /// legal.
-pub(super) fn history() -> Vec<Kv> {
+pub(super) fn published_history() -> Vec<KvOperation> {
     vec![
         get("x", "w", 0, 100),
         put("x", "y", 5, 10),
@@ -20,12 +20,12 @@ pub(super) fn history() -> Vec<Kv> {
 }
 
 /// Returns the key's value after each operation of `order`.
-fn states(history: &[Kv], order: &[usize]) -> Vec<String> {
+fn values_along_order(history: &[KvOperation], order: &[usize]) -> Vec<String> {
     let mut state = KvModel.init();
     order
         .iter()
         .map(|&index| {
-            let Kv { input, output, .. } = &history[index];
+            let KvOperation { input, output, .. } = &history[index];
             state = KvModel.step(&state, input, output).expect("a legal order");
             state.to_string()
         })
@@ -36,14 +36,17 @@ fn states(history: &[Kv], order: &[usize]) -> Vec<String> {
 /// published vector.
 #[test]
 fn maximal_orders_of_the_published_history() {
-    let history = history();
+    let history = published_history();
     let report = check(&KvModel, &history[..7], &Budget::default());
     let report = explain(&KvModel, &history[..7], &report);
     let [part] = report.parts.as_slice() else { panic!("one key: {report:?}") };
     assert_eq!((report.verdict, part.key.as_deref()), (Verdict::Illegal, Some("x")));
     assert_eq!(part.linearizations, [vec![2, 1, 3, 6, 4, 0], vec![1, 2, 5]]);
-    assert_eq!(states(&history, &part.linearizations[0]), ["z", "y", "y", "y", "w", "w"]);
-    assert_eq!(states(&history, &part.linearizations[1]), ["y", "z", "z"]);
+    assert_eq!(
+        values_along_order(&history, &part.linearizations[0]),
+        ["z", "y", "y", "y", "w", "w"]
+    );
+    assert_eq!(values_along_order(&history, &part.linearizations[1]), ["y", "z", "z"]);
     assert_eq!((&part.best, part.first_bad), (&part.linearizations[0], Some(5)));
 }
 
@@ -51,9 +54,9 @@ fn maximal_orders_of_the_published_history() {
 /// complete order.
 #[test]
 fn a_legal_part_is_explained_in_full() {
-    let report = check(&KvModel, &history(), &Budget::default());
+    let report = check(&KvModel, &published_history(), &Budget::default());
     assert_eq!((report.verdict, report.first_bad()), (Verdict::Illegal, Some(5)));
-    let legal = check(&KvModel, &history()[7..], &Budget::default());
+    let legal = check(&KvModel, &published_history()[7..], &Budget::default());
     assert_eq!((legal.verdict, legal.first_bad()), (Verdict::Ok, None));
     assert_eq!(
         (&legal.parts[0].best, &legal.parts[0].linearizations),

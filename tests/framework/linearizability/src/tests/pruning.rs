@@ -2,16 +2,22 @@
 //! without that rule.
 use super::{append, get};
 use crate::bank::{BankInput, BankModel};
-use crate::explain::Unaided;
+use crate::explain::WithoutPruning;
 use crate::kv::KvModel;
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 use crate::{Budget, Model, Operation, Verdict, check};
 
 /// Returns two verdicts under a limit of 5,000 states: first with the model's pruning rules, and
 /// then without them.
-fn verdicts<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>]) -> [Verdict; 2] {
+fn verdicts_with_and_without_pruning<M: Model>(
+    model: &M,
+    history: &[Operation<M::Input, M::Output>],
+) -> [Verdict; 2] {
     let budget = Budget { states: 5_000, ..Budget::default() };
-    [check(model, history, &budget).verdict, check(&Unaided(model), history, &budget).verdict]
+    [
+        check(model, history, &budget).verdict,
+        check(&WithoutPruning(model), history, &budget).verdict,
+    ]
 }
 
 /// Goal: only one order of equivalent changes is tried. Method: use thirty equal transfers without
@@ -29,7 +35,10 @@ fn only_one_order_of_equivalent_changes_is_tried() {
         ret: 51,
     });
     let bank = BankModel { opening: Some(vec![10]), ..BankModel::default() };
-    assert_eq!(verdicts(&bank, &history), [Verdict::Illegal, Verdict::Unknown]);
+    assert_eq!(
+        verdicts_with_and_without_pruning(&bank, &history),
+        [Verdict::Illegal, Verdict::Unknown]
+    );
 }
 
 /// Goal: a pending write is left out if it is overwritten before any read sees it. Method: thirty
@@ -41,7 +50,10 @@ fn overwritten_pending_writes_are_skipped() {
     let output = RegisterOutput::Value(Some(-1));
     let read = Operation { client: 1, input: RegisterInput::Read, output, call: 2, ret: 3 };
     let history: Vec<_> = (0..30).map(write).chain([read]).collect();
-    assert_eq!(verdicts(&RegisterModel, &history), [Verdict::Illegal, Verdict::Unknown]);
+    assert_eq!(
+        verdicts_with_and_without_pruning(&RegisterModel, &history),
+        [Verdict::Illegal, Verdict::Unknown]
+    );
 }
 
 /// Goal: the search abandons a state from which the next read cannot become legal. Method: twenty
@@ -52,5 +64,8 @@ fn states_that_contradict_the_next_read_are_abandoned() {
     let read = get("k", &values.iter().rev().cloned().collect::<String>(), 3, 4);
     let history: Vec<_> =
         values.iter().map(|value| append("k", value, 1, 2)).chain([read]).collect();
-    assert_eq!(verdicts(&KvModel, &history), [Verdict::Ok, Verdict::Unknown]);
+    assert_eq!(
+        verdicts_with_and_without_pruning(&KvModel, &history),
+        [Verdict::Ok, Verdict::Unknown]
+    );
 }

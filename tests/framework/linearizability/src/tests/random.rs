@@ -1,7 +1,7 @@
 //! Compares the checker with brute force on thousands of small random histories.
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
-use super::models::WholeKv;
+use super::models::UnpartitionedKvModel;
 use super::{oracle, verdict};
 use crate::bank::{BankInput, BankModel, BankOutput};
 use crate::kv::{Input, KvModel, Op};
@@ -10,13 +10,13 @@ use crate::{Budget, Model, Operation, PENDING, check};
 
 /// Returns the number of histories to check. Set `LAB_HISTORIES` to check more than a normal test
 /// run has time for.
-pub(super) fn histories(default: u64) -> u64 {
+pub(super) fn history_count(default: u64) -> u64 {
     std::env::var("LAB_HISTORIES").map_or(default, |count| count.parse().expect("a number"))
 }
 
 /// Generates call and return timestamps for up to `operations_max` operations. If `ties` is true,
 /// many timestamps are equal. Otherwise all are distinct.
-fn intervals(random: &mut SmallRng, operations_max: usize, ties: bool) -> Vec<(u64, u64)> {
+fn random_intervals(random: &mut SmallRng, operations_max: usize, ties: bool) -> Vec<(u64, u64)> {
     let operations = random.random_range(1..=operations_max);
     let mut stamps: Vec<u64> = (1..=2 * operations as u64).collect();
     for at in (1..stamps.len()).rev() {
@@ -54,12 +54,12 @@ fn kv_operation(random: &mut SmallRng) -> (Input, String) {
     (Input { op, key: key.into(), value }, output)
 }
 
-fn history<I, O>(
+fn random_history<I, O>(
     random: &mut SmallRng,
     ties: bool,
     operation: impl Fn(&mut SmallRng) -> (I, O),
 ) -> Vec<Operation<I, O>> {
-    let intervals = intervals(random, 7, ties);
+    let intervals = random_intervals(random, 7, ties);
     let place = |(client, (call, ret))| {
         let (input, output) = operation(random);
         Operation { client, input, output, call, ret }
@@ -69,7 +69,7 @@ fn history<I, O>(
 
 /// Asserts that the checker and brute force agree on one history. Returns whether the history is
 /// linearizable.
-fn agrees<M: Model>(
+fn assert_agrees_with_brute_force<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     ties: bool,
@@ -84,12 +84,12 @@ fn agrees<M: Model>(
     if let (Some(part), false) = (report.illegal_part(), ties) {
         let alone: Vec<_> = part.operations.iter().map(|&index| history[index].clone()).collect();
         let bad = history[part.first_bad.expect("named")].ret;
-        let before = oracle::seen_before(&alone, bad);
+        let before = oracle::history_before(&alone, bad);
         assert!(
             oracle::is_linearizable(model, &before),
             "seed {seed}: the history must be linearizable before the return at {bad}: {history:#?}"
         );
-        let after = oracle::seen_before(&alone, bad + 1);
+        let after = oracle::history_before(&alone, bad + 1);
         assert!(
             !oracle::is_linearizable(model, &after),
             "seed {seed}: the return at {bad} must make the history illegal: {history:#?}"
@@ -101,7 +101,7 @@ fn agrees<M: Model>(
 /// Runs the check `one` for many seeds, with and without equal timestamps. Asserts that legal and
 /// illegal histories are both frequent, because otherwise the test would show little.
 fn for_many_seeds(one: impl Fn(&mut SmallRng, bool, u64) -> bool) {
-    let histories = histories(4_000);
+    let histories = history_count(4_000);
     for ties in [false, true] {
         let ok = (0..histories)
             .filter(|&seed| one(&mut SmallRng::seed_from_u64(seed), ties, seed))
@@ -118,7 +118,12 @@ fn for_many_seeds(one: impl Fn(&mut SmallRng, bool, u64) -> bool) {
 #[test]
 fn register_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
-        agrees(&RegisterModel, &history(random, ties, register_operation), ties, seed)
+        assert_agrees_with_brute_force(
+            &RegisterModel,
+            &random_history(random, ties, register_operation),
+            ties,
+            seed,
+        )
     });
 }
 
@@ -141,7 +146,12 @@ fn bank_histories_agree_with_brute_force() {
     for opening in [Some(vec![3]), None] {
         let model = BankModel { opening, ..BankModel::default() };
         for_many_seeds(|random, ties, seed| {
-            agrees(&model, &history(random, ties, bank_operation), ties, seed)
+            assert_agrees_with_brute_force(
+                &model,
+                &random_history(random, ties, bank_operation),
+                ties,
+                seed,
+            )
         });
     }
 }
@@ -152,8 +162,8 @@ fn bank_histories_agree_with_brute_force() {
 #[test]
 fn kv_histories_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
-        let history = history(random, ties, kv_operation);
-        let expected = agrees(&WholeKv, &history, ties, seed);
+        let history = random_history(random, ties, kv_operation);
+        let expected = assert_agrees_with_brute_force(&UnpartitionedKvModel, &history, ties, seed);
         let report = check(&KvModel, &history, &Budget::default());
         assert_eq!(report.verdict, verdict(expected), "seed {seed}: {history:#?}");
         report
@@ -169,14 +179,14 @@ fn kv_histories_agree_with_brute_force() {
 #[test]
 fn pending_operations_agree_with_brute_force() {
     for_many_seeds(|random, ties, seed| {
-        let mut history = history(random, ties, register_operation);
+        let mut history = random_history(random, ties, register_operation);
         for operation in &mut history {
             if !matches!(operation.input, RegisterInput::Read) && random.random_bool(0.4) {
                 operation.output = RegisterOutput::Unknown;
                 operation.ret = PENDING;
             }
         }
-        agrees(&RegisterModel, &history, ties, seed)
+        assert_agrees_with_brute_force(&RegisterModel, &history, ties, seed)
     });
 }
 
@@ -185,7 +195,7 @@ fn pending_operations_agree_with_brute_force() {
 #[test]
 fn the_order_of_recording_does_not_matter() {
     for_many_seeds(|random, ties, seed| {
-        let mut history = history(random, ties, register_operation);
+        let mut history = random_history(random, ties, register_operation);
         let report = check(&RegisterModel, &history, &Budget::default());
         history.reverse();
         let turned = check(&RegisterModel, &history, &Budget::default());

@@ -20,7 +20,7 @@ fn operations_that_share_a_timestamp_are_concurrent() {
 
 /// Goal: with [`Stamps`], a stale read that starts directly after a write is detected.
 #[test]
-fn stamps_leave_no_ties() {
+fn unique_stamps_expose_a_stale_read_right_after_a_write() {
     let stamps = Stamps::new();
     let write = put("k", "new", stamps.next(), stamps.next());
     let stale = get("k", "", stamps.next(), stamps.next());

@@ -1,13 +1,13 @@
 //! The small published test vectors. Each is a history with intervals `[call, return]` and a known
 //! verdict.
-use super::models::{AnyInput, AnyModel};
+use super::models::{NondeterministicInput, NondeterministicModel};
 use super::verdict;
 use crate::register::{RegisterInput, RegisterModel, RegisterOutput, SetInput, SetModel};
 use crate::{Budget, Model, Operation, Verdict, check};
 
-type Register = Operation<RegisterInput, RegisterOutput>;
+type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
-fn write(value: i64, call: u64, ret: u64) -> Register {
+fn write(value: i64, call: u64, ret: u64) -> RegisterOperation {
     Operation {
         client: 0,
         input: RegisterInput::Write(value),
@@ -17,14 +17,16 @@ fn write(value: i64, call: u64, ret: u64) -> Register {
     }
 }
 
-fn read(value: i64, call: u64, ret: u64) -> Register {
+fn read(value: i64, call: u64, ret: u64) -> RegisterOperation {
     // The vectors start with a register that holds 0, but this model's register starts empty.
     let output = RegisterOutput::Value((value != 0).then_some(value));
     Operation { client: 1, input: RegisterInput::Read, output, call, ret }
 }
 
 /// Builds a history for the set model in which all operations are concurrent.
-fn set(inputs: &[(SetInput, Option<Vec<i64>>)]) -> Vec<Operation<SetInput, Option<Vec<i64>>>> {
+fn concurrent_set_history(
+    inputs: &[(SetInput, Option<Vec<i64>>)],
+) -> Vec<Operation<SetInput, Option<Vec<i64>>>> {
     let concurrent = |(client, (input, output)): (usize, &(SetInput, Option<Vec<i64>>))| {
         Operation { client, input: *input, output: output.clone(), call: 0, ret: 100 }
     };
@@ -39,7 +41,7 @@ fn assert_verdict<M: Model>(model: &M, history: &[Operation<M::Input, M::Output>
 /// Goal: reads during a long write may see the old or the new value, but not the old one after the
 /// new one. Test vectors 1 and 2.
 #[test]
-fn reads_during_a_write() {
+fn a_read_during_a_write_cannot_see_the_old_value_after_the_new_one() {
     assert_verdict(&RegisterModel, &[write(100, 0, 100), read(100, 25, 75), read(0, 30, 60)], true);
     assert_verdict(
         &RegisterModel,
@@ -67,14 +69,14 @@ fn the_empty_history_is_linearizable() {
 
 /// Goal: a model whose outputs are collections can be checked. Test vector 7.
 #[test]
-fn sets() {
+fn a_model_of_a_set_is_checked() {
     use SetInput::{Add, Read};
     assert_verdict(
         &SetModel,
-        &set(&[(Add(100), None), (Add(0), None), (Read, Some(vec![100]))]),
+        &concurrent_set_history(&[(Add(100), None), (Add(0), None), (Read, Some(vec![100]))]),
         true,
     );
-    let both = |read| set(&[(Add(100), None), (Add(110), None), (Read, read)]);
+    let both = |read| concurrent_set_history(&[(Add(100), None), (Add(110), None), (Read, read)]);
     assert_verdict(&SetModel, &both(Some(vec![100, 110])), true);
     assert_verdict(&SetModel, &both(None), true);
     assert_verdict(&SetModel, &both(Some(vec![100, 100, 110])), false);
@@ -85,24 +87,20 @@ fn sets() {
 /// Goal: a non-deterministic model can be checked. Test vector 8.
 #[test]
 fn a_non_deterministic_model_is_checked() {
-    let concurrent = |(client, (input, output)): (usize, (AnyInput, Vec<i64>))| Operation {
-        client,
-        input,
-        output,
-        call: 0,
-        ret: 100,
+    let concurrent = |(client, (input, output)): (usize, (NondeterministicInput, Vec<i64>))| {
+        Operation { client, input, output, call: 0, ret: 100 }
     };
     let history = |all: Vec<i64>| -> Vec<_> {
         let operations = [
-            (AnyInput::PutAny, vec![1, 2, 3, 4]),
-            (AnyInput::GetAny, vec![2]),
-            (AnyInput::GetAny, vec![1, 4]),
-            (AnyInput::GetAll, all),
+            (NondeterministicInput::PutAny, vec![1, 2, 3, 4]),
+            (NondeterministicInput::GetAny, vec![2]),
+            (NondeterministicInput::GetAny, vec![1, 4]),
+            (NondeterministicInput::GetAll, all),
         ];
         operations.into_iter().enumerate().map(concurrent).collect()
     };
-    assert_verdict(&AnyModel, &history(vec![1, 2, 3]), false);
-    assert_verdict(&AnyModel, &history(vec![1, 2, 4]), true);
+    assert_verdict(&NondeterministicModel, &history(vec![1, 2, 3]), false);
+    assert_verdict(&NondeterministicModel, &history(vec![1, 2, 4]), true);
 }
 
 /// Goal: a write with an unknown outcome may take effect after all other operations, or never, but

@@ -4,22 +4,22 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use crate::versioned::{Input, Output, State, VersionedModel};
 use crate::{Budget, Model, Operation, Verdict, check};
 
-type Call = Operation<Input, Output>;
+type VersionedOperation = Operation<Input, Output>;
 
-fn put(value: &str, version: u64, output: Output, (call, ret): (u64, u64)) -> Call {
+fn put(value: &str, version: u64, output: Output, (call, ret): (u64, u64)) -> VersionedOperation {
     let input = Input::Put { key: "k".into(), value: value.into(), version };
     Operation { client: 0, input, output, call, ret }
 }
 
-fn get(output: Output, (call, ret): (u64, u64)) -> Call {
+fn get(output: Output, (call, ret): (u64, u64)) -> VersionedOperation {
     Operation { client: 0, input: Input::Get { key: "k".into() }, output, call, ret }
 }
 
-fn found(value: &str, version: u64) -> Output {
+fn found_output(value: &str, version: u64) -> Output {
     Output::Found(value.into(), version)
 }
 
-fn is_legal(history: &[Call]) -> bool {
+fn is_legal(history: &[VersionedOperation]) -> bool {
     let verdict = check(&VersionedModel, history, &Budget::default()).verdict;
     assert_ne!(verdict, Verdict::Unknown);
     verdict == Verdict::Ok
@@ -29,16 +29,18 @@ fn is_legal(history: &[Call]) -> bool {
 fn each_request_has_exactly_the_specified_answers() {
     use Output::{Maybe, NoKey, Written, WrongVersion};
     let answers = [
-        found("a", 1),
-        found("a", 2),
-        found("b", 1),
-        found("", 0),
+        found_output("a", 1),
+        found_output("a", 2),
+        found_output("b", 1),
+        found_output("", 0),
         Written,
         NoKey,
         WrongVersion,
         Maybe,
     ];
-    let legal = |before: &[Call], request: &dyn Fn(Output) -> Call| -> Vec<Output> {
+    let legal = |before: &[VersionedOperation],
+                 request: &dyn Fn(Output) -> VersionedOperation|
+     -> Vec<Output> {
         let fits = |&answer: &&Output| is_legal(&[before, &[request(answer.clone())]].concat());
         answers.iter().filter(fits).cloned().collect()
     };
@@ -48,7 +50,7 @@ fn each_request_has_exactly_the_specified_answers() {
     assert_eq!(legal(&[], &read), [NoKey]);
     assert_eq!(legal(&[], &put_at(0)), [Written, Maybe]);
     assert_eq!(legal(&[], &put_at(1)), [NoKey, Maybe]);
-    assert_eq!(legal(&created, &read), [found("a", 1)]);
+    assert_eq!(legal(&created, &read), [found_output("a", 1)]);
     assert_eq!(legal(&created, &put_at(1)), [Written, Maybe]);
     assert_eq!(legal(&created, &put_at(0)), [WrongVersion, Maybe]);
     assert_eq!(legal(&created, &put_at(2)), [WrongVersion, Maybe]);
@@ -66,15 +68,15 @@ fn either_of_two_uncertain_puts_may_have_won() {
     let race = |read| {
         [put("a", 0, Output::Maybe, (1, 4)), put("b", 0, Output::Maybe, (2, 3)), get(read, (5, 6))]
     };
-    assert!(is_legal(&race(found("a", 1))));
-    assert!(is_legal(&race(found("b", 1))));
-    assert!(!is_legal(&race(found("b", 2))));
+    assert!(is_legal(&race(found_output("a", 1))));
+    assert!(is_legal(&race(found_output("b", 1))));
+    assert!(!is_legal(&race(found_output("b", 2))));
 }
 
 #[test]
 fn an_uncertain_put_has_taken_effect_if_no_other_put_competes() {
     let then = |read| [put("a", 0, Output::Maybe, (1, 2)), get(read, (3, 4))];
-    assert!(is_legal(&then(found("a", 1))));
+    assert!(is_legal(&then(found_output("a", 1))));
     assert!(!is_legal(&then(Output::NoKey)));
 }
 
@@ -82,7 +84,10 @@ fn an_uncertain_put_has_taken_effect_if_no_other_put_competes() {
 /// history if it returns `ErrVersion` for a retry after the reply to its first attempt was lost.
 #[test]
 fn a_refused_put_is_never_read() {
-    assert!(!is_legal(&[put("a", 0, Output::WrongVersion, (1, 2)), get(found("a", 1), (3, 4))]));
+    assert!(!is_legal(&[
+        put("a", 0, Output::WrongVersion, (1, 2)),
+        get(found_output("a", 1), (3, 4))
+    ]));
 }
 
 /// In each of 500 rounds, twenty overlapping puts race for one version and the last one wins.
@@ -95,7 +100,7 @@ fn many_refused_puts_need_few_states() {
             put("v", version, output, (call, call + 50))
         })
     };
-    let history: Vec<Call> = (0..500).flat_map(round).collect();
+    let history: Vec<VersionedOperation> = (0..500).flat_map(round).collect();
     let budget = Budget { states: 2 * history.len() as u64, ..Budget::default() };
     assert_eq!(check(&VersionedModel, &history, &budget).verdict, Verdict::Ok);
 }
@@ -106,7 +111,8 @@ fn many_refused_puts_need_few_states() {
 fn many_uncertain_puts_need_few_states() {
     let verdict = |winner: &str| {
         let race = (0..30).map(|i| put(&i.to_string(), 0, Output::Maybe, (i, 50 + i)));
-        let history: Vec<Call> = race.chain([get(found(winner, 1), (100, 101))]).collect();
+        let history: Vec<VersionedOperation> =
+            race.chain([get(found_output(winner, 1), (100, 101))]).collect();
         check(&VersionedModel, &history, &Budget { states: 2_000, ..Budget::default() }).verdict
     };
     assert_eq!([verdict("29"), verdict("nobody")], [Verdict::Ok, Verdict::Illegal]);
@@ -117,13 +123,13 @@ fn many_uncertain_puts_need_few_states() {
 fn random_histories_have_the_verdict_of_brute_force() {
     /// Returns whether the operations in `rest` have a legal order that starts in `state`, by
     /// trying every order.
-    fn has_order(state: &State, rest: &[Call]) -> bool {
-        let works_first = |(i, first): (usize, &Call)| {
+    fn has_legal_order(state: &State, rest: &[VersionedOperation]) -> bool {
+        let works_first = |(i, first): (usize, &VersionedOperation)| {
             let others = [&rest[..i], &rest[i + 1..]].concat();
             others.iter().all(|other| other.ret >= first.call)
                 && VersionedModel
                     .step(state, &first.input, &first.output)
-                    .is_some_and(|next| has_order(&next, &others))
+                    .is_some_and(|next| has_legal_order(&next, &others))
         };
         rest.is_empty() || rest.iter().enumerate().any(works_first)
     }
@@ -133,7 +139,7 @@ fn random_histories_have_the_verdict_of_brute_force() {
         let call = rng.random_range(0..10);
         let time = (call, call + rng.random_range(0..8));
         match rng.random_range(0..6) {
-            0 => get(found(value, version + 1), time),
+            0 => get(found_output(value, version + 1), time),
             1 => put(value, version, Output::Written, time),
             2 => put(value, version, Output::WrongVersion, time),
             _ => put(value, version, Output::Maybe, time),
@@ -141,8 +147,8 @@ fn random_histories_have_the_verdict_of_brute_force() {
     };
     let mut legal = 0;
     for _ in 0..1_000 {
-        let history: Vec<Call> = (0..6).map(|_| random_call()).collect();
-        assert_eq!(is_legal(&history), has_order(&State::default(), &history), "{history:?}");
+        let history: Vec<VersionedOperation> = (0..6).map(|_| random_call()).collect();
+        assert_eq!(is_legal(&history), has_legal_order(&State::default(), &history), "{history:?}");
         legal += usize::from(is_legal(&history));
     }
     assert!((100..900).contains(&legal), "both verdicts must be common, but {legal} are legal");

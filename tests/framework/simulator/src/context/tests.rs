@@ -66,9 +66,9 @@ async fn hang_detection_is_suspended_only_during_framework_work() {
     let sim = Sim::unwatched(1);
     let (first, second) = (sim.own_work(), sim.own_work());
     drop(first);
-    assert!(sim.is_excused());
+    assert!(sim.is_doing_framework_work());
     drop(second);
-    assert!(!sim.is_excused());
+    assert!(!sim.is_doing_framework_work());
 }
 
 /// A suggested cause may be unrelated to the failure, so it goes in the second line of the message

@@ -5,30 +5,30 @@ use std::sync::Arc;
 use protocol::{Clock, Play, RunSpec};
 
 use super::Sim;
-use crate::{checks::Checks, scheduler::Scheduler, wire::Wire};
+use crate::{checks::Checks, scheduler::Scheduler, wire::RunOutput};
 
 #[doc(hidden)]
 impl Sim {
     /// Creates a run for a unit test, without a watchdog thread or a parent process.
     pub fn unwatched(seed: u64) -> Sim {
-        Sim::unwatched_by(seed, None)
+        Sim::unwatched_with_scheduler(seed, None)
     }
 
     /// Like `unwatched`, but the run follows a schedule.
     pub fn playing(schedule: &str) -> Sim {
         let sim = Sim::unwatched(1);
         let scheduler = Scheduler::for_run(&sim.shared.spec, Some(schedule)).expect("a schedule");
-        Sim::unwatched_by(1, scheduler)
+        Sim::unwatched_with_scheduler(1, scheduler)
     }
 
     /// Returns the name of the invariant that this run's servers violated, if any, and clears the
     /// violation.
     pub fn broken(&self) -> Option<&'static str> {
-        Some(self.shared.checks.take()?.rule)
+        Some(self.shared.checks.take_violation()?.rule)
     }
 
     /// Like `unwatched`, but with an optional scheduler that decides the run's faults.
-    fn unwatched_by(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
+    fn unwatched_with_scheduler(seed: u64, scheduler: Option<Arc<Scheduler>>) -> Sim {
         let spec = RunSpec {
             nonce: String::new(),
             part: "sim".into(),
@@ -41,6 +41,6 @@ impl Sim {
             play: Play::Chance,
             strict: true,
         };
-        Sim::new(spec, "", Wire::terminal(), Checks::new(true), scheduler)
+        Sim::new(spec, "", RunOutput::terminal(), Checks::new(true), scheduler)
     }
 }

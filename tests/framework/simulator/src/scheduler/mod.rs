@@ -21,7 +21,7 @@ use protocol::{
 use crate::lock::Lock;
 
 pub use self::timetable::{Act, Due};
-use self::{played::Played, search::Search};
+use self::{played::FollowedSchedule, search::ScheduleSearch};
 
 /// A fault that a schedule applies to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -56,32 +56,32 @@ pub enum AllowedFaults {
 pub(crate) struct Scheduler {
     /// How often each kind of message and each kind of fault has occurred.
     numbers: Lock<HashMap<String, u64>>,
-    mode: Mode,
+    mode: SchedulerMode,
 }
 
 /// How a scheduler decides which faults happen.
 #[derive(Debug)]
-enum Mode {
+enum SchedulerMode {
     /// Decisions are random, and every fault is recorded.
     Noted {
         file: PathBuf,
         decisions: Lock<Vec<Decision>>,
     },
-    Played(Played),
-    Searched(Box<Search>),
+    Played(FollowedSchedule),
+    Searched(Box<ScheduleSearch>),
 }
 
 /// Returns the longest message delay among these decisions.
-fn latest(decisions: &[Decision]) -> Duration {
+fn longest_delay(decisions: &[Decision]) -> Duration {
     let late =
         decisions.iter().filter(|decision| matches!(decision.verb, Verb::Waits | Verb::Again));
     late.map(|decision| decision.time).max().unwrap_or_default()
 }
 
 /// Parses the text of a schedule for a run to follow.
-fn played(text: &str) -> io::Result<Played> {
+fn parse_schedule(text: &str) -> io::Result<FollowedSchedule> {
     let schedule = Schedule::read(text).map_err(|error| io::Error::other(error.to_string()))?;
-    Ok(Played::new(schedule))
+    Ok(FollowedSchedule::new(schedule))
 }
 
 impl Scheduler {
@@ -95,25 +95,29 @@ impl Scheduler {
             // On the real clock, the same decisions do not reproduce the same run.
             _ if spec.clock == Clock::Real => return Ok(None),
             Play::Chance => match own {
-                Some(text) => Mode::Played(played(text)?),
+                Some(text) => SchedulerMode::Played(parse_schedule(text)?),
                 None => return Ok(None),
             },
             Play::Noted(file) => match own {
                 // The test's own schedule already lists everything that would be recorded.
                 Some(text) => {
                     fs::write(file, text)?;
-                    Mode::Played(played(text)?)
+                    SchedulerMode::Played(parse_schedule(text)?)
                 }
-                None => Mode::Noted { file: file.clone(), decisions: Lock::default() },
+                None => SchedulerMode::Noted { file: file.clone(), decisions: Lock::default() },
             },
-            Play::Schedule(file) => Mode::Played(Played::new(Schedule::open(file)?)),
-            Play::Search(order) => Mode::Searched(Box::new(Search::new(order.clone())?)),
+            Play::Schedule(file) => {
+                SchedulerMode::Played(FollowedSchedule::new(Schedule::open(file)?))
+            }
+            Play::Search(order) => {
+                SchedulerMode::Searched(Box::new(ScheduleSearch::new(order.clone())?))
+            }
         };
         Ok(Some(Arc::new(Scheduler { numbers: Lock::default(), mode })))
     }
 
     /// Counts an occurrence of `what`, and returns its number, starting at 1.
-    fn number(&self, what: String) -> u64 {
+    fn count_occurrence(&self, what: String) -> u64 {
         let mut numbers = self.numbers.lock();
         let number = numbers.entry(what).or_default();
         *number += 1;
@@ -125,32 +129,34 @@ impl Scheduler {
     /// real names would take a tenth of that time.
     fn placeholder_name(&self) -> Option<Arc<str>> {
         match &self.mode {
-            Mode::Searched(search) if search.is_spent() => Some(search.nameless.clone()),
+            SchedulerMode::Searched(search) if search.can_skip_message_names() => {
+                Some(search.nameless.clone())
+            }
             _ => None,
         }
     }
 
     /// Returns whether a fault may still be injected into a server.
     pub(crate) fn has_faults_left(&self) -> bool {
-        self.steers() && self.placeholder_name().is_none()
+        self.chooses_all_faults() && self.placeholder_name().is_none()
     }
 
     /// Returns whether this scheduler chooses all of the run's faults, rather than recording random
     /// ones.
-    pub(crate) fn steers(&self) -> bool {
-        !matches!(self.mode, Mode::Noted { .. })
+    pub(crate) fn chooses_all_faults(&self) -> bool {
+        !matches!(self.mode, SchedulerMode::Noted { .. })
     }
 
     /// Returns the fault that hits a server at this point, if any.
     pub(crate) fn fault_at(&self, moment: &str) -> Option<Fault> {
-        if let Mode::Searched(search) = &self.mode {
-            search.changed();
-            search.branch(moment, search::SERVER_FAULTS);
+        if let SchedulerMode::Searched(search) = &self.mode {
+            search.record_server_change();
+            search.fork_for_each_fault(moment, search::SERVER_FAULTS);
         }
         let listed = |verb| match &self.mode {
-            Mode::Noted { .. } => None,
-            Mode::Played(played) => played.listed(moment, verb),
-            Mode::Searched(search) => search.listed(moment, verb),
+            SchedulerMode::Noted { .. } => None,
+            SchedulerMode::Played(played) => played.listed_duration(moment, verb),
+            SchedulerMode::Searched(search) => search.listed_duration(moment, verb),
         };
         let crash = listed(Verb::Crash).map(|time| Fault::Crash(Some(time)));
         let crash = crash.or_else(|| listed(Verb::NewDisk).map(Fault::NewDisk));
@@ -158,102 +164,102 @@ impl Scheduler {
     }
 
     /// Records that servers save to disks, which can be replaced.
-    pub(crate) fn have_disks(&self) {
-        if let Mode::Searched(search) = &self.mode {
-            search.have_disks();
+    pub(crate) fn enable_disk_faults(&self) {
+        if let SchedulerMode::Searched(search) = &self.mode {
+            search.enable_disk_faults();
         }
     }
 
     /// Returns whether the schedule needs replaceable disks.
     pub(crate) fn needs_disks(&self) -> bool {
-        self.played().is_some_and(Played::needs_disks)
+        self.followed_schedule().is_some_and(FollowedSchedule::needs_disks)
     }
 
     /// Returns the schedule that the run follows, if any.
-    pub(crate) fn played(&self) -> Option<&Played> {
+    pub(crate) fn followed_schedule(&self) -> Option<&FollowedSchedule> {
         match &self.mode {
-            Mode::Played(played) => Some(played),
-            Mode::Searched(search) => Some(&search.base_schedule),
-            Mode::Noted { .. } => None,
+            SchedulerMode::Played(played) => Some(played),
+            SchedulerMode::Searched(search) => Some(&search.base_schedule),
+            SchedulerMode::Noted { .. } => None,
         }
     }
 
     /// Returns the time at which a search begins, or `None` if the test determines it.
-    pub(crate) fn searches_from(&self) -> Option<Duration> {
+    pub(crate) fn search_start_time(&self) -> Option<Duration> {
         match &self.mode {
-            Mode::Searched(search) => search.start(),
-            Mode::Noted { .. } | Mode::Played(_) => None,
+            SchedulerMode::Searched(search) => search.start_time(),
+            SchedulerMode::Noted { .. } | SchedulerMode::Played(_) => None,
         }
     }
 
     /// Records that one of the schedule's timed actions happens now.
-    pub(crate) fn begins(&self, due: &Due) {
-        if let Mode::Searched(search) = &self.mode {
-            search.changed();
+    pub(crate) fn record_action_start(&self, due: &Due) {
+        if let SchedulerMode::Searched(search) = &self.mode {
+            search.record_server_change();
         }
-        if let Some(played) = self.played() {
-            played.begins(due);
+        if let Some(played) = self.followed_schedule() {
+            played.record_action_start(due);
         }
     }
 
     /// Returns whether the test may inject this fault into the server now.
     pub(crate) fn may_inject(&self, kind: &str, server: &str) -> bool {
-        let number = self.number(format!("{kind} of {server}"));
+        let number = self.count_occurrence(format!("{kind} of {server}"));
         let about = format!("{kind} {number} of {server}");
         match &self.mode {
-            Mode::Noted { decisions, .. } => {
+            SchedulerMode::Noted { decisions, .. } => {
                 decisions.lock().push(Decision::new(about, Verb::Happens, Duration::ZERO));
                 true
             }
-            Mode::Played(played) => played.may_inject(&about),
-            Mode::Searched(search) => search.base_schedule.may_inject(&about),
+            SchedulerMode::Played(played) => played.may_inject(&about),
+            SchedulerMode::Searched(search) => search.base_schedule.may_inject(&about),
         }
     }
 
     /// Allows these faults from now on. Returns how long it takes for all delayed messages to
     /// arrive.
-    pub(crate) fn open(&self, allowed: AllowedFaults) -> Duration {
+    pub(crate) fn allow_faults(&self, allowed: AllowedFaults) -> Duration {
         match &self.mode {
-            Mode::Noted { .. } => Duration::ZERO,
-            Mode::Played(played) => played.latest(),
-            Mode::Searched(search) => {
-                search.open(allowed);
-                search.latest()
+            SchedulerMode::Noted { .. } => Duration::ZERO,
+            SchedulerMode::Played(played) => played.longest_delay(),
+            SchedulerMode::Searched(search) => {
+                search.allow_faults(allowed);
+                search.longest_delay()
             }
         }
     }
 
     /// From now on, a search injects faults only into runs that have already had a fault.
-    pub(crate) fn nothing_new(&self) {
-        if let Mode::Searched(search) = &self.mode {
-            search.nothing_new();
+    pub(crate) fn forbid_first_faults(&self) {
+        if let SchedulerMode::Searched(search) = &self.mode {
+            search.forbid_first_faults();
         }
     }
 
     /// Ends the run with this outcome. In a search, this returns only in the process that began the
     /// search, with the outcome of the whole search.
-    pub(crate) fn ended(&self, failure: Option<Failure>) -> Option<Failure> {
+    pub(crate) fn finish_run(&self, failure: Option<Failure>) -> Option<Failure> {
         match &self.mode {
-            Mode::Searched(search) => return search.ended(failure),
-            Mode::Noted { file, decisions } => {
+            SchedulerMode::Searched(search) => return search.finish_run(failure),
+            SchedulerMode::Noted { file, decisions } => {
                 let noted = Schedule::new(std::mem::take(&mut *decisions.lock()));
                 if let Err(error) = fs::write(file, noted.to_string()) {
                     eprintln!(
-                        "note: the decisions of this run cannot be saved to {}: {error}",
+                        "note: the schedule of this run's random faults cannot be saved to {}: {error}",
                         file.display()
                     );
                 }
             }
-            Mode::Played(played) => played.ended(),
+            SchedulerMode::Played(played) => played.finish_run(),
         }
         failure
     }
 
     /// Returns the schedule that the run follows, one decision per line.
-    pub(crate) fn schedule(&self) -> Vec<String> {
+    pub(crate) fn schedule_lines(&self) -> Vec<String> {
         match &self.mode {
-            Mode::Played(played) => played.lines(),
-            Mode::Noted { .. } | Mode::Searched(_) => Vec::new(),
+            SchedulerMode::Played(played) => played.lines(),
+            SchedulerMode::Noted { .. } | SchedulerMode::Searched(_) => Vec::new(),
         }
     }
 }
@@ -264,10 +270,10 @@ impl labrpc::Chooser for Scheduler {
             return nameless;
         }
         let method = method.rsplit('.').next().unwrap_or(method);
-        let number = self.number(format!("{method} from {from} to {to}"));
+        let number = self.count_occurrence(format!("{method} from {from} to {to}"));
         let name: Arc<str> = format!("{method} {number} from {from} to {to}").into();
-        if let Mode::Searched(search) = &self.mode {
-            search.sent(&name, (from, to, method), bytes);
+        if let SchedulerMode::Searched(search) = &self.mode {
+            search.record_request(&name, (from, to, method), bytes);
         }
         name
     }
@@ -292,17 +298,17 @@ impl labrpc::Chooser for Scheduler {
             Chance::Fails => Verb::Fails,
         };
         match &self.mode {
-            Mode::Noted { decisions, .. } => {
+            SchedulerMode::Noted { decisions, .. } => {
                 if let Some(time) = draw.drawn.filter(|_| draw.drawn != draw.calm) {
                     decisions.lock().push(Decision::new(about, verb, time));
                 }
                 draw.drawn
             }
-            Mode::Played(played) => match played.listed(&about, verb) {
-                None if verb == Verb::Takes => played.slow(request).or(draw.calm),
+            SchedulerMode::Played(played) => match played.listed_duration(&about, verb) {
+                None if verb == Verb::Takes => played.slow_server_delay(request).or(draw.calm),
                 listed => listed.or(draw.calm),
             },
-            Mode::Searched(search) => {
+            SchedulerMode::Searched(search) => {
                 // Branch only when asked whether the message is lost, because that is the first
                 // decision about every message that has a reachable recipient.
                 if verb == Verb::Lost && search.may_find_new_state(request) {
@@ -311,10 +317,12 @@ impl labrpc::Chooser for Scheduler {
                         false if about.contains(" from client ") => search::CLIENT_REQUEST_FAULTS,
                         false => search::REQUEST_FAULTS,
                     };
-                    search.branch(&about, faults);
+                    search.fork_for_each_fault(&about, faults);
                 }
-                match search.listed(&about, verb) {
-                    None if verb == Verb::Takes => search.base_schedule.slow(request).or(draw.calm),
+                match search.listed_duration(&about, verb) {
+                    None if verb == Verb::Takes => {
+                        search.base_schedule.slow_server_delay(request).or(draw.calm)
+                    }
                     listed => listed.or(draw.calm),
                 }
             }

@@ -9,7 +9,7 @@ use crate::lock::Lock;
 
 /// A schedule that a run is following, and which of its decisions have taken effect.
 #[derive(Debug)]
-pub(crate) struct Played {
+pub(crate) struct FollowedSchedule {
     pub(super) schedule: Schedule,
     /// Which of the schedule's decisions have taken effect.
     pub(super) met: Lock<Vec<bool>>,
@@ -20,9 +20,9 @@ pub(crate) struct Played {
 }
 
 /// The delay of a message to or from a slow server.
-const SLOW_HOP: Duration = Duration::from_millis(20);
+const SLOW_SERVER_MESSAGE_DELAY: Duration = Duration::from_millis(20);
 
-impl Played {
+impl FollowedSchedule {
     pub(super) fn new(schedule: Schedule) -> Self {
         let met = Lock::new(vec![false; schedule.decisions().len()]);
         let decisions = schedule.decisions().iter().enumerate();
@@ -35,7 +35,7 @@ impl Played {
         let slow: Vec<_> = slow.collect();
         let needs_names = !slow.is_empty()
             || schedule.decisions().iter().any(|decision| decision.moment().is_none());
-        Played { schedule, met, slow, needs_names, start: Instant::now() }
+        FollowedSchedule { schedule, met, slow, needs_names, start: Instant::now() }
     }
 
     /// Returns the time on the run's clock.
@@ -45,13 +45,13 @@ impl Played {
 
     /// Returns whether messages and saves need names in this run, because a line of the schedule
     /// may refer to one of them.
-    pub(super) fn needs_names(&self) -> bool {
+    pub(super) fn needs_message_names(&self) -> bool {
         self.needs_names
     }
 
     /// Returns a message's delay if its sender or receiver is slow now. `request` is the name of
     /// the request, such as `append_entries 14 from 0 to 2`.
-    pub(super) fn slow(&self, request: &str) -> Option<Duration> {
+    pub(super) fn slow_server_delay(&self, request: &str) -> Option<Duration> {
         if self.slow.is_empty() {
             return None;
         }
@@ -62,25 +62,25 @@ impl Played {
         };
         let (place, ..) = self.slow.iter().find(is_meant)?;
         self.met.lock()[*place] = true;
-        Some(SLOW_HOP)
+        Some(SLOW_SERVER_MESSAGE_DELAY)
     }
 
     /// Returns the duration of the schedule's decision with this subject and verb, and marks that
     /// decision as having taken effect. Returns `None` if the schedule has no such decision.
-    pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
+    pub(super) fn listed_duration(&self, about: &str, verb: Verb) -> Option<Duration> {
         let (place, time) = self.schedule.find(about, verb)?;
         self.met.lock()[place] = true;
         Some(time)
     }
 
     /// Returns the longest message delay in this run.
-    pub(super) fn latest(&self) -> Duration {
-        super::latest(self.schedule.decisions())
+    pub(super) fn longest_delay(&self) -> Duration {
+        super::longest_delay(self.schedule.decisions())
     }
 
     /// Returns whether the test may inject its own fault with this name, such as `crash 2 of 0`.
     pub(super) fn may_inject(&self, about: &str) -> bool {
-        self.listed(about, Verb::Happens).is_some() || !self.schedule.only_listed_faults()
+        self.listed_duration(about, Verb::Happens).is_some() || !self.schedule.only_listed_faults()
     }
 
     pub(super) fn lines(&self) -> Vec<String> {
@@ -89,15 +89,15 @@ impl Played {
 
     /// Returns the decisions that the run never reached, because the code under test has changed or
     /// a name has a typo.
-    pub(crate) fn unmet(&self) -> Vec<String> {
+    pub(crate) fn unreached_decisions(&self) -> Vec<String> {
         let met = self.met.lock();
         let decisions = self.schedule.decisions().iter().zip(met.iter());
         decisions.filter(|(_, met)| !**met).map(|(decision, _)| decision.to_string()).collect()
     }
 
     /// Prints a note for each decision that never took effect. Called when the run ends.
-    pub(super) fn ended(&self) {
-        self.unmet().iter().for_each(|decision| {
+    pub(super) fn finish_run(&self) {
+        self.unreached_decisions().iter().for_each(|decision| {
             println!("note: this line of the schedule was never reached: {decision}");
         });
     }

@@ -19,7 +19,7 @@ use std::{
 
 /// Tracks which requests merely repeat an earlier request while no server has changed.
 #[derive(Debug, Default)]
-pub(super) struct Repeated {
+pub(super) struct RepeatDetector {
     /// The number of events so far that may have changed a server.
     changes: u64,
     /// For each sender, receiver and kind, the hash of the last message and the value of `changes`
@@ -29,14 +29,19 @@ pub(super) struct Repeated {
     requests: HashSet<Arc<str>>,
 }
 
-impl Repeated {
+impl RepeatDetector {
     /// Records that a server may have changed, because of a fault or an event other than a message.
-    pub(super) fn change(&mut self) {
+    pub(super) fn record_server_change(&mut self) {
         self.changes += 1;
     }
 
     /// Records a request that is being sent. `way` is its sender, its receiver and its kind.
-    pub(super) fn sent(&mut self, request: &Arc<str>, way: (&str, &str, &str), bytes: &[u8]) {
+    pub(super) fn record_request(
+        &mut self,
+        request: &Arc<str>,
+        way: (&str, &str, &str),
+        bytes: &[u8],
+    ) {
         let (way, content) = (hash(way), hash(bytes));
         let last = self.said.get(&way).copied();
         if last.is_none_or(|(said, _)| said != content) {
@@ -50,7 +55,7 @@ impl Repeated {
     }
 
     /// Returns whether the named request, and therefore its reply, is a repetition.
-    pub(super) fn contains(&self, request: &str) -> bool {
+    pub(super) fn is_repetition(&self, request: &str) -> bool {
         self.requests.contains(request)
     }
 }
@@ -68,29 +73,32 @@ mod tests {
     /// Sends these messages, and returns the indexes of those that are repetitions. Each message is
     /// written as its receiver and its content. `-` stands for a change to a server that is not a
     /// message.
-    fn repeated(messages: &[&str]) -> Vec<usize> {
-        let mut repeated = Repeated::default();
+    fn indexes_of_repetitions(messages: &[&str]) -> Vec<usize> {
+        let mut repeated = RepeatDetector::default();
         for (place, message) in messages.iter().enumerate() {
             match message.split_once(' ') {
                 Some((to, said)) => {
-                    repeated.sent(
+                    repeated.record_request(
                         &place.to_string().into(),
                         ("0", to, "append_entries"),
                         said.as_bytes(),
                     );
                 }
-                None => repeated.change(),
+                None => repeated.record_server_change(),
             }
         }
-        (0..messages.len()).filter(|place| repeated.contains(&place.to_string())).collect()
+        (0..messages.len()).filter(|place| repeated.is_repetition(&place.to_string())).collect()
     }
 
     #[test]
     fn a_message_is_not_a_repeat_after_a_state_change() {
-        assert_eq!(repeated(&["1 a", "1 a", "1 a", "-", "1 a", "1 a"]), [1, 2, 5]);
-        assert_eq!(repeated(&["1 a", "1 b", "1 a"]), [0; 0]);
+        assert_eq!(indexes_of_repetitions(&["1 a", "1 a", "1 a", "-", "1 a", "1 a"]), [1, 2, 5]);
+        assert_eq!(indexes_of_repetitions(&["1 a", "1 b", "1 a"]), [0; 0]);
         // Server 2 receives a new message in the meantime, which may affect server 1 too, so the
         // last message is not a repetition.
-        assert_eq!(repeated(&["1 a", "2 a", "1 a", "2 a", "1 a", "2 b", "1 a"]), [3, 4]);
+        assert_eq!(
+            indexes_of_repetitions(&["1 a", "2 a", "1 a", "2 a", "1 a", "2 b", "1 a"]),
+            [3, 4]
+        );
     }
 }

@@ -16,7 +16,7 @@
 //!   save, and two milliseconds later, when all have heard of it but no reply has come back. In
 //!   between, the messages are in flight, and a crash does not stop them.
 //! * Faults after a test's last check, which would go unnoticed. The test calls
-//!   [`open`](Search::open) to end faults before then.
+//!   [`allow_faults`](ScheduleSearch::allow_faults) to end faults before then.
 //!
 //! # What is not tried, and what that may cost
 //!
@@ -26,7 +26,7 @@
 //! * A message that repeats the previous one while nothing has happened to the servers, which is
 //!   usually a heartbeat (`repeated.rs`).
 //! * A first fault in a phase of a test that repeats an earlier phase. See
-//!   [`nothing_new`](Search::nothing_new).
+//!   [`forbid_first_faults`](ScheduleSearch::forbid_first_faults).
 
 use std::{
     fs::{self, OpenOptions},
@@ -41,56 +41,56 @@ use protocol::{
     schedule::{Decision, Schedule, Verb},
 };
 
-use super::{AllowedFaults, played::Played, repeated::Repeated};
+use super::{AllowedFaults, played::FollowedSchedule, repeated::RepeatDetector};
 use crate::{
     lock::Lock,
     record,
     system::{
         board::SharedSearchState,
-        fork::{self, Side},
+        fork::{self, ForkSide},
     },
 };
 
 /// Possible faults, each with its time in milliseconds.
-type Faults = &'static [(Verb, u64)];
+type FaultChoices = &'static [(Verb, u64)];
 
 /// A delay long enough for the servers to move on and finish the next election.
-const LONG_DELAY: u64 = 800;
+const LONG_DELAY_MS: u64 = 800;
 /// A delay long enough for other requests to be answered, but too short for a waiting caller to
 /// time out.
-const SHORT_DELAY: u64 = 300;
+const SHORT_DELAY_MS: u64 = 300;
 /// An outage long enough for the other servers to elect a leader and make progress.
-const LONG_OUTAGE: u64 = 1000;
+const LONG_OUTAGE_MS: u64 = 1000;
 
 /// The faults that a search tries on a request.
-pub(super) const REQUEST_FAULTS: Faults =
-    &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY), (Verb::Again, LONG_DELAY)];
+pub(super) const REQUEST_FAULTS: FaultChoices =
+    &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY_MS), (Verb::Again, LONG_DELAY_MS)];
 /// The faults that a search tries on a client's request. A duplicate may also arrive while the
 /// client is waiting for the reply to its next request.
-pub(super) const CLIENT_REQUEST_FAULTS: Faults = &[
+pub(super) const CLIENT_REQUEST_FAULTS: FaultChoices = &[
     (Verb::Lost, 0),
-    (Verb::Waits, LONG_DELAY),
-    (Verb::Again, SHORT_DELAY),
-    (Verb::Again, LONG_DELAY),
+    (Verb::Waits, LONG_DELAY_MS),
+    (Verb::Again, SHORT_DELAY_MS),
+    (Verb::Again, LONG_DELAY_MS),
 ];
 /// The faults that a search tries on a reply.
-pub(super) const REPLY_FAULTS: Faults = &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY)];
+pub(super) const REPLY_FAULTS: FaultChoices = &[(Verb::Lost, 0), (Verb::Waits, LONG_DELAY_MS)];
 /// The faults that a search tries on a server. After the short crash, the server still receives the
 /// others' messages from the same term. During the long crash, they move on without it.
-pub(super) const SERVER_FAULTS: Faults = &[
+pub(super) const SERVER_FAULTS: FaultChoices = &[
     (Verb::Crash, 20),
-    (Verb::Crash, LONG_OUTAGE),
+    (Verb::Crash, LONG_OUTAGE_MS),
     (Verb::NewDisk, 20),
-    (Verb::NewDisk, LONG_OUTAGE),
-    (Verb::Cut, LONG_OUTAGE),
+    (Verb::NewDisk, LONG_OUTAGE_MS),
+    (Verb::Cut, LONG_OUTAGE_MS),
 ];
 
 /// A search through all schedules with a given number of faults.
 #[derive(Debug)]
-pub(super) struct Search {
+pub(super) struct ScheduleSearch {
     order: SearchOrder,
     /// The base schedule that every run follows, before and after the search begins.
-    pub(super) base_schedule: Played,
+    pub(super) base_schedule: FollowedSchedule,
     until: Instant,
     board: SharedSearchState,
     here: Lock<ProcessState>,
@@ -108,15 +108,16 @@ struct ProcessState {
     /// Whether servers save to disks. At most one disk is replaced, because a group of three with
     /// two empty disks could not continue.
     have_disks: bool,
-    /// Whether a run that has had no fault yet may get one now. See [`Search::nothing_new`].
+    /// Whether a run that has had no fault yet may get one now. See
+    /// [`ScheduleSearch::forbid_first_faults`].
     is_new: bool,
     /// The number of candidates for a run's first fault so far. The count divides these candidates
     /// among the processes that search in parallel.
     first: u64,
-    repeated: Repeated,
+    repeated: RepeatDetector,
 }
 
-impl Search {
+impl ScheduleSearch {
     pub(super) fn new(order: SearchOrder) -> io::Result<Self> {
         let schedule = match &order.start {
             Some(start) => Schedule::open(&start.schedule)?,
@@ -130,10 +131,10 @@ impl Search {
             have_disks: false,
             is_new: true,
             first: 0,
-            repeated: Repeated::default(),
+            repeated: RepeatDetector::default(),
         };
-        let (base_schedule, board) = (Played::new(schedule), SharedSearchState::new()?);
-        Ok(Search {
+        let (base_schedule, board) = (FollowedSchedule::new(schedule), SharedSearchState::new()?);
+        Ok(ScheduleSearch {
             order,
             base_schedule,
             until,
@@ -144,81 +145,85 @@ impl Search {
     }
 
     /// Returns the time from which faults are possible, or `None` if the test determines it.
-    pub(super) fn start(&self) -> Option<Duration> {
+    pub(super) fn start_time(&self) -> Option<Duration> {
         self.order.start.as_ref().map(|start| Duration::from_millis(start.at_ms))
     }
 
     /// Returns whether the search's start time is still in the future.
-    fn is_early(&self) -> bool {
-        self.start().is_some_and(|start| self.base_schedule.now() < start)
+    fn is_before_start_time(&self) -> bool {
+        self.start_time().is_some_and(|start| self.base_schedule.now() < start)
     }
 
     /// Allows these faults from now on.
-    pub(super) fn open(&self, allowed: AllowedFaults) {
+    pub(super) fn allow_faults(&self, allowed: AllowedFaults) {
         let mut here = self.here.lock();
         here.allowed = allowed;
         here.is_new = true;
-        here.repeated.change();
+        here.repeated.record_server_change();
     }
 
     /// Records that servers save to disks, so that the search may replace a disk.
-    pub(super) fn have_disks(&self) {
+    pub(super) fn enable_disk_faults(&self) {
         self.here.lock().have_disks = true;
     }
 
     /// Returns whether messages no longer need names, because this process has injected all its
     /// faults and the base schedule refers to no message.
-    pub(super) fn is_spent(&self) -> bool {
-        !self.base_schedule.needs_names() && self.here.lock().left == 0
+    pub(super) fn can_skip_message_names(&self) -> bool {
+        !self.base_schedule.needs_message_names() && self.here.lock().left == 0
     }
 
     /// Records that a request with these bytes was sent.
-    pub(super) fn sent(&self, request: &Arc<str>, way: (&str, &str, &str), bytes: &[u8]) {
+    pub(super) fn record_request(&self, request: &Arc<str>, way: (&str, &str, &str), bytes: &[u8]) {
         // No fault was tried on messages before the search began, so they do not count as repeated.
-        if !self.order.unreduced && !self.is_early() {
-            self.here.lock().repeated.sent(request, way, bytes);
+        if !self.order.unreduced && !self.is_before_start_time() {
+            self.here.lock().repeated.record_request(request, way, bytes);
         }
     }
 
     /// Returns whether this request or its reply may reach the servers in a new state. Returns
     /// `false` if it only repeats an earlier request while no server has changed.
     pub(super) fn may_find_new_state(&self, request: &str) -> bool {
-        !self.here.lock().repeated.contains(request)
+        !self.here.lock().repeated.is_repetition(request)
     }
 
     /// From now on, injects faults only into runs that have already had a fault. The rest of the
     /// test repeats earlier steps so that those faults can show their effects. A first fault here
     /// would be equivalent to one that was tried earlier, except that the logs have a few more
     /// entries.
-    pub(super) fn nothing_new(&self) {
+    pub(super) fn forbid_first_faults(&self) {
         self.here.lock().is_new = self.order.unreduced;
     }
 
     /// Records an event other than a message.
-    pub(super) fn changed(&self) {
-        self.here.lock().repeated.change();
+    pub(super) fn record_server_change(&self) {
+        self.here.lock().repeated.record_server_change();
     }
 
     /// Returns the longest message delay in this run.
-    pub(super) fn latest(&self) -> Duration {
-        self.base_schedule.latest().max(super::latest(&self.here.lock().faults))
+    pub(super) fn longest_delay(&self) -> Duration {
+        self.base_schedule.longest_delay().max(super::longest_delay(&self.here.lock().faults))
     }
 
     /// Returns the duration of the fault with this subject and verb, if this process has injected
     /// it or the base schedule lists it.
-    pub(super) fn listed(&self, about: &str, verb: Verb) -> Option<Duration> {
+    pub(super) fn listed_duration(&self, about: &str, verb: Verb) -> Option<Duration> {
         let mut here = self.here.lock();
         let fault = here.faults.iter().find(|fault| fault.verb == verb && fault.about == about);
         let time = fault.map(|fault| fault.time);
-        time.or_else(|| self.base_schedule.listed(about, verb).inspect(|_| here.repeated.change()))
+        time.or_else(|| {
+            self.base_schedule
+                .listed_duration(about, verb)
+                .inspect(|_| here.repeated.record_server_change())
+        })
     }
 
     /// Forks the run at a point where one of these faults is possible. Returns once for each fault,
     /// each time in a new process, and finally once in this process without a fault.
-    pub(super) fn branch(&self, about: &str, faults: Faults) {
+    pub(super) fn fork_for_each_fault(&self, about: &str, faults: FaultChoices) {
         let mut here = self.here.lock();
         let is_spent = here.left == 0 || !here.is_new && here.faults.is_empty();
-        if here.allowed == AllowedFaults::None || is_spent || self.is_early() {
+        if here.allowed == AllowedFaults::None || is_spent || self.is_before_start_time() {
             return;
         }
         let may_crash = here.allowed == AllowedFaults::All;
@@ -231,29 +236,30 @@ impl Search {
             _ => true,
         };
         // Skip faults that the base schedule already lists.
-        let is_open = |verb| is_possible(verb) && self.base_schedule.listed(about, verb).is_none();
+        let is_open =
+            |verb| is_possible(verb) && self.base_schedule.listed_duration(about, verb).is_none();
         for &(verb, ms) in faults.iter().filter(|(verb, _)| is_open(*verb)) {
             let fault = Decision::new(about, verb, Duration::from_millis(ms));
             if !self.should_try(&mut here, &fault) {
                 continue;
             }
             if self.is_over() {
-                return self.leave(&here);
+                return self.exit_if_forked(&here);
             }
             match fork::fork() {
-                Ok(Side::Child) => {
+                Ok(ForkSide::Child) => {
                     here.faults.push(fault);
-                    here.repeated.change();
+                    here.repeated.record_server_change();
                     here.left -= 1;
                     if here.left == 0 {
                         fork::start_wall_time_limit();
                     }
                     return;
                 }
-                Ok(Side::Parent(child)) => self.wait(child, &here, fault),
+                Ok(ForkSide::Parent(child)) => self.wait_for_child(child, &here, fault),
                 Err(error) => {
                     eprintln!("error: the search cannot continue: {error}");
-                    self.board.end();
+                    self.board.end_search();
                 }
             }
         }
@@ -280,33 +286,33 @@ impl Search {
 
     /// Exits a child process because the search is over. The process that began the search runs to
     /// the end, so that it can send the record.
-    fn leave(&self, here: &ProcessState) {
+    fn exit_if_forked(&self, here: &ProcessState) {
         if !here.faults.is_empty() {
             fork::exit();
         }
     }
 
     /// Waits for the child process that tries `fault`, and reports a failure if a signal killed it.
-    fn wait(&self, child: libc::pid_t, here: &ProcessState, fault: Decision) {
+    fn wait_for_child(&self, child: libc::pid_t, here: &ProcessState, fault: Decision) {
         match fork::wait(child) {
             Ok(None) => {}
             Ok(Some(signal)) => {
                 let mut faults = here.faults.clone();
                 faults.push(fault);
-                self.found(faults, failure_from_signal(signal));
+                self.end_with_failure(faults, failure_from_signal(signal));
             }
             Err(error) => {
                 eprintln!("error: the search cannot continue: {error}");
-                self.board.end();
+                self.board.end_search();
             }
         }
     }
 
     /// Ends the search because these faults cause a failure. Only the first process to end the
     /// search writes its schedule to the report file.
-    fn found(&self, faults: Vec<Decision>, failure: Failure) {
-        self.board.fail();
-        if self.board.end() {
+    fn end_with_failure(&self, faults: Vec<Decision>, failure: Failure) {
+        self.board.record_failure();
+        if self.board.end_search() {
             self.write_report(&Searched::Found {
                 schedule: Schedule::new(faults).to_string(),
                 failure,
@@ -323,26 +329,26 @@ impl Search {
 
     /// Ends the run. Returns only in the process that began the search, with the failure of the
     /// whole search, if any.
-    pub(super) fn ended(&self, failure: Option<Failure>) -> Option<Failure> {
+    pub(super) fn finish_run(&self, failure: Option<Failure>) -> Option<Failure> {
         let here = self.here.lock();
         if here.left == 0 {
-            self.board.count();
+            self.board.count_tried_schedule();
             if let Some(failure) = failure.filter(|failure| !failure.kind.is_fault()) {
-                self.found(here.faults.clone(), failure);
+                self.end_with_failure(here.faults.clone(), failure);
             }
         }
         if !here.faults.is_empty() {
             fork::exit();
         }
         let is_whole = !self.is_over();
-        self.write_report(&Searched::Ended { tried: self.board.tried(), is_whole });
+        self.write_report(&Searched::Ended { tried: self.board.tried_schedule_count(), is_whole });
         if self.board.has_failed() {
-            return Some(self.first_found());
+            return Some(self.read_reported_failure());
         }
         let is_short = self.order.to_the_end && !is_whole;
         is_short.then(|| {
             let seconds = self.order.seconds;
-            record::failure(
+            record::failure_without_location(
                 FailureKind::Machine,
                 format!("the search reached its time limit of {seconds} s before it had tried all schedules"),
             )
@@ -350,7 +356,7 @@ impl Search {
     }
 
     /// Reads the failure of the failing schedule from the report file.
-    fn first_found(&self) -> Failure {
+    fn read_reported_failure(&self) -> Failure {
         let text = fs::read_to_string(&self.order.report).unwrap_or_default();
         let found = text.lines().find_map(|line| match Searched::from_line(line.as_bytes()) {
             Ok(Searched::Found { schedule, failure }) => Some((schedule, failure)),
@@ -363,7 +369,7 @@ impl Search {
                 Failure { message: message.trim_end().to_owned(), ..failure }
             }
             // The code under test may have removed the file.
-            None => record::failure(
+            None => record::failure_without_location(
                 FailureKind::Check,
                 "the search found a schedule that causes a failure, but the file with that schedule is missing".to_owned(),
             ),
@@ -374,14 +380,18 @@ impl Search {
 /// Returns the failure of a run that was killed by a signal.
 fn failure_from_signal(signal: i32) -> Failure {
     let (kind, message) = match signal {
-        libc::SIGVTALRM => {
-            (FailureKind::Hang, "virtual time has stopped: a loop that never waits".to_owned())
-        }
+        libc::SIGVTALRM => (
+            FailureKind::Hang,
+            "virtual time has stopped: a loop that never waits is the cause".to_owned(),
+        ),
         libc::SIGALRM => (
             FailureKind::Hang,
-            "virtual time has stopped: a blocking call that never returns".to_owned(),
+            "virtual time has stopped: a blocking call that never returns is the cause".to_owned(),
         ),
-        signal => (FailureKind::Died, format!("the process was ended by signal {signal}")),
+        signal => (
+            FailureKind::Died,
+            format!("the process that tried this schedule was killed by signal {signal}"),
+        ),
     };
-    record::failure(kind, message)
+    record::failure_without_location(kind, message)
 }

@@ -64,7 +64,7 @@ async fn messages_to_and_from_a_slow_server_are_delayed() {
     tokio::time::advance(60 * MS).await;
     assert_eq!(takes(), [1, 1, 1]);
     assert_eq!(
-        scheduler.played().expect("a schedule").unmet(),
+        scheduler.followed_schedule().expect("a schedule").unreached_decisions(),
         [""; 0],
         "every decision must have taken effect"
     );
@@ -104,9 +104,12 @@ fn every_fault_is_recorded() {
     let noted = || fs::read_to_string(&file).expect("it is there");
     let own = "x 1 from 0 to 1: waits 5 ms\n";
     let scheduler = Scheduler::for_run(&spec, Some(own)).expect("a schedule").expect("it plays");
-    assert_eq!((next(&scheduler, Chance::Waits).1, noted().as_str()), (Some(5 * MS), own));
     assert_eq!(
-        next(&scheduler, Chance::Lost).1,
+        (send_next_request(&scheduler, Chance::Waits).1, noted().as_str()),
+        (Some(5 * MS), own)
+    );
+    assert_eq!(
+        send_next_request(&scheduler, Chance::Lost).1,
         None,
         "a run with a schedule must not lose messages at random"
     );
@@ -124,7 +127,7 @@ fn every_fault_is_recorded() {
             drawn
         );
     }
-    scheduler.ended(None);
+    scheduler.finish_run(None);
     assert_eq!(
         noted(),
         "crash 1 of 0: happens\nreply to x 1 from 0 to 1: lost\nreply to x 1 from 0 to 1: again after 1 ms\n"
@@ -133,7 +136,7 @@ fn every_fault_is_recorded() {
 }
 
 /// Returns a one-minute search for this many faults, in which no fault is allowed yet.
-fn search(faults: usize) -> SearchOrder {
+fn search_parameters(faults: usize) -> SearchOrder {
     SearchOrder {
         faults,
         share: 0,
@@ -148,22 +151,22 @@ fn search(faults: usize) -> SearchOrder {
 }
 
 /// Returns a search with this base schedule.
-fn searching(order: SearchOrder, schedule: &str) -> Scheduler {
-    let mut search = Search::new(order).expect("shared memory can be allocated");
-    search.base_schedule = played(schedule).expect("a schedule");
-    Scheduler { numbers: Lock::default(), mode: Mode::Searched(Box::new(search)) }
+fn search_scheduler(order: SearchOrder, schedule: &str) -> Scheduler {
+    let mut search = ScheduleSearch::new(order).expect("shared memory can be allocated");
+    search.base_schedule = parse_schedule(schedule).expect("a schedule");
+    Scheduler { numbers: Lock::default(), mode: SchedulerMode::Searched(Box::new(search)) }
 }
 
 /// Returns the scheduler's decision for a request when the random draw says that `chance`, such as
 /// a loss or a delay, happens.
-fn decided(scheduler: &Scheduler, request: &Arc<str>, chance: Chance) -> Option<Duration> {
+fn decision_for(scheduler: &Scheduler, request: &Arc<str>, chance: Chance) -> Option<Duration> {
     scheduler.decide(request, false, chance, Draw { drawn: Some(9 * MS), calm: None })
 }
 
 /// Sends the next request from server 0 to server 1, and returns its name and the decision for it.
-fn next(scheduler: &Scheduler, chance: Chance) -> (Arc<str>, Option<Duration>) {
+fn send_next_request(scheduler: &Scheduler, chance: Chance) -> (Arc<str>, Option<Duration>) {
     let name = scheduler.name("0", "1", "Raft.x", &[]);
-    let time = decided(scheduler, &name, chance);
+    let time = decision_for(scheduler, &name, chance);
     (name, time)
 }
 
@@ -174,16 +177,22 @@ async fn a_server_event_makes_identical_messages_worth_searching() {
     let changes: [fn(&Scheduler); 5] = [
         |_| (),
         |scheduler| assert_eq!(scheduler.fault_at("0 after save 1"), None),
-        |scheduler| scheduler.begins(&scheduler.played().expect("a schedule").timetable()[0]),
-        |scheduler| assert_eq!(scheduler.open(AllowedFaults::None), Duration::ZERO),
-        |scheduler| assert_eq!(decided(scheduler, &"y".into(), Chance::Lost), Some(Duration::ZERO)),
+        |scheduler| {
+            scheduler.record_action_start(
+                &scheduler.followed_schedule().expect("a schedule").timetable()[0],
+            )
+        },
+        |scheduler| assert_eq!(scheduler.allow_faults(AllowedFaults::None), Duration::ZERO),
+        |scheduler| {
+            assert_eq!(decision_for(scheduler, &"y".into(), Chance::Lost), Some(Duration::ZERO))
+        },
     ];
     for (number, change) in changes.into_iter().enumerate() {
-        let scheduler = searching(search(1), "0 at 5 ms: crash\ny: lost\n");
-        let repeated = [(); 2].map(|()| next(&scheduler, Chance::Lost).0);
+        let scheduler = search_scheduler(search_parameters(1), "0 at 5 ms: crash\ny: lost\n");
+        let repeated = [(); 2].map(|()| send_next_request(&scheduler, Chance::Lost).0);
         change(&scheduler);
-        let last = next(&scheduler, Chance::Lost).0;
-        let Mode::Searched(search) = &scheduler.mode else { panic!("it searches") };
+        let last = send_next_request(&scheduler, Chance::Lost).0;
+        let SchedulerMode::Searched(search) = &scheduler.mode else { panic!("it searches") };
         let news = [&repeated[0], &repeated[1], &last].map(|name| search.may_find_new_state(name));
         assert_eq!(news, [true, false, number > 0], "change {number}");
     }
@@ -193,15 +202,19 @@ async fn a_server_event_makes_identical_messages_worth_searching() {
 /// fault.
 #[tokio::test(start_paused = true)]
 async fn a_search_keeps_to_the_schedule_of_its_run() {
-    let waits = searching(search(0), "x 1 from 0 to 1: waits 7 ms");
-    assert_eq!(next(&waits, Chance::Waits).1, Some(7 * MS));
+    let waits = search_scheduler(search_parameters(0), "x 1 from 0 to 1: waits 7 ms");
+    assert_eq!(send_next_request(&waits, Chance::Waits).1, Some(7 * MS));
     assert_eq!(
-        waits.open(AllowedFaults::None),
+        waits.allow_faults(AllowedFaults::None),
         7 * MS,
         "the test must wait for the delayed message"
     );
     assert_eq!(
-        next(&searching(search(0), "0 at 0 ms: slow for 1 s"), Chance::Takes).1,
+        send_next_request(
+            &search_scheduler(search_parameters(0), "0 at 0 ms: slow for 1 s"),
+            Chance::Takes
+        )
+        .1,
         Some(20 * MS)
     );
 }
@@ -233,19 +246,19 @@ async fn a_search_reports_its_results() {
         sim.note_failure(kind, "it fails".to_owned(), "", 0);
         sim.failure()
     };
-    let no_time = SearchOrder { seconds: 0.0, ..search(1) };
+    let no_time = SearchOrder { seconds: 0.0, ..search_parameters(1) };
     let all_in_no_time = SearchOrder { to_the_end: true, ..no_time.clone() };
     for (order, first, found, is_whole) in [
         (no_time, None, None, false),
         (all_in_no_time, None, Some(FailureKind::Machine), false),
-        (search(0), fails(FailureKind::Machine), None, true),
-        (search(0), fails(FailureKind::Check), Some(FailureKind::Check), false),
+        (search_parameters(0), fails(FailureKind::Machine), None, true),
+        (search_parameters(0), fails(FailureKind::Check), Some(FailureKind::Check), false),
     ] {
         let report = order.report.clone();
-        let scheduler = searching(order, "");
-        scheduler.open(AllowedFaults::Network);
+        let scheduler = search_scheduler(order, "");
+        scheduler.allow_faults(AllowedFaults::Network);
         assert_eq!(scheduler.fault_at("0 after save 1"), None);
-        assert_eq!(scheduler.ended(first).map(|failure| failure.kind), found);
+        assert_eq!(scheduler.finish_run(first).map(|failure| failure.kind), found);
         let text = fs::read_to_string(&report).expect("the search has written its report");
         fs::remove_file(report).expect("it is ours");
         assert!(text.contains(&format!("\"is_whole\":{is_whole}")), "{text}");

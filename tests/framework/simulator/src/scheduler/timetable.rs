@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use protocol::schedule::{Decision, Verb};
 
-use super::{Fault, played::Played};
+use super::{Fault, played::FollowedSchedule};
 
 /// An action that is due at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,15 +29,15 @@ pub enum Act {
     Call(String),
 }
 
-impl Played {
+impl FollowedSchedule {
     /// Returns all actions that have a fixed time.
     pub(crate) fn timetable(&self) -> Vec<Due> {
         let decisions = self.schedule.decisions().iter().enumerate();
-        decisions.filter_map(|(place, decision)| due(place, decision)).collect()
+        decisions.filter_map(|(place, decision)| to_timed_action(place, decision)).collect()
     }
 
     /// Records that the action happens now.
-    pub(crate) fn begins(&self, due: &Due) {
+    pub(crate) fn record_action_start(&self, due: &Due) {
         self.met.lock()[due.place] = true;
     }
 
@@ -54,7 +54,7 @@ impl Played {
 
 /// Converts the decision at index `place` of a schedule to a timed action. Returns `None` if it is
 /// not one.
-fn due(place: usize, decision: &Decision) -> Option<Due> {
+fn to_timed_action(place: usize, decision: &Decision) -> Option<Due> {
     let (subject, at) = decision.moment()?;
     let act = match decision.verb {
         Verb::Crash => Act::Fault(Fault::Crash(Some(decision.time))),

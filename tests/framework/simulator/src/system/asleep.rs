@@ -10,11 +10,11 @@ use std::{
 use super::cpu;
 
 /// Threads count as idle if their CPU time is less than the elapsed time divided by this number.
-const IDLE_SHARE: u32 = 100;
+const IDLE_CPU_TIME_DIVISOR: u32 = 100;
 /// The amount of CPU work that is timed to see whether a CPU is available.
-const SAMPLE: Duration = Duration::from_millis(5);
-/// If the [`SAMPLE`] work takes this many times longer in wall time than in CPU time, all CPUs are
-/// considered busy.
+const PROBE_CPU_TIME: Duration = Duration::from_millis(5);
+/// If [`PROBE_CPU_TIME`] of work takes this many times longer in wall time than in CPU time, all
+/// CPUs are considered busy.
 const CONTENDED_SLOWDOWN: u32 = 10;
 
 /// Returns whether all other threads of this process are asleep. They have used `spent` of CPU time
@@ -23,7 +23,8 @@ const CONTENDED_SLOWDOWN: u32 = 10;
 /// The kernel normally reports this. If `/proc` is inaccessible, as it is during grading, the
 /// answer is inferred from CPU usage. In doubt, the threads count as awake.
 pub(crate) fn all_other_threads_sleep(spent: Duration, interval: Duration) -> bool {
-    reported_by_kernel().unwrap_or_else(|| spent < interval / IDLE_SHARE && is_cpu_available())
+    kernel_reports_others_asleep()
+        .unwrap_or_else(|| spent < interval / IDLE_CPU_TIME_DIVISOR && is_cpu_available())
 }
 
 /// Returns whether the thread, given as its folder in `/proc`, is waiting for something other than
@@ -35,7 +36,7 @@ pub(crate) fn is_asleep(thread: &Path) -> Option<bool> {
 
 /// Returns whether `/proc` shows all other threads of this process as asleep, or `None` if it does
 /// not show their states.
-fn reported_by_kernel() -> Option<bool> {
+fn kernel_reports_others_asleep() -> Option<bool> {
     let threads = fs::read_dir("/proc/self/task").ok()?;
     let awake = threads.flatten().filter(|thread| is_asleep(&thread.path()) == Some(false)).count();
     // The calling thread is awake, so a count of zero means that the threads' states are
@@ -45,11 +46,11 @@ fn reported_by_kernel() -> Option<bool> {
 
 /// Returns whether this thread gets a CPU when it needs one, in which case the others would too.
 fn is_cpu_available() -> bool {
-    let (start, before) = (Instant::now(), cpu::of_this_thread());
-    while cpu::of_this_thread() - before < SAMPLE {
+    let (start, before) = (Instant::now(), cpu::this_thread_cpu_time());
+    while cpu::this_thread_cpu_time() - before < PROBE_CPU_TIME {
         std::hint::spin_loop();
     }
-    start.elapsed() < SAMPLE * CONTENDED_SLOWDOWN
+    start.elapsed() < PROBE_CPU_TIME * CONTENDED_SLOWDOWN
 }
 
 #[cfg(test)]
@@ -75,10 +76,10 @@ mod tests {
         });
         has_begun.recv().expect("it begins");
         for _ in 0..100 {
-            assert_ne!(reported_by_kernel(), Some(true));
+            assert_ne!(kernel_reports_others_asleep(), Some(true));
         }
         drop(stop);
-        while reported_by_kernel() == Some(false) {
+        while kernel_reports_others_asleep() == Some(false) {
             thread::sleep(Duration::from_millis(1));
         }
         drop(end);

@@ -10,10 +10,10 @@ use std::{
 
 /// A handle to memory that is shared with all processes forked from this one.
 #[derive(Debug)]
-pub(crate) struct SharedSearchState(NonNull<Shared>);
+pub(crate) struct SharedSearchState(NonNull<SearchCounters>);
 
 #[derive(Debug, Default)]
-struct Shared {
+struct SearchCounters {
     tried: AtomicU64,
     is_over: AtomicBool,
     has_failed: AtomicBool,
@@ -29,40 +29,41 @@ impl SharedSearchState {
         let (access, kind) =
             (libc::PROT_READ | libc::PROT_WRITE, libc::MAP_SHARED | libc::MAP_ANONYMOUS);
         // SAFETY: this maps new memory at an address that the system chooses.
-        let memory =
-            unsafe { libc::mmap(ptr::null_mut(), size_of::<Shared>(), access, kind, -1, 0) };
+        let memory = unsafe {
+            libc::mmap(ptr::null_mut(), size_of::<SearchCounters>(), access, kind, -1, 0)
+        };
         if memory == libc::MAP_FAILED {
             return Err(io::Error::last_os_error());
         }
-        let place =
-            NonNull::new(memory.cast::<Shared>()).ok_or_else(|| io::Error::other("no memory"))?;
+        let place = NonNull::new(memory.cast::<SearchCounters>())
+            .ok_or_else(|| io::Error::other("mmap returned a null pointer"))?;
         // SAFETY: the memory is large enough, page-aligned, and not yet shared.
-        unsafe { place.write(Shared::default()) };
+        unsafe { place.write(SearchCounters::default()) };
         Ok(SharedSearchState(place))
     }
 
-    fn shared(&self) -> &Shared {
+    fn shared(&self) -> &SearchCounters {
         // SAFETY: `new` initialized the memory, and it is never unmapped.
         unsafe { self.0.as_ref() }
     }
 
     /// Counts one more schedule as tried.
-    pub(crate) fn count(&self) {
+    pub(crate) fn count_tried_schedule(&self) {
         self.shared().tried.fetch_add(1, Ordering::Relaxed);
     }
 
     /// Returns how many schedules all processes of the search have tried so far.
-    pub(crate) fn tried(&self) -> u64 {
+    pub(crate) fn tried_schedule_count(&self) -> u64 {
         self.shared().tried.load(Ordering::Relaxed)
     }
 
     /// Ends the search. Returns true only for the first process that does so.
-    pub(crate) fn end(&self) -> bool {
+    pub(crate) fn end_search(&self) -> bool {
         !self.shared().is_over.swap(true, Ordering::AcqRel)
     }
 
     /// Records that a schedule has failed. The code under test cannot undo this.
-    pub(crate) fn fail(&self) {
+    pub(crate) fn record_failure(&self) {
         self.shared().has_failed.store(true, Ordering::Release);
     }
 
@@ -84,7 +85,7 @@ mod tests {
     fn a_search_is_ended_once() {
         let board = SharedSearchState::new().expect("there is memory");
         assert_eq!(
-            [board.is_over(), board.end(), board.end(), board.is_over()],
+            [board.is_over(), board.end_search(), board.end_search(), board.is_over()],
             [false, true, false, true]
         );
     }

@@ -7,32 +7,33 @@ use crate::processes;
 
 /// Returns the CPU time that this run has used so far, in all threads of this process and in the
 /// processes of isolated servers.
-pub(crate) fn time() -> Duration {
-    own() + processes::time()
+pub(crate) fn run_cpu_time() -> Duration {
+    this_process_cpu_time() + processes::server_cpu_time()
 }
 
 /// Returns the CPU time of the calling thread.
-pub(crate) fn of_this_thread() -> Duration {
-    read(libc::CLOCK_THREAD_CPUTIME_ID)
+pub(crate) fn this_thread_cpu_time() -> Duration {
+    read_cpu_clock(libc::CLOCK_THREAD_CPUTIME_ID)
 }
 
 /// Returns the CPU time of all other threads of this process and of the servers' processes.
-pub(crate) fn of_others() -> Duration {
-    let this = of_this_thread();
-    time().saturating_sub(this)
+pub(crate) fn other_threads_cpu_time() -> Duration {
+    let this = this_thread_cpu_time();
+    run_cpu_time().saturating_sub(this)
 }
 
 /// Returns the CPU time of all threads of this process.
-fn own() -> Duration {
-    read(libc::CLOCK_PROCESS_CPUTIME_ID)
+fn this_process_cpu_time() -> Duration {
+    read_cpu_clock(libc::CLOCK_PROCESS_CPUTIME_ID)
 }
 
-fn read(clock: libc::clockid_t) -> Duration {
-    of(clock).expect("every system reports the CPU time of a process and of its threads")
+fn read_cpu_clock(clock: libc::clockid_t) -> Duration {
+    try_read_cpu_clock(clock)
+        .expect("every system reports the CPU time of a process and of its threads")
 }
 
 /// Reads a CPU-time clock. Returns `None` if the clock no longer exists.
-pub(crate) fn of(clock: libc::clockid_t) -> Option<Duration> {
+pub(crate) fn try_read_cpu_clock(clock: libc::clockid_t) -> Option<Duration> {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the call writes only to `time`, which is a local variable.
     let answer = unsafe { libc::clock_gettime(clock, &raw mut time) };
@@ -46,7 +47,7 @@ mod tests {
 
     #[test]
     fn work_uses_cpu_time() {
-        for clock in [time, of_this_thread] {
+        for clock in [run_cpu_time, this_thread_cpu_time] {
             let before = clock();
             while clock() == before {
                 std::hint::spin_loop();

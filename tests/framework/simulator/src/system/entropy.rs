@@ -5,7 +5,7 @@
 //! was given a seed, it serves the run's own stream; on all other threads it asks the kernel.
 //!
 //! getrandom 0.2, which rand 0.8 uses, calls `syscall(2)` instead. `futex.rs` defines that function
-//! and passes such calls on to `fill`.
+//! and passes such calls on to `fill_from_seeded_stream`.
 
 #![allow(unsafe_code, reason = "defining a C symbol and making a system call require unsafe code")]
 
@@ -41,7 +41,7 @@ pub fn is_seedable() -> bool {
 
 /// Fills the buffer from the thread's stream. Returns `false` if the thread has no stream.
 #[cfg_attr(not(any(target_os = "linux", target_os = "macos")), expect(dead_code))]
-pub(super) fn fill(buffer: *mut c_void, length: usize) -> bool {
+pub(super) fn fill_from_seeded_stream(buffer: *mut c_void, length: usize) -> bool {
     STREAM
         .try_with(|stream| {
             let mut stream = stream.borrow_mut();
@@ -65,7 +65,7 @@ pub unsafe extern "C" fn getrandom(
     length: usize,
     flags: std::ffi::c_uint,
 ) -> isize {
-    if length > 0 && fill(buffer, length) {
+    if length > 0 && fill_from_seeded_stream(buffer, length) {
         return isize::try_from(length).unwrap_or(isize::MAX);
     }
     // SAFETY: the arguments are passed on unchanged.
@@ -76,10 +76,10 @@ pub unsafe extern "C" fn getrandom(
 /// and have not been tested there.
 #[cfg(target_os = "macos")]
 mod macos {
-    use super::{c_void, fill};
+    use super::{c_void, fill_from_seeded_stream};
 
     /// Fills the buffer from `/dev/urandom`. Returns 0 on success and -1 on failure.
-    fn from_system(buffer: *mut c_void, length: usize) -> i32 {
+    fn fill_from_dev_urandom(buffer: *mut c_void, length: usize) -> i32 {
         use std::io::Read;
         // SAFETY: the caller of the C function guarantees `length` writable bytes at `buffer`.
         let bytes = unsafe { std::slice::from_raw_parts_mut(buffer.cast::<u8>(), length) };
@@ -93,7 +93,11 @@ mod macos {
     /// `buffer` must be valid for writes of `length` bytes.
     #[unsafe(no_mangle)]
     unsafe extern "C" fn getentropy(buffer: *mut c_void, length: usize) -> i32 {
-        if fill(buffer, length) { 0 } else { from_system(buffer, length) }
+        if fill_from_seeded_stream(buffer, length) {
+            0
+        } else {
+            fill_from_dev_urandom(buffer, length)
+        }
     }
 
     /// Replaces CommonCrypto's random source, which the standard library uses.
@@ -102,7 +106,11 @@ mod macos {
     /// `buffer` must be valid for writes of `length` bytes.
     #[unsafe(no_mangle)]
     unsafe extern "C" fn CCRandomGenerateBytes(buffer: *mut c_void, length: usize) -> i32 {
-        if fill(buffer, length) { 0 } else { from_system(buffer, length) }
+        if fill_from_seeded_stream(buffer, length) {
+            0
+        } else {
+            fill_from_dev_urandom(buffer, length)
+        }
     }
 }
 

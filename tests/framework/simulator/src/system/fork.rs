@@ -15,29 +15,29 @@ const CPU_SECONDS_MAX: libc::time_t = 1;
 const WALL_TIME_MAX: Duration = Duration::from_secs(60);
 
 /// Which side of a fork this process is on.
-pub(crate) enum Side {
+pub(crate) enum ForkSide {
     Child,
     Parent(libc::pid_t),
 }
 
 /// Forks this process. The child is killed when its parent exits, or when it exceeds its CPU time,
 /// as it does in an endless loop.
-pub(crate) fn fork() -> io::Result<Side> {
+pub(crate) fn fork() -> io::Result<ForkSide> {
     // SAFETY: the calling thread is the test's thread, and no other thread holds anything that the
     // child will need.
     match unsafe { libc::fork() } {
         -1 => Err(io::Error::last_os_error()),
         0 => {
-            limit();
-            Ok(Side::Child)
+            limit_child_lifetime();
+            Ok(ForkSide::Child)
         }
-        child => Ok(Side::Parent(child)),
+        child => Ok(ForkSide::Parent(child)),
     }
 }
 
 /// Makes the system kill this process when it exceeds its CPU time or, on Linux, when its parent
 /// exits.
-fn limit() {
+fn limit_child_lifetime() {
     let never = libc::timeval { tv_sec: 0, tv_usec: 0 };
     let most = libc::itimerval {
         it_interval: never,

@@ -22,14 +22,14 @@ pub(crate) const CONTENDED: u32 = 2;
 /// A call of `futex(2)` that the thread is about to make.
 #[derive(Clone, Copy, Debug)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "no call is observed there"))]
-pub(crate) enum Call {
+pub(crate) enum FutexCall {
     /// The thread sleeps if the word at this address still has the expected value.
     Wait { address: usize, expected: u32 },
     /// The thread wakes a thread that sleeps at this address.
     Wake { address: usize },
 }
 
-type Observer = Box<dyn FnMut(Call)>;
+type Observer = Box<dyn FnMut(FutexCall)>;
 
 thread_local! {
     static OBSERVER: Cell<Option<Observer>> = const { Cell::new(None) };
@@ -37,15 +37,15 @@ thread_local! {
 
 /// Calls `observer` before each futex call on this thread, except the observer's own calls, until
 /// the returned guard is dropped.
-pub(crate) fn observe(observer: impl FnMut(Call) + 'static) -> Observing {
+pub(crate) fn observe(observer: impl FnMut(FutexCall) + 'static) -> ObserverGuard {
     OBSERVER.set(Some(Box::new(observer)));
-    Observing
+    ObserverGuard
 }
 
 /// The guard that [`observe`] returns. Dropping it removes this thread's observer.
-pub(crate) struct Observing;
+pub(crate) struct ObserverGuard;
 
-impl Drop for Observing {
+impl Drop for ObserverGuard {
     fn drop(&mut self) {
         drop(OBSERVER.take());
     }
@@ -56,9 +56,9 @@ impl Drop for Observing {
 pub(crate) struct ForeignMutex(usize);
 
 impl ForeignMutex {
-    /// Creates a handle to the mutex at `address`. The address must come from a [`Call::Wait`] that
-    /// expected [`CONTENDED`], and the caller must keep the mutex's owner alive.
-    pub(crate) fn at(address: usize) -> Self {
+    /// Creates a handle to the mutex at `address`. The address must come from a [`FutexCall::Wait`]
+    /// that expected [`CONTENDED`], and the caller must keep the mutex's owner alive.
+    pub(crate) fn from_address(address: usize) -> Self {
         Self(address)
     }
 
@@ -67,26 +67,30 @@ impl ForeignMutex {
     }
 
     /// Tries to lock the mutex in the contended state, like a thread that had to wait for it.
-    pub(crate) fn try_lock(self) -> Option<Locked> {
-        let locked =
-            self.word().compare_exchange(UNLOCKED, CONTENDED, Ordering::Acquire, Ordering::Relaxed);
-        locked.is_ok().then(|| Locked(self))
+    pub(crate) fn try_lock(self) -> Option<ForeignMutexGuard> {
+        let locked = self.state_word().compare_exchange(
+            UNLOCKED,
+            CONTENDED,
+            Ordering::Acquire,
+            Ordering::Relaxed,
+        );
+        locked.is_ok().then(|| ForeignMutexGuard(self))
     }
 
     /// Returns the atomic integer that holds the mutex's state.
-    fn word(&self) -> &AtomicU32 {
+    fn state_word(&self) -> &AtomicU32 {
         // SAFETY: the standard library has passed an `AtomicU32` at this address to the kernel, and
-        // it is kept alive (see `at`).
+        // it is kept alive (see `from_address`).
         unsafe { &*std::ptr::with_exposed_provenance(self.0) }
     }
 }
 
 /// Unlocks the mutex when it is dropped.
-pub(crate) struct Locked(ForeignMutex);
+pub(crate) struct ForeignMutexGuard(ForeignMutex);
 
-impl Drop for Locked {
+impl Drop for ForeignMutexGuard {
     fn drop(&mut self) {
-        self.0.word().store(UNLOCKED, Ordering::Release);
+        self.0.state_word().store(UNLOCKED, Ordering::Release);
         // SAFETY: the call reads and writes no memory.
         #[cfg(target_os = "linux")]
         unsafe {
@@ -113,7 +117,7 @@ mod glibc {
         sync::atomic::{AtomicPtr, Ordering},
     };
 
-    use super::{Call, OBSERVER};
+    use super::{FutexCall, OBSERVER};
     use crate::system::entropy;
 
     type Syscall = unsafe extern "C" fn(c_long, ...) -> c_long;
@@ -134,25 +138,25 @@ mod glibc {
     ) -> c_long {
         if number == libc::SYS_getrandom
             && b > 0
-            && entropy::fill(std::ptr::with_exposed_provenance_mut(a), b)
+            && entropy::fill_from_seeded_stream(std::ptr::with_exposed_provenance_mut(a), b)
         {
             return b as c_long;
         }
         if number == libc::SYS_futex {
             match b as i32 & libc::FUTEX_CMD_MASK {
                 libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
-                    announce(Call::Wait { address: a, expected: c as u32 });
+                    notify_observer(FutexCall::Wait { address: a, expected: c as u32 });
                 }
-                libc::FUTEX_WAKE => announce(Call::Wake { address: a }),
+                libc::FUTEX_WAKE => notify_observer(FutexCall::Wake { address: a }),
                 _ => {}
             }
         }
         // SAFETY: the arguments are passed on unchanged.
-        unsafe { original()(number, a, b, c, d, e, f) }
+        unsafe { libc_syscall_function()(number, a, b, c, d, e, f) }
     }
 
     /// Passes a futex call to this thread's observer, if it has one.
-    fn announce(call: Call) {
+    fn notify_observer(call: FutexCall) {
         // Take the observer out of its cell while it runs, so that it does not observe itself.
         if let Ok(Some(mut observer)) = OBSERVER.try_with(std::cell::Cell::take) {
             observer(call);
@@ -162,13 +166,13 @@ mod glibc {
 
     /// Returns the C library's `syscall`. It is not cached in a `OnceLock`, which may itself call
     /// `syscall` to wait.
-    fn original() -> Syscall {
+    fn libc_syscall_function() -> Syscall {
         static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
         let mut found = ORIGINAL.load(Ordering::Relaxed);
         if found.is_null() {
             // SAFETY: the name is NUL-terminated.
             found = unsafe { libc::dlsym(libc::RTLD_NEXT, c"syscall".as_ptr()) };
-            assert!(!found.is_null(), "the C library has a function `syscall`");
+            assert!(!found.is_null(), "the function `syscall` was not found in the C library");
             ORIGINAL.store(found, Ordering::Relaxed);
         }
         // SAFETY: `found` points to the C library's `syscall`, whose signature is `Syscall`.

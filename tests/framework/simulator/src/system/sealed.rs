@@ -4,7 +4,7 @@
 /// files, or tracing it. The process holds the run's secret and its result socket, and the code
 /// under test may start processes. This works on Linux and does nothing elsewhere.
 #[allow(unsafe_code)]
-pub(crate) fn seal() {
+pub(crate) fn protect_process_memory() {
     // SAFETY: the call takes only integers.
     #[cfg(target_os = "linux")]
     unsafe {

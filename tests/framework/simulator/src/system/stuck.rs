@@ -9,13 +9,13 @@
 use std::backtrace::Backtrace;
 
 /// Returns the backtrace of the test's thread, if this system supports capturing it.
-pub(crate) fn stack() -> Option<Backtrace> {
-    signal::stack()
+pub(crate) fn test_thread_backtrace() -> Option<Backtrace> {
+    signal::test_thread_backtrace()
 }
 
 /// Registers the calling thread as the test's thread.
-pub(crate) fn note_this_thread() {
-    signal::note_this_thread();
+pub(crate) fn register_test_thread() {
+    signal::register_test_thread();
 }
 
 #[cfg(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64")))]
@@ -39,7 +39,7 @@ mod signal {
     };
 
     /// The signal that interrupts the test's thread. It is one that processes ignore by default.
-    const SIGNAL: c_int = libc::SIGURG;
+    const BACKTRACE_SIGNAL: c_int = libc::SIGURG;
     /// The maximum number of times that the test's thread is interrupted, in an attempt to catch it
     /// in this program's own code. Many attempts may be needed, because a loop may spend nearly all
     /// its time in the allocator.
@@ -63,14 +63,14 @@ mod signal {
         static etext: u8;
     }
 
-    pub(super) fn note_this_thread() {
+    pub(super) fn register_test_thread() {
         // SAFETY: these calls have no preconditions.
         THREAD.set(unsafe { (libc::pthread_self(), libc::gettid()) }).ok();
     }
 
-    pub(super) fn stack() -> Option<Backtrace> {
+    pub(super) fn test_thread_backtrace() -> Option<Backtrace> {
         let &(thread, number) = THREAD.get()?;
-        listen()?;
+        install_signal_handler()?;
         let thread_in_proc = PathBuf::from(format!("/proc/self/task/{number}"));
         let (mut seen, start) = (None, Instant::now());
         for arrived in 0..ATTEMPTS_MAX {
@@ -82,7 +82,7 @@ mod signal {
             );
             // SAFETY: the test's thread does not exit until this thread has ended the process, or
             // until it has reported the run itself.
-            unsafe { libc::pthread_kill(thread, SIGNAL) };
+            unsafe { libc::pthread_kill(thread, BACKTRACE_SIGNAL) };
             while ARRIVED.load(Ordering::Acquire) <= arrived {
                 if start.elapsed() > TIMEOUT {
                     return seen;
@@ -92,7 +92,7 @@ mod signal {
             let taken = STACK.try_lock().ok().and_then(|mut stack| stack.take());
             // Between two tasks the stack has only tokio's frames, so try again.
             if let Some(stack) = taken {
-                if !crate::places::of(&stack).places.is_empty() {
+                if !crate::places::relevant_frames_of(&stack).places.is_empty() {
                     return Some(stack);
                 }
                 seen = Some(stack);
@@ -102,7 +102,7 @@ mod signal {
     }
 
     /// Installs the signal handler. Returns `None` if that fails.
-    fn listen() -> Option<()> {
+    fn install_signal_handler() -> Option<()> {
         // SAFETY: the structure is plain data, and the handler follows the rules in the module's
         // documentation.
         unsafe {
@@ -110,14 +110,16 @@ mod signal {
             let handler: extern "C" fn(c_int, *mut libc::siginfo_t, *mut c_void) = on_signal;
             action.sa_sigaction = handler as usize;
             action.sa_flags = libc::SA_SIGINFO | libc::SA_RESTART;
-            (libc::sigaction(SIGNAL, &raw const action, ptr::null_mut()) == 0).then_some(())
+            (libc::sigaction(BACKTRACE_SIGNAL, &raw const action, ptr::null_mut()) == 0)
+                .then_some(())
         }
     }
 
     extern "C" fn on_signal(_: c_int, _: *mut libc::siginfo_t, context: *mut c_void) {
         // SAFETY: the system passes a valid `ucontext_t` to the handler.
         let context = unsafe { &*context.cast::<libc::ucontext_t>() };
-        if (IS_ASLEEP.load(Ordering::Acquire) || is_ours(instruction(context)))
+        if (IS_ASLEEP.load(Ordering::Acquire)
+            || is_in_this_program(interrupted_instruction_address(context)))
             && let Ok(mut stack) = STACK.try_lock()
             && stack.is_none()
         {
@@ -128,7 +130,7 @@ mod signal {
 
     /// Returns whether the instruction's address is in this program's own code, rather than in a
     /// shared library.
-    fn is_ours(instruction: usize) -> bool {
+    fn is_in_this_program(instruction: usize) -> bool {
         let start = &raw const __executable_start as usize;
         let end = &raw const etext as usize;
         (start..end).contains(&instruction)
@@ -136,22 +138,22 @@ mod signal {
 
     /// Returns the address of the instruction at which the signal interrupted the thread.
     #[cfg(target_arch = "x86_64")]
-    fn instruction(context: &libc::ucontext_t) -> usize {
+    fn interrupted_instruction_address(context: &libc::ucontext_t) -> usize {
         context.uc_mcontext.gregs[libc::REG_RIP as usize] as usize
     }
 
     /// Returns the address of the instruction at which the signal interrupted the thread.
     #[cfg(target_arch = "aarch64")]
-    fn instruction(context: &libc::ucontext_t) -> usize {
+    fn interrupted_instruction_address(context: &libc::ucontext_t) -> usize {
         context.uc_mcontext.pc as usize
     }
 }
 
 #[cfg(not(all(target_os = "linux", any(target_arch = "x86_64", target_arch = "aarch64"))))]
 mod signal {
-    pub(super) fn stack() -> Option<std::backtrace::Backtrace> {
+    pub(super) fn test_thread_backtrace() -> Option<std::backtrace::Backtrace> {
         None
     }
 
-    pub(super) fn note_this_thread() {}
+    pub(super) fn register_test_thread() {}
 }

@@ -6,7 +6,7 @@
 use super::*;
 
 /// The things that a server might attempt, each with the system calls that it would need.
-const ATTEMPTS: [(&str, &[libc::c_long]); 12] = [
+const FORBIDDEN_SYSCALLS_BY_PURPOSE: [(&str, &[libc::c_long]); 12] = [
     (
         "start a process or a thread",
         &[libc::SYS_clone, libc::SYS_clone3, libc::SYS_execve, libc::SYS_execveat],
@@ -146,11 +146,11 @@ fn a_sealed_thread_cannot_make_forbidden_calls() {
         answer == -1 && io::Error::last_os_error().raw_os_error() == Some(libc::EPERM)
     };
     let sealed = std::thread::spawn(move || {
-        seal()?;
+        enter_sandbox()?;
         if !refused(libc::SYS_getppid) {
             return Ok(vec!["the system call filter is not active".to_owned()]);
         }
-        let all = ATTEMPTS
+        let all = FORBIDDEN_SYSCALLS_BY_PURPOSE
             .iter()
             .flat_map(|(attempt, calls)| calls.iter().map(move |call| (attempt, *call)));
         let open = all.filter(|(_, call)| !refused(*call));
@@ -166,7 +166,7 @@ fn a_sealed_thread_cannot_make_forbidden_calls() {
 #[test]
 fn a_sealed_thread_can_compute_and_print() {
     let sealed = std::thread::spawn(|| {
-        seal()?;
+        enter_sandbox()?;
         let numbers: Vec<u64> = (0..1_000_000).collect();
         eprintln!("{} numbers", numbers.len());
         io::Result::Ok(numbers.iter().sum::<u64>())

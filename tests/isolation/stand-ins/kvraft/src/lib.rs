@@ -6,7 +6,7 @@
 use raft::{Persister, Process, Raft, RaftEnd, ServerId, Setup, Storage};
 
 /// The name of the executable that contains the solution of Lab 3.
-const PROGRAM: &str = "kvraft-host";
+const HOST_PROGRAM: &str = "kvraft-host";
 
 /// A server. Clones are handles to the same server.
 #[derive(Clone, Debug)]
@@ -26,7 +26,7 @@ impl KvServer {
         let storage = Storage { me, peers: peers.len(), persister, apply: None };
         let ends = peers.iter().map(|end| end.untyped().clone()).collect();
         let setup = Setup { ends, storage: Some(storage), make_end: None, lab };
-        KvServer { raft: Raft::of(Process::start(PROGRAM, setup)) }
+        KvServer { raft: Raft::of(Process::start(HOST_PROGRAM, setup)) }
     }
 
     /// Returns the underlying Raft server.

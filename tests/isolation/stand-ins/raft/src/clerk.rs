@@ -12,19 +12,19 @@ use crate::process::{MakeEnd, Process, Setup};
 /// that remembers nothing. The servers see the new process as one more client.
 #[derive(Debug)]
 pub struct Clerk {
-    from: Origin,
+    from: ClerkStartArgs,
     process: Process,
-    memory: Memory,
+    memory: ClerkWriteState,
 }
 
 /// The arguments for starting a clerk's process.
-struct Origin {
+struct ClerkStartArgs {
     program: &'static str,
     ends: Vec<End>,
     make_end: Option<MakeEnd>,
 }
 
-impl std::fmt::Debug for Origin {
+impl std::fmt::Debug for ClerkStartArgs {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.write_str(self.program)
     }
@@ -33,13 +33,13 @@ impl std::fmt::Debug for Origin {
 /// Whether the clerk's process has written nothing yet (`Empty`), could remember values that it has
 /// written (`Written`), or has already been replaced once (`Lost`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Memory {
+enum ClerkWriteState {
     Empty,
     Written,
     Lost,
 }
 
-impl Origin {
+impl ClerkStartArgs {
     fn start(&self) -> Process {
         let (ends, make_end) = (self.ends.clone(), self.make_end.clone());
         Process::start(self.program, Setup { ends, storage: None, make_end, lab: Bytes::new() })
@@ -49,24 +49,24 @@ impl Origin {
 impl Clerk {
     /// Starts a clerk in a new process of the executable `program`.
     pub fn new(program: &'static str, ends: &[End], make_end: Option<MakeEnd>) -> Self {
-        let from = Origin { program, ends: ends.to_vec(), make_end };
-        Clerk { process: from.start(), from, memory: Memory::Empty }
+        let from = ClerkStartArgs { program, ends: ends.to_vec(), make_end };
+        Clerk { process: from.start(), from, memory: ClerkWriteState::Empty }
     }
 
     /// Executes an operation that writes, and returns its result.
     pub async fn write(&mut self, operation: Vec<u8>) -> Bytes {
         let output = self.process.operate(operation).await;
-        if self.memory == Memory::Empty {
-            self.memory = Memory::Written;
+        if self.memory == ClerkWriteState::Empty {
+            self.memory = ClerkWriteState::Written;
         }
         output
     }
 
     /// Executes an operation that reads, and returns its result.
     pub async fn read(&mut self, operation: Vec<u8>) -> Bytes {
-        if self.memory == Memory::Written {
+        if self.memory == ClerkWriteState::Written {
             self.process = self.from.start();
-            self.memory = Memory::Lost;
+            self.memory = ClerkWriteState::Lost;
         }
         self.process.operate(operation).await
     }

@@ -18,16 +18,16 @@ use tokio::runtime::{Handle, RuntimeFlavor};
 
 /// The test process is unpinned from its CPU each time it has exchanged this many messages with
 /// other processes. That many exchanges take about ten milliseconds.
-const TURNS: u32 = 500;
+const EXCHANGES_BETWEEN_UNPINNING: u32 = 500;
 
 thread_local! {
-    static RUN: Cell<Run> = const { Cell::new(Run { turns: 0, at: None }) };
+    static RUN: Cell<PinningState> = const { Cell::new(PinningState { turns: 0, at: None }) };
 }
 
 /// Where the test process is pinned, and how many exchanges of messages remain until it is
 /// unpinned.
 #[derive(Clone, Copy)]
-struct Run {
+struct PinningState {
     turns: u32,
     /// The CPU that the test process is pinned to, or `None` while it is unpinned.
     at: Option<usize>,
@@ -38,7 +38,7 @@ struct Run {
 /// an extra context switch per exchange.
 #[allow(unsafe_code, reason = "the C library's function has no safe wrapper")]
 pub(crate) fn disable_wakeup_preemption() {
-    if !is_virtual() {
+    if !uses_virtual_clock() {
         return;
     }
     let no_priority = libc::sched_param { sched_priority: 0 };
@@ -49,37 +49,37 @@ pub(crate) fn disable_wakeup_preemption() {
 
 /// Returns whether the run uses the virtual clock. On the real clock, a run has several threads and
 /// its processes are awake at the same time.
-fn is_virtual() -> bool {
+fn uses_virtual_clock() -> bool {
     Handle::current().runtime_flavor() == RuntimeFlavor::CurrentThread
 }
 
 /// Pins a process to the CPU that the test process uses, unless `pinned_cpu` shows that it is
 /// already there. Call this before each message to the process.
 pub(crate) fn pin_to_run_cpu(process: u32, pinned_cpu: &mut Option<usize>) {
-    if !is_virtual() {
+    if !uses_virtual_clock() {
         return;
     }
     let mut run = RUN.get();
     if run.turns == 0 {
         // Unpin the test process. If the system does not permit that, the test is merely slower.
-        bind(Pid::from_raw(0), &allowed_cpus());
-        run = Run { turns: TURNS, at: None };
+        set_cpu_affinity(Pid::from_raw(0), &allowed_cpus());
+        run = PinningState { turns: EXCHANGES_BETWEEN_UNPINNING, at: None };
     } else if run.at.is_none() {
         run.at = sched_getcpu().ok();
-        run.at.iter().for_each(|place| bind(Pid::from_raw(0), &single_cpu_set(*place)));
+        run.at.iter().for_each(|place| set_cpu_affinity(Pid::from_raw(0), &single_cpu_set(*place)));
     }
     run.turns -= 1;
     RUN.set(run);
     if run.at.is_some() && *pinned_cpu != run.at {
-        run.at
-            .iter()
-            .for_each(|place| bind(Pid::from_raw(process.cast_signed()), &single_cpu_set(*place)));
+        run.at.iter().for_each(|place| {
+            set_cpu_affinity(Pid::from_raw(process.cast_signed()), &single_cpu_set(*place))
+        });
         *pinned_cpu = run.at;
     }
 }
 
 /// Restricts a process to these CPUs. Errors are ignored.
-fn bind(process: Pid, places: &CpuSet) {
+fn set_cpu_affinity(process: Pid, places: &CpuSet) {
     sched_setaffinity(process, places).ok();
 }
 

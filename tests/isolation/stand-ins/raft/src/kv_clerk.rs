@@ -28,21 +28,25 @@ impl KvClerk<4> {
 impl<const LAB: u8> KvClerk<LAB> {
     /// Returns the value of a key, which is empty if the key does not exist.
     pub async fn get(&mut self, key: &str) -> String {
-        let value = self.clerk.read(encoded(&KvOperation::Get(key.to_owned()))).await;
+        let value = self.clerk.read(encode_operation(&KvOperation::Get(key.to_owned()))).await;
         String::from_utf8_lossy(&value).into_owned()
     }
 
     /// Replaces the value of a key.
     pub async fn put(&mut self, key: &str, value: &str) {
-        self.clerk.write(encoded(&KvOperation::Put(key.to_owned(), value.to_owned()))).await;
+        self.clerk
+            .write(encode_operation(&KvOperation::Put(key.to_owned(), value.to_owned())))
+            .await;
     }
 
     /// Appends to the value of a key.
     pub async fn append(&mut self, key: &str, value: &str) {
-        self.clerk.write(encoded(&KvOperation::Append(key.to_owned(), value.to_owned()))).await;
+        self.clerk
+            .write(encode_operation(&KvOperation::Append(key.to_owned(), value.to_owned())))
+            .await;
     }
 }
 
-fn encoded(operation: &KvOperation) -> Vec<u8> {
+fn encode_operation(operation: &KvOperation) -> Vec<u8> {
     labgob::encode(operation).expect("texts can be encoded")
 }

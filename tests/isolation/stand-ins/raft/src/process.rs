@@ -16,8 +16,8 @@ use tokio::sync::{Notify, oneshot, watch};
 
 use crate::{
     ApplySender, Persister, ServerId, Term, rounds,
-    spawned::Spawned,
-    turns::{Shared, TurnState},
+    spawned::ChildProcess,
+    turns::{SharedProcessState, TurnState},
 };
 
 /// Creates an endpoint for the server with the given name.
@@ -51,12 +51,12 @@ pub struct Storage {
 /// running.
 #[derive(Clone)]
 pub struct Process {
-    handle: Arc<Handle>,
+    handle: Arc<KillOnDrop>,
 }
 
-struct Handle(Arc<Shared>);
+struct KillOnDrop(Arc<SharedProcessState>);
 
-impl Drop for Handle {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         self.0.kill();
     }
@@ -75,7 +75,7 @@ impl Process {
     /// fails.
     pub fn start(program: &str, setup: Setup) -> Process {
         let Setup { ends, storage, make_end, lab } = setup;
-        let spawned = Spawned::new(program, rand::random());
+        let spawned = ChildProcess::new(program, rand::random());
         let spawned = spawned.map_err(|error| {
             let why = format!(
                 "{program}, the program with the code under test, cannot be started: {error}"
@@ -85,13 +85,13 @@ impl Process {
         let place = Assignment {
             is_traced: processes::are_taped(),
             ends: ends.iter().map(|end| end.client::<(), ()>().server_name()).collect(),
-            role: storage.as_ref().map_or(Role::Clerk, role),
+            role: storage.as_ref().map_or(Role::Clerk, server_role),
             lab,
         };
         let (persister, apply) =
             storage.map_or((None, None), |storage| (Some(storage.persister), storage.apply));
         let incarnation = if persister.is_some() { Persister::next_life() } else { 0 };
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(SharedProcessState {
             incarnation,
             turn_state: Mutex::new(TurnState::new(spawned.ok(), ends)),
             persister,
@@ -101,11 +101,11 @@ impl Process {
             offered: Notify::new(),
         });
         shared.ask(&mut shared.lock(), Event::Begin(Box::new(place)));
-        rounds::join(&shared);
+        rounds::register_process(&shared);
         if shared.apply.is_some() {
-            tokio::spawn(shared.clone().report_taken_forever());
+            tokio::spawn(shared.clone().report_received_apply_messages());
         }
-        Process { handle: Arc::new(Handle(shared)) }
+        Process { handle: Arc::new(KillOnDrop(shared)) }
     }
 
     /// Makes a synchronous call such as `Start` in the process, and waits until it returns. Returns
@@ -149,23 +149,23 @@ impl Process {
     pub fn request(&self, service: &str, request: Vec<u8>) -> BoxFuture<'static, Vec<u8>> {
         let (answer, complete_call) = oneshot::channel();
         let mut turn_state = self.handle.0.lock();
-        let id = turn_state.number();
+        let id = turn_state.next_request_id();
         turn_state.requests.insert(id, answer);
-        self.handle.0.notify(
+        self.handle.0.queue_event(
             &mut turn_state,
             Event::Request { id, service: service.into(), request: request.into() },
         );
-        complete_call.then(or_never).boxed()
+        complete_call.then(answer_or_wait_forever).boxed()
     }
 
     /// Makes a clerk execute an operation, and returns its result.
     pub fn operate(&self, operation: Vec<u8>) -> impl Future<Output = Bytes> + Send + use<> {
         let (answer, complete_call) = oneshot::channel();
         let mut turn_state = self.handle.0.lock();
-        let id = turn_state.number();
+        let id = turn_state.next_request_id();
         turn_state.operations.insert(id, answer);
-        self.handle.0.notify(&mut turn_state, Event::Do { id, operation: operation.into() });
-        complete_call.then(or_never)
+        self.handle.0.queue_event(&mut turn_state, Event::Do { id, operation: operation.into() });
+        complete_call.then(answer_or_wait_forever)
     }
 
     /// Crashes the process at once, so that it loses everything that it has not saved.
@@ -176,7 +176,7 @@ impl Process {
 
 /// Returns the answer, or waits forever if the process was killed, because a caller must not be
 /// able to tell a crashed process from a slow one.
-async fn or_never<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
+async fn answer_or_wait_forever<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
     match answer {
         Ok(answer) => answer,
         Err(_) => std::future::pending().await,
@@ -184,7 +184,7 @@ async fn or_never<T>(answer: Result<T, oneshot::error::RecvError>) -> T {
 }
 
 /// Returns the role of a server, including the current contents of its storage.
-fn role(storage: &Storage) -> Role {
+fn server_role(storage: &Storage) -> Role {
     let RaftState { head, first, records } = storage.persister.raft_state();
     Role::Server {
         me: storage.me as u64,

@@ -16,27 +16,27 @@ use tokio::{
     time::{Instant, sleep_until},
 };
 
-use crate::turns::{Shared, TurnState};
+use crate::turns::{SharedProcessState, TurnState};
 
 /// The running processes, in the order in which they were started.
-static RUNNING: Mutex<Vec<Arc<Shared>>> = Mutex::new(Vec::new());
+static RUNNING: Mutex<Vec<Arc<SharedProcessState>>> = Mutex::new(Vec::new());
 /// Signals that a process has a new event or a new wake-up time.
 static ROUND_REQUESTED: Notify = Notify::const_new();
 
-fn running() -> MutexGuard<'static, Vec<Arc<Shared>>> {
+fn lock_running_processes() -> MutexGuard<'static, Vec<Arc<SharedProcessState>>> {
     RUNNING.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Adds a process to the list of scheduled processes, and starts the scheduler task if necessary.
-pub(crate) fn join(process: &Arc<Shared>) {
+pub(crate) fn register_process(process: &Arc<SharedProcessState>) {
     static BEGUN: OnceLock<()> = OnceLock::new();
-    running().push(process.clone());
-    BEGUN.get_or_init(|| drop(tokio::spawn(run_rounds())));
+    lock_running_processes().push(process.clone());
+    BEGUN.get_or_init(|| drop(tokio::spawn(run_scheduler())));
 }
 
 /// Removes a killed process from the list of scheduled processes.
-pub(crate) fn leave(process: &Shared) {
-    running().retain(|running| !std::ptr::eq(&raw const **running, process));
+pub(crate) fn unregister_process(process: &SharedProcessState) {
+    lock_running_processes().retain(|running| !std::ptr::eq(&raw const **running, process));
 }
 
 /// Wakes the scheduler task, which then runs every process that has new events or an expired timer.
@@ -46,9 +46,9 @@ pub(crate) fn wake_scheduler() {
 
 /// The scheduler task. Whenever a process has a new event or an expired timer, it waits until the
 /// test's other tasks are idle, and then runs every process that has work to do.
-async fn run_rounds() {
+async fn run_scheduler() {
     loop {
-        let alarm = alarm();
+        let alarm = sleep_until_next_wake_up();
         tokio::select! {
             biased;
             () = ROUND_REQUESTED.notified() => {}
@@ -59,14 +59,14 @@ async fn run_rounds() {
         ROUND_REQUESTED.notified().now_or_never();
         // Copy the list of processes, because a process may be killed or started while the others
         // run.
-        let running = running().clone();
-        run_turns(&running);
+        let running = lock_running_processes().clone();
+        run_due_processes(&running);
     }
 }
 
 /// Returns a future that completes at the earliest wake-up time of any process.
-fn alarm() -> impl Future<Output = ()> {
-    let first = running().iter().filter_map(|process| process.lock().wake).min();
+fn sleep_until_next_wake_up() -> impl Future<Output = ()> {
+    let first = lock_running_processes().iter().filter_map(|process| process.lock().wake).min();
     async move {
         match first {
             Some(wake) => sleep_until(wake).await,
@@ -77,8 +77,8 @@ fn alarm() -> impl Future<Output = ()> {
 
 /// Runs each process that has new events or an expired timer. Sends all of them their events first,
 /// and only then waits for their replies.
-fn run_turns(running: &[Arc<Shared>]) {
-    let mut turns: Vec<(&Arc<Shared>, MutexGuard<'_, TurnState>)> = running
+fn run_due_processes(running: &[Arc<SharedProcessState>]) {
+    let mut turns: Vec<(&Arc<SharedProcessState>, MutexGuard<'_, TurnState>)> = running
         .iter()
         .map(|process| (process, process.lock()))
         .filter(|(_, turn_state)| turn_state.is_due())

@@ -26,10 +26,10 @@ use crate::cpu_affinity;
 
 /// The environment variable that names the directory of the host programs. The default is this
 /// program's directory.
-const FOLDER: &str = "LAB_HOSTS";
+const HOST_FOLDER_VARIABLE: &str = "LAB_HOSTS";
 /// The environment variables that a host program inherits. `LAB_PART` names the part of the lab
 /// that is being tested, and the unimplemented functions in a handout read it.
-const VARIABLES: [&str; 1] = ["LAB_PART"];
+const INHERITED_VARIABLES: [&str; 1] = ["LAB_PART"];
 
 /// The fork server of each host program that has been started, by the program's name.
 static FORK_SERVERS: Mutex<BTreeMap<String, ForkServer>> = Mutex::new(BTreeMap::new());
@@ -39,7 +39,7 @@ static FORK_SERVERS: Mutex<BTreeMap<String, ForkServer>> = Mutex::new(BTreeMap::
 static UNREAPED: Mutex<Vec<Pid>> = Mutex::new(Vec::new());
 
 /// A running process.
-pub(crate) struct Spawned {
+pub(crate) struct ChildProcess {
     process: Option<u32>,
     line: Connection<PipeReader, PipeWriter>,
     counted: Option<Counted>,
@@ -47,18 +47,18 @@ pub(crate) struct Spawned {
     pinned_cpu: Option<usize>,
 }
 
-impl Spawned {
+impl ChildProcess {
     /// Starts a process of the named program. All its randomness comes from `seed`.
-    pub(crate) fn new(program: &str, seed: u64) -> io::Result<Spawned> {
+    pub(crate) fn new(program: &str, seed: u64) -> io::Result<ChildProcess> {
         reap_exited();
         let mut originals = lock(&FORK_SERVERS);
         let fork_server = match originals.entry(program.to_owned()) {
             Entry::Occupied(known) => known.into_mut(),
-            Entry::Vacant(new) => new.insert(start(program)?),
+            Entry::Vacant(new) => new.insert(start_fork_server(program)?),
         };
         let Forked { process, from, to } = fork_server.fork(seed)?;
         let counted = Some(Counted::new(process));
-        Ok(Spawned {
+        Ok(ChildProcess {
             process: Some(process),
             line: Connection::new(from, to),
             counted,
@@ -82,21 +82,21 @@ impl Spawned {
     /// Describes how the process ended, after it stopped answering.
     pub(crate) fn describe_exit(mut self) -> String {
         // The process may still be exiting, so wait for it.
-        let end = self.end().and_then(|process| waitpid(process, None).ok());
+        let end = self.kill_process().and_then(|process| waitpid(process, None).ok());
         match end {
             Some(WaitStatus::Signaled(_, signal, _)) if signal != Signal::SIGKILL => {
-                format!("it was killed by {signal}")
+                format!("the process was killed by {signal}")
             }
             Some(WaitStatus::Exited(_, code)) => {
-                format!("it exited with status {code}")
+                format!("the process exited with status {code}")
             }
-            _ => "it sent a malformed message".to_owned(),
+            _ => "the process sent a malformed message".to_owned(),
         }
     }
 
     /// Kills the process and returns its ID, which stays reserved until the process is reaped.
     /// Returns `None` if this method has been called before.
-    fn end(&mut self) -> Option<Pid> {
+    fn kill_process(&mut self) -> Option<Pid> {
         let process = Pid::from_raw(self.process.take()?.cast_signed());
         // Ignore an error, because the process may have exited already.
         kill(process, Signal::SIGKILL).ok();
@@ -105,9 +105,9 @@ impl Spawned {
     }
 }
 
-impl Drop for Spawned {
+impl Drop for ChildProcess {
     fn drop(&mut self) {
-        let ended = self.end();
+        let ended = self.kill_process();
         lock(&UNREAPED).extend(ended);
     }
 }
@@ -120,19 +120,21 @@ fn reap_exited() {
 }
 
 /// Starts a program that forks itself on request.
-fn start(program: &str) -> io::Result<ForkServer> {
+fn start_fork_server(program: &str) -> io::Result<ForkServer> {
     cpu_affinity::disable_wakeup_preemption();
     let (fork_server, input) = ForkServer::new()?;
-    let mut command = Command::new(folder()?.join(program));
+    let mut command = Command::new(host_program_folder()?.join(program));
     command.stdin(input).stdout(Stdio::null());
-    command.env_clear().envs(VARIABLES.iter().filter_map(|name| Some((name, env::var_os(name)?))));
+    command
+        .env_clear()
+        .envs(INHERITED_VARIABLES.iter().filter_map(|name| Some((name, env::var_os(name)?))));
     command.spawn()?;
     Ok(fork_server)
 }
 
 /// Returns the directory that contains the host programs.
-fn folder() -> io::Result<PathBuf> {
-    match env::var_os(FOLDER).filter(|folder| !folder.is_empty()) {
+fn host_program_folder() -> io::Result<PathBuf> {
+    match env::var_os(HOST_FOLDER_VARIABLE).filter(|folder| !folder.is_empty()) {
         Some(folder) => Ok(folder.into()),
         None => Ok(env::current_exe()?.with_file_name("")),
     }

@@ -21,10 +21,12 @@ use tokio::{
     time::Instant,
 };
 
-use crate::{ApplyMsg, ApplySender, Persister, Term, process::MakeEnd, rounds, spawned::Spawned};
+use crate::{
+    ApplyMsg, ApplySender, Persister, Term, process::MakeEnd, rounds, spawned::ChildProcess,
+};
 
 /// The state that the test process keeps for the process of one server or clerk.
-pub(crate) struct Shared {
+pub(crate) struct SharedProcessState {
     /// A number that is unique to this start of a server. Trace events carry it in their field
     /// `life`. It is 0 for a clerk.
     pub(crate) incarnation: u64,
@@ -42,7 +44,7 @@ pub(crate) struct Shared {
 #[derive(Default)]
 pub(crate) struct TurnState {
     /// The process, or `None` once it has been killed.
-    pub(crate) spawned: Option<Spawned>,
+    pub(crate) spawned: Option<ChildProcess>,
     pub(crate) ends: Vec<End>,
     /// The callers that wait for the reply to an RPC request, by ID. `operations` holds the callers
     /// that wait for the output of a clerk's operation.
@@ -68,19 +70,19 @@ pub(crate) struct TurnState {
 const STATE_CACHE_DURATION: Duration = Duration::from_millis(20);
 
 /// Returns the test's current time, in nanoseconds since the first server or clerk was started.
-fn now() -> u64 {
+fn test_time_nanos() -> u64 {
     static START: OnceLock<Instant> = OnceLock::new();
     START.get_or_init(Instant::now).elapsed().as_nanos() as u64
 }
 
 impl TurnState {
     /// Creates the state for a process that has not run yet.
-    pub(crate) fn new(spawned: Option<Spawned>, ends: Vec<End>) -> TurnState {
+    pub(crate) fn new(spawned: Option<ChildProcess>, ends: Vec<End>) -> TurnState {
         TurnState { spawned, ends, ..TurnState::default() }
     }
 
     /// Returns the ID for the next request or operation.
-    pub(crate) fn number(&mut self) -> u64 {
+    pub(crate) fn next_request_id(&mut self) -> u64 {
         self.next += 1;
         self.next
     }
@@ -100,13 +102,13 @@ impl TurnState {
     }
 }
 
-impl Shared {
+impl SharedProcessState {
     pub(crate) fn lock(&self) -> MutexGuard<'_, TurnState> {
         self.turn_state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Queues an event, and wakes the scheduler task, which sends it to the process.
-    pub(crate) fn notify(&self, turn_state: &mut TurnState, event: Event) {
+    pub(crate) fn queue_event(&self, turn_state: &mut TurnState, event: Event) {
         turn_state.pending_events.push(event);
         rounds::wake_scheduler();
     }
@@ -130,7 +132,7 @@ impl Shared {
         let events = std::mem::take(&mut turn_state.pending_events);
         turn_state.asked = None;
         if let Some(Err(_)) =
-            turn_state.spawned.as_mut().map(|spawned| spawned.begin_turn(now(), events))
+            turn_state.spawned.as_mut().map(|spawned| spawned.begin_turn(test_time_nanos(), events))
         {
             Self::report_exit(turn_state);
         }
@@ -144,16 +146,16 @@ impl Shared {
             return None;
         };
         let mut events = &events[..];
-        let answer = outside
-            .into_iter()
-            .fold(None, |answer, what| self.handle(turn_state, what, &mut events).or(answer));
-        Self::set_alarm(turn_state, wake);
+        let answer = outside.into_iter().fold(None, |answer, what| {
+            self.perform_action(turn_state, what, &mut events).or(answer)
+        });
+        Self::set_wake_up_time(turn_state, wake);
         answer
     }
 
     /// Fails the test because the process has stopped answering, and reports how the process ended.
     fn report_exit(turn_state: &mut TurnState) {
-        let how = turn_state.spawned.take().map(Spawned::describe_exit).unwrap_or_default();
+        let how = turn_state.spawned.take().map(ChildProcess::describe_exit).unwrap_or_default();
         processes::fail(
             FailureKind::Died,
             format!("the process of a server or a clerk is gone: {how}"),
@@ -164,7 +166,7 @@ impl Shared {
 
     /// Performs one action that the process has requested. If the action is the result of a
     /// synchronous call such as `Start`, returns it to the caller.
-    fn handle(
+    fn perform_action(
         self: &Arc<Self>,
         turn_state: &mut TurnState,
         what: Action,
@@ -172,7 +174,7 @@ impl Shared {
     ) -> Option<Action> {
         match what {
             Action::Call { id, end, method, request } => {
-                self.call(turn_state, id, end, &method, request);
+                self.forward_rpc(turn_state, id, end, &method, request);
             }
             Action::MakeEnd(server) => {
                 turn_state.ends.extend(self.make_end.as_ref().map(|make| make(&server)));
@@ -182,7 +184,9 @@ impl Shared {
                 let change = Change { head, keep: from..to, append, snapshot };
                 self.persister.iter().for_each(|persister| persister.save(change.clone()));
             }
-            Action::Offer { turn, messages } => self.offer(turn_state, turn, messages),
+            Action::Offer { turn, messages } => {
+                self.replace_apply_messages(turn_state, turn, messages)
+            }
             Action::Answer { id, reply } => {
                 // The send fails if the simulated network no longer waits for this reply.
                 drop(turn_state.requests.remove(&id).map(|waits| waits.send(reply.into())));
@@ -219,7 +223,7 @@ impl Shared {
 
     /// Sends a process's RPC over the simulated network, and queues the outcome as an event for the
     /// process.
-    fn call(
+    fn forward_rpc(
         self: &Arc<Self>,
         turn_state: &TurnState,
         call: u64,
@@ -233,13 +237,18 @@ impl Shared {
         let (reply, shared) = (end.forward(method, request.into()), self.clone());
         tokio::spawn(async move {
             let reply = reply.await.map(Bytes::from);
-            shared.notify(&mut shared.lock(), Event::Reply { call, reply });
+            shared.queue_event(&mut shared.lock(), Event::Reply { call, reply });
         });
     }
 
     /// Replaces the messages that are waiting on the test process's copy of the apply channel.
     /// Closes the channel if `messages` is `None`.
-    fn offer(&self, turn_state: &mut TurnState, turn: u64, messages: Option<Vec<Applied>>) {
+    fn replace_apply_messages(
+        &self,
+        turn_state: &mut TurnState,
+        turn: u64,
+        messages: Option<Vec<Applied>>,
+    ) {
         let Some(apply) = &self.apply else { return };
         turn_state.turn = turn;
         apply.withdraw();
@@ -276,7 +285,7 @@ impl Shared {
     }
 
     /// Records when the process must be woken next.
-    fn set_alarm(turn_state: &mut TurnState, wake: Wake) {
+    fn set_wake_up_time(turn_state: &mut TurnState, wake: Wake) {
         turn_state.wake = match wake {
             Wake::AsBefore => return,
             Wake::After(ms) => Some(Instant::now() + Duration::from_millis(ms.into())),
@@ -285,7 +294,7 @@ impl Shared {
     }
 
     /// Notifies the process whenever its service has received the messages on the apply channel.
-    pub(crate) async fn report_taken_forever(self: Arc<Self>) {
+    pub(crate) async fn report_received_apply_messages(self: Arc<Self>) {
         let Some(apply) = &self.apply else { return };
         loop {
             self.offered.notified().await;
@@ -294,14 +303,14 @@ impl Shared {
             }
             let mut turn_state = self.lock();
             let turn = turn_state.turn;
-            self.notify(&mut turn_state, Event::Taken { turn });
+            self.queue_event(&mut turn_state, Event::Taken { turn });
         }
     }
 
     pub(crate) fn kill(&self) {
         let spawned = self.lock().spawned.take();
         drop(spawned);
-        rounds::leave(self);
+        rounds::unregister_process(self);
         self.apply.iter().for_each(ApplySender::close);
         self.changes.get().iter().for_each(|state| state.send_modify(|(_, leads)| *leads = false));
         self.offered.notify_one();

@@ -18,7 +18,7 @@ pub type Gid = u64;
 pub type ConfigNum = u64;
 
 /// The name of the executable that contains the solution of Lab 4A.
-const PROGRAM: &str = "shardctrler-host";
+const HOST_PROGRAM: &str = "shardctrler-host";
 
 /// One configuration.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub fn start_server(peers: Vec<RaftEnd>, me: ServerId, persister: Persister) -> 
     let storage = Storage { me, peers: peers.len(), persister, apply: None };
     let ends = peers.iter().map(|end| end.untyped().clone()).collect();
     let setup = Setup { ends, storage: Some(storage), make_end: None, lab: Bytes::new() };
-    ShardCtrlerServer { raft: Raft::of(Process::start(PROGRAM, setup)) }
+    ShardCtrlerServer { raft: Raft::of(Process::start(HOST_PROGRAM, setup)) }
 }
 
 impl ShardCtrlerServer {
@@ -71,7 +71,7 @@ pub struct Clerk {
 impl Clerk {
     /// `MakeClerk`: creates a clerk from one endpoint per server, in any order.
     pub fn new(servers: &[End]) -> Self {
-        Clerk { clerk: raft::Clerk::new(PROGRAM, servers, None) }
+        Clerk { clerk: raft::Clerk::new(HOST_PROGRAM, servers, None) }
     }
 
     /// Returns configuration `num`, or the newest one if `num` is too large.
@@ -117,15 +117,16 @@ impl Clerk {
         };
         let output: CtrlerOutput = labgob::decode(&output)
             .map_err(|error| format!("the clerk's result cannot be decoded: {error}"))?;
-        output?.map(read).transpose()
+        output?.map(config_from_message).transpose()
     }
 }
 
 /// Converts a configuration received from the clerk's process. Fails if it has the wrong number of
 /// shards.
-fn read(config: Configuration) -> Result<Config, String> {
+fn config_from_message(config: Configuration) -> Result<Config, String> {
     let Configuration { num, shards, groups } = config;
-    let shards =
-        shards.try_into().map_err(|shards: Vec<Gid>| format!("{} shards", shards.len()))?;
+    let shards = shards.try_into().map_err(|shards: Vec<Gid>| {
+        format!("the configuration has {} shards instead of {N_SHARDS}", shards.len())
+    })?;
     Ok(Config { num, shards, groups })
 }

@@ -11,7 +11,7 @@ use shardctrler::{Gid, N_SHARDS};
 pub use raft::MakeEnd;
 
 /// The name of the executable that contains the solution of Lab 4B.
-const PROGRAM: &str = "shardkv-host";
+const HOST_PROGRAM: &str = "shardkv-host";
 
 /// Returns the shard of a key, as the course defines it.
 pub fn key2shard(key: &str) -> usize {
@@ -55,7 +55,7 @@ impl ShardKvServer {
             make_end: Some(make_end),
             lab: labgob::encode(&lab).expect("numbers can be encoded").into(),
         };
-        ShardKvServer { raft: Raft::of(Process::start(PROGRAM, setup)) }
+        ShardKvServer { raft: Raft::of(Process::start(HOST_PROGRAM, setup)) }
     }
 
     /// Returns the underlying Raft server.
