@@ -43,8 +43,10 @@ async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     }
     sim.allow_faults(AllowedFaults::All);
     let clients = [&[Op::Append, Op::Get, Op::Append][..], &[Op::Append, Op::Append]];
-    let clients =
-        clients.into_iter().enumerate().map(|(me, ops)| tokio::spawn(work(cfg.clone(), me, ops)));
+    let clients = clients
+        .into_iter()
+        .enumerate()
+        .map(|(me, ops)| tokio::spawn(run_client_operations(cfg.clone(), me, ops)));
     for client in clients.collect::<Vec<_>>() {
         client.await.expect("the client does not panic");
     }
@@ -59,7 +61,7 @@ async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
 }
 
 /// Runs the operations of one client in sequence.
-async fn work(cfg: Config, me: usize, ops: &[Op]) {
+async fn run_client_operations(cfg: Config, me: usize, ops: &[Op]) {
     let mut client = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
     for (place, op) in ops.iter().enumerate() {
         let text = char::from(b'a' + (3 * me + place) as u8).to_string();

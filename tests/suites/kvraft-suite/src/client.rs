@@ -138,7 +138,7 @@ pub fn element(client: usize, j: usize) -> String {
 /// # Errors
 /// Describes the problem with the course's error message.
 pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), String> {
-    if are_in_order(client, value, count) {
+    if has_client_elements_in_order(client, value, count) {
         return Ok(());
     }
     let mut last = 0;
@@ -162,7 +162,7 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
             let (before, near) = (element(client, j - 1), excerpt_around(value, at));
             return Err(format!(
                 "wrong order for element {wanted} in Append result\n\
-                 client {client} has appended it after {before} was answered, but it comes first in the value: {near}"
+                 client {client} has appended it after {before} was answered, but it comes before that element in the value: {near}"
             ));
         }
         last = at;
@@ -173,7 +173,7 @@ pub fn check_appends(client: usize, value: &str, count: usize) -> Result<(), Str
 /// Returns whether `value` contains exactly the expected elements of the client, in order. This
 /// fast path scans a long value only once. If it fails, the caller searches for each element to
 /// find the problem.
-fn are_in_order(client: usize, value: &str, count: usize) -> bool {
+fn has_client_elements_in_order(client: usize, value: &str, count: usize) -> bool {
     let (begin, mut found) = (format!("x {client} "), 0);
     for (at, _) in value.match_indices(&begin) {
         if !value[at..].starts_with(&element(client, found)) {
@@ -186,12 +186,14 @@ fn are_in_order(client: usize, value: &str, count: usize) -> bool {
 
 /// Returns an excerpt of `text` around the byte offset `at`.
 fn excerpt_around(text: &str, at: usize) -> String {
-    const CHARACTERS: usize = 60;
-    let before: Vec<char> = text[..at].chars().rev().take(CHARACTERS).collect();
-    let after: String = text[at..].chars().take(CHARACTERS).collect();
+    const EXCERPT_CHARACTERS: usize = 60;
+    let before: Vec<char> = text[..at].chars().rev().take(EXCERPT_CHARACTERS).collect();
+    let after: String = text[at..].chars().take(EXCERPT_CHARACTERS).collect();
     let dots = |is_cut: bool| if is_cut { "…" } else { "" };
-    let (left, right) =
-        (text[..at].chars().count() > CHARACTERS, text[at..].chars().count() > CHARACTERS);
+    let (left, right) = (
+        text[..at].chars().count() > EXCERPT_CHARACTERS,
+        text[at..].chars().count() > EXCERPT_CHARACTERS,
+    );
     format!("{}{}{after}{}", dots(left), before.into_iter().rev().collect::<String>(), dots(right))
 }
 
@@ -201,27 +203,27 @@ mod tests {
 
     /// Returns the value that client 3 produces by appending the elements with these sequence
     /// numbers.
-    fn appended(order: &[usize]) -> String {
+    fn value_after_appends(order: &[usize]) -> String {
         order.iter().map(|&j| element(3, j)).collect()
     }
 
     #[test]
     fn errors_quote_an_excerpt_instead_of_the_whole_value() {
-        assert_eq!(check_appends(3, &appended(&[0, 1, 2]), 3), Ok(()));
+        assert_eq!(check_appends(3, &value_after_appends(&[0, 1, 2]), 3), Ok(()));
         let long: Vec<usize> = (0..500).filter(|&j| j != 250).collect();
         let cases = [
             (
-                appended(&long),
+                value_after_appends(&long),
                 "3 missing element x 3 250 y in Append result …",
                 "…\nclient 3 has appended it",
             ),
             (
-                appended(&[0, 1, 0]),
+                value_after_appends(&[0, 1, 0]),
                 "duplicate element x 3 0 y in Append result\n",
                 "applied more than once",
             ),
             (
-                appended(&[1, 0]),
+                value_after_appends(&[1, 0]),
                 "wrong order for element x 3 1 y in Append result\n",
                 "after x 3 0 y was answered",
             ),

@@ -24,7 +24,7 @@ pub type Config = Harness<KvServer>;
 /// The harness of one test, with a group of servers of type `S` and their clerks. Clones share the
 /// same harness.
 pub struct Harness<S: Server> {
-    shared: Arc<Shared<S>>,
+    shared: Arc<HarnessState<S>>,
 }
 
 impl<S: Server> Clone for Harness<S> {
@@ -33,7 +33,7 @@ impl<S: Server> Clone for Harness<S> {
     }
 }
 
-struct Shared<S: Server> {
+struct HarnessState<S: Server> {
     sim: Sim,
     cluster: Cluster<S>,
     raft_state_bytes_max: Option<usize>,
@@ -63,7 +63,7 @@ impl<S: Server> Harness<S> {
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
         let net = sim.network_always_with(Latency::Slow);
-        Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
     /// Like `make`, but for a single client. With at most a millisecond per hop, it completes as
@@ -75,7 +75,7 @@ impl<S: Server> Harness<S> {
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
         let net = sim.network_always_with(Latency::Quick);
-        Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
     /// Like `make`, but the network adds no latency on the real clock. This is for tests with a
@@ -87,11 +87,11 @@ impl<S: Server> Harness<S> {
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
         let net = sim.network_with(Latency::Slow);
-        Self::on(sim, net, servers, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, servers, unreliable, raft_state_bytes_max)
     }
 
     /// Creates the harness on the network `net`, and starts and connects all servers.
-    fn on(
+    fn start_on_network(
         sim: &Sim,
         net: labrpc::Network,
         servers: usize,
@@ -99,7 +99,7 @@ impl<S: Server> Harness<S> {
         raft_state_bytes_max: Option<usize>,
     ) -> Self {
         let cluster = Cluster::on(sim, net, servers);
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster,
             raft_state_bytes_max,
@@ -120,7 +120,7 @@ impl<S: Server> Harness<S> {
         let weak = Arc::downgrade(&config.shared);
         config.shared.cluster.revive_by(move |i| {
             if let Some(shared) = weak.upgrade() {
-                Harness { shared }.revive(i);
+                Harness { shared }.restart_crashed_server(i);
             }
         });
         (0..servers).for_each(|i| config.start_server(i));
@@ -165,7 +165,7 @@ impl<S: Server> Harness<S> {
         if let Some(state) = views::watch_state(server.raft()) {
             // Avoid `tokio::spawn`, so that this harness task does not appear in the report of a
             // hang.
-            Handle::current().spawn(note_leadership(self.log().clone(), i, state));
+            Handle::current().spawn(record_leadership_changes(self.log().clone(), i, state));
         }
         let killed = server.clone();
         let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
@@ -173,7 +173,7 @@ impl<S: Server> Harness<S> {
     }
 
     /// Restarts and connects a server that a schedule has crashed.
-    fn revive(&self, i: usize) {
+    fn restart_crashed_server(&self, i: usize) {
         self.start_server(i);
         self.shared.cluster.connect(i);
     }
@@ -301,13 +301,13 @@ impl<S: Server> Harness<S> {
     }
 
     /// Returns the largest value of `size` among the storages of all servers.
-    fn largest(&self, size: impl Fn(&Persister) -> usize) -> usize {
+    fn largest_stored_size(&self, size: impl Fn(&Persister) -> usize) -> usize {
         self.shared.cluster.persisters().iter().map(size).max().unwrap_or(0)
     }
 
     /// Size of the largest Raft state in storage, lagging servers included, in bytes.
     pub fn log_size(&self) -> usize {
-        self.largest(Persister::raft_state_size)
+        self.largest_stored_size(Persister::raft_state_size)
     }
 
     /// Size of each server's Raft state in storage, in bytes.
@@ -317,7 +317,7 @@ impl<S: Server> Harness<S> {
 
     /// Size of the largest snapshot in storage, in bytes.
     pub fn snapshot_size(&self) -> usize {
-        self.largest(Persister::snapshot_size)
+        self.largest_stored_size(Persister::snapshot_size)
     }
 
     /// Returns a uniformly distributed number in `0..=most` from the workload's random stream.
@@ -380,7 +380,7 @@ impl<S: Server> Harness<S> {
 }
 
 /// Records each time that server `i` becomes leader, until the server is dropped.
-async fn note_leadership(
+async fn record_leadership_changes(
     log: Log,
     i: usize,
     mut state: tokio::sync::watch::Receiver<(raft::Term, bool)>,

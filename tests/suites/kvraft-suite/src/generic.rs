@@ -24,11 +24,11 @@ pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The time allowed for a thousand operations, at three operations per heartbeat interval of
 /// 100 ms.
-const SPEED_LIMIT: Duration = Duration::from_nanos(33_333_333 * 1000);
-const SPEED_OPERATIONS: usize = 1000;
-const SPEED_SERVERS: usize = 3;
+const SPEED_TEST_TIME_LIMIT: Duration = Duration::from_nanos(33_333_333 * 1000);
+const SPEED_TEST_OPERATIONS: usize = 1000;
+const SPEED_TEST_SERVERS: usize = 3;
 /// The mean CPU time is not meaningful for fewer operations than this.
-const WORK_OPERATIONS_MIN: usize = 20;
+const CPU_CHECK_OPERATIONS_MIN: usize = 20;
 
 /// The parameters of a generic test.
 #[derive(Clone, Copy)]
@@ -73,7 +73,7 @@ impl Generic {
         let mut checker = cfg.make_client(&cfg.all()).logged(&log, 0);
         for iteration in 0..3 {
             let _step = sim.step(format!("iteration {iteration} of 3"));
-            let clients = self.iteration(&cfg, &log).await;
+            let clients = self.run_iteration(&cfg, &log).await;
             for (client, task) in clients.into_iter().enumerate() {
                 let count = task.await.expect("the client does not panic");
                 let value = checker.get(&client.to_string()).await;
@@ -90,10 +90,17 @@ impl Generic {
 
     /// Lets clients work for five seconds, with partitions or a restart of all servers. On return,
     /// the clients have been told to stop but may still be in their last call.
-    async fn iteration(self, cfg: &Config, log: &Log) -> Vec<JoinHandle<usize>> {
+    async fn run_iteration(self, cfg: &Config, log: &Log) -> Vec<JoinHandle<usize>> {
         let stop = Arc::new(AtomicBool::new(false));
         let clients = (0..self.clients)
-            .map(|client| tokio::spawn(self.client(cfg.clone(), log.clone(), client, stop.clone())))
+            .map(|client| {
+                tokio::spawn(self.run_client_until_stopped(
+                    cfg.clone(),
+                    log.clone(),
+                    client,
+                    stop.clone(),
+                ))
+            })
             .collect();
         let stop_partitions = Arc::new(AtomicBool::new(false));
         let mut partitioner = None;
@@ -125,7 +132,13 @@ impl Generic {
 
     /// Runs one client's operations without a pause until it is stopped. Returns how many elements
     /// it has written.
-    async fn client(self, cfg: Config, log: Log, me: usize, stop: Arc<AtomicBool>) -> usize {
+    async fn run_client_until_stopped(
+        self,
+        cfg: Config,
+        log: Log,
+        me: usize,
+        stop: Arc<AtomicBool>,
+    ) -> usize {
         cfg.sim().scatter().await;
         let mut clerk = cfg.make_client(&cfg.all()).logged(&log, me);
         let mut made = 0;
@@ -179,13 +192,18 @@ impl<S: Server> Harness<S> {
             let size = self.log_size();
             let all = self.log_sizes();
             let message = format!(
-                "logs were not trimmed ({size} > 8*{max})\nbytes of Raft state, by server: {all:?}"
+                "logs were not trimmed ({size} > 8*{max})\nbytes of Raft state, by server: {all:?}\n\
+                 a server's Raft state may be at most 8 times maxraftstate, which is {max} \
+                 bytes"
             );
             self.sim().check(size <= 8 * max, message);
         } else {
             let size = self.snapshot_size();
-            let message =
-                format!("snapshot too large ({size}), should not be used when maxraftstate = -1");
+            let message = format!(
+                "snapshot too large ({size}), should not be used when maxraftstate = -1\n\
+                 snapshots are disabled in this test, but a server has saved one of {size} \
+                 bytes"
+            );
             self.sim().check(size == 0, message);
         }
     }
@@ -193,17 +211,17 @@ impl<S: Server> Harness<S> {
 
 /// Goal: operations do not wait for heartbeats.
 /// Method: one client makes a thousand appends in sequence.
-pub(super) async fn speed(sim: Sim, raft_state_bytes_max: Option<usize>) {
+pub(super) async fn run_speed_test(sim: Sim, raft_state_bytes_max: Option<usize>) {
     speed_with(sim, raft_state_bytes_max, || ()).await;
 }
 
-/// Like `speed`, but also calls `work` for each operation.
+/// Like `run_speed_test`, but also calls `work` for each operation.
 pub(super) async fn speed_with(
     sim: Sim,
     raft_state_bytes_max: Option<usize>,
     work: impl Fn() + Send,
 ) {
-    let cfg = Config::make_fast(&sim, SPEED_SERVERS, false, raft_state_bytes_max).begun();
+    let cfg = Config::make_fast(&sim, SPEED_TEST_SERVERS, false, raft_state_bytes_max).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     // This Get returns only when a leader has been elected.
     clerk.bare().get("x").await;
@@ -211,39 +229,39 @@ pub(super) async fn speed_with(
     let count = done.clone();
     sim.count_by(move || format!("{} operations", count.load(Ordering::Relaxed)));
     let (start, worked) = (Instant::now(), sim.processor_time());
-    for j in 0..SPEED_OPERATIONS {
+    for j in 0..SPEED_TEST_OPERATIONS {
         clerk.bare().append("x", &element(0, j)).await;
         done.store(j + 1, Ordering::Relaxed);
         work();
-        check_work(&sim, sim.processor_time() - worked, j + 1);
+        check_cpu_time_per_operation(&sim, sim.processor_time() - worked, j + 1);
     }
     let took = start.elapsed();
     let value = clerk.bare().get("x").await;
-    check_appends(0, &value, SPEED_OPERATIONS).unwrap_or_else(|error| sim.fail(error));
+    check_appends(0, &value, SPEED_TEST_OPERATIONS).unwrap_or_else(|error| sim.fail(error));
     let message = format!("Operations completed too slowly {:?}/op > 33.333333ms/op", took / 1000);
-    sim.check(took <= SPEED_LIMIT, message);
+    sim.check(took <= SPEED_TEST_TIME_LIMIT, message);
     cfg.finish();
 }
 
 /// Checks the CPU time, which the virtual clock does not count. A solution that would be too slow
 /// even with one CPU per server cannot be fast enough on any clock, and fails. A solution that is
 /// too slow only on a single CPU may be fast enough, so it just gets a note.
-fn check_work(sim: &Sim, work: Duration, operations: usize) {
+fn check_cpu_time_per_operation(sim: &Sim, work: Duration, operations: usize) {
     let real = sim.clock() == Clock::Real;
-    if real || operations < WORK_OPERATIONS_MIN {
+    if real || operations < CPU_CHECK_OPERATIONS_MIN {
         return;
     }
     let each = work / u32::try_from(operations).unwrap_or(u32::MAX);
-    let limit = SPEED_LIMIT / 1000;
-    let at_best = each / u32::try_from(SPEED_SERVERS).unwrap_or(u32::MAX);
+    let limit = SPEED_TEST_TIME_LIMIT / 1000;
+    let at_best = each / u32::try_from(SPEED_TEST_SERVERS).unwrap_or(u32::MAX);
     if at_best > limit {
         let message = format!(
             "Operations completed too slowly: after {operations} operations, {each:.1?} of CPU time per operation; on \
-             {SPEED_SERVERS} servers with a processor each, {at_best:.1?}/op > 33.333333ms/op"
+             {SPEED_TEST_SERVERS} servers with a processor each, {at_best:.1?}/op > 33.333333ms/op, which is the limit"
         );
         sim.fail_at(FailureKind::Slow, message, std::panic::Location::caller());
     }
-    if operations == SPEED_OPERATIONS && each > limit {
+    if operations == SPEED_TEST_OPERATIONS && each > limit {
         println!(
             "info: {each:.1?} of CPU time per operation, which the virtual clock does not count: with \
              CLOCK=real this may be too slow"

@@ -40,5 +40,13 @@ use simulator::Case;
 pub fn cases() -> Vec<Case> {
     let official = [part_3a::CASES, part_3b::CASES].concat();
     let ours = [&extra::cases(), bounded::CASES, play::CASES].concat();
-    [&official, &ours, inside::REDIS, inside::CASES, fixtures::CASES, fixtures_slow::CASES].concat()
+    [
+        &official,
+        &ours,
+        inside::REDIS_CLIENT_CASES,
+        inside::CASES,
+        fixtures::CASES,
+        fixtures_slow::CASES,
+    ]
+    .concat()
 }

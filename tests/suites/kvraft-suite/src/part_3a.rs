@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 use super::{
     client::{check_appends, element},
     config::Config,
-    generic::{ELECTION_TIMEOUT, Generic, generic, speed},
+    generic::{ELECTION_TIMEOUT, Generic, generic, run_speed_test},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -45,7 +45,7 @@ generic! {
 }
 
 async fn speed_3a(sim: Sim) {
-    speed(sim, None).await;
+    run_speed_test(sim, None).await;
 }
 
 /// Goal: every append of several clients to one key takes effect exactly once.
@@ -112,7 +112,7 @@ async fn one_partition_3a(sim: Sim) {
     let completed = tokio::time::timeout(Duration::from_secs(3), &mut put).await;
     sim.check(
         completed.is_ok(),
-        "Put did not complete\nfour seconds after all servers and clerks were connected again",
+        "Put did not complete\nthe Put is still waiting four seconds after all servers and clerks were connected again",
     );
     // The original test intends to wait for the Get as well, but does not. An extra test does.
     clerk.check("1", "15").await;

@@ -6,11 +6,11 @@ use simulator::{Case, Sim, cases};
 
 use super::{
     config::Config,
-    generic::{Generic, generic, speed},
+    generic::{Generic, generic, run_speed_test},
 };
 
 /// The labs' `maxraftstate` in all tests of this part, in bytes.
-const MAX: Option<usize> = Some(1000);
+const RAFT_STATE_BYTES_MAX: Option<usize> = Some(1000);
 
 /// A snapshot of one key and a few sessions is no larger than this, in bytes.
 const SNAPSHOT_BYTES_MAX: usize = 500;
@@ -27,12 +27,13 @@ pub(super) const CASES: &[Case] = cases! {
     "3B" Official "TestSnapshotUnreliableRecoverConcurrentPartitionLinearizable3B" snapshot_unreliable_recover_concurrent_partition_linearizable_3b "Test: unreliable net, restarts, partitions, snapshots, random keys, many clients (3B)";
 };
 
-const MANY_CLIENTS: Generic = Generic { raft_state_bytes_max: MAX, ..Generic::new(5, 5) };
+const MANY_CLIENTS: Generic =
+    Generic { raft_state_bytes_max: RAFT_STATE_BYTES_MAX, ..Generic::new(5, 5) };
 
 /// Goal: a server that lags behind a snapshot catches up through it.
 /// Method: server 2 misses fifty entries, and is then needed for a majority.
 async fn snapshot_rpc_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, MAX).begun();
+    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("a", "A").await;
     clerk.check("a", "A").await;
@@ -66,7 +67,7 @@ async fn snapshot_rpc_3b(sim: Sim) {
 /// Goal: neither the log nor the snapshot grows with the number of requests.
 /// Method: one client runs eight hundred operations on one key.
 async fn snapshot_size_3b(sim: Sim) {
-    let cfg = Config::make_fast(&sim, 3, false, MAX).begun();
+    let cfg = Config::make_fast(&sim, 3, false, RAFT_STATE_BYTES_MAX).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     for _ in 0..200 {
         clerk.put("x", "0").await;
@@ -78,7 +79,11 @@ async fn snapshot_size_3b(sim: Sim) {
     let size = cfg.snapshot_size();
     sim.check(
         size <= SNAPSHOT_BYTES_MAX,
-        format!("snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})"),
+        format!(
+            "snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})\n\
+             the largest snapshot has {size} bytes, but the limit is {SNAPSHOT_BYTES_MAX} \
+             bytes"
+        ),
     );
     cfg.finish();
 }
@@ -93,5 +98,5 @@ generic! {
 }
 
 async fn speed_3b(sim: Sim) {
-    speed(sim, MAX).await;
+    run_speed_test(sim, RAFT_STATE_BYTES_MAX).await;
 }

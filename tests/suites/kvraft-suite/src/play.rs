@@ -17,17 +17,17 @@ const RAFT_STATE_BYTES_MAX: usize = 300;
 /// Goal: the clients' history is linearizable under any schedule.
 /// Method: the service gets no requests except those in the schedule.
 async fn play_3a(sim: Sim) {
-    play(sim, None).await;
+    run_schedule(sim, None).await;
 }
 
 /// Goal: with snapshots too, the clients' history is linearizable under any schedule.
 /// Method: the service gets no requests except those in the schedule.
 async fn play_3b(sim: Sim) {
-    play(sim, Some(RAFT_STATE_BYTES_MAX)).await;
+    run_schedule(sim, Some(RAFT_STATE_BYTES_MAX)).await;
 }
 
 /// Runs the schedule's client calls and faults, and then checks that the history is linearizable.
-async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
+async fn run_schedule(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg =
         Config::make_for_one(&sim, sim.servers().unwrap_or(3), false, raft_state_bytes_max).begun();
     sim.allow_faults(AllowedFaults::All);
@@ -40,7 +40,7 @@ async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
                 sim.comes(&due).await;
                 let call = Call::read(&text).unwrap_or_else(|why| sim.fail(why));
                 unanswered.begins(number, &call);
-                ask(&mut client, &call).await;
+                run_scheduled_call(&mut client, &call).await;
                 unanswered.is_answered(number);
             }
         });
@@ -52,7 +52,7 @@ async fn play(sim: Sim, raft_state_bytes_max: Option<usize>) {
 }
 
 /// Makes one call of the schedule through `client`.
-async fn ask(client: &mut Client, Call { op, key, value }: &Call) {
+async fn run_scheduled_call(client: &mut Client, Call { op, key, value }: &Call) {
     match op {
         Op::Get => drop(client.get(key).await),
         Op::Put => client.put(key, value).await,

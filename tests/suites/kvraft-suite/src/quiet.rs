@@ -9,7 +9,7 @@ use super::{client::Client, config::Config};
 
 /// How long an operation may take when a majority can communicate: five seconds to elect a leader,
 /// and five for a clerk to find it.
-pub(super) const HEALED_WITHIN: Duration = Duration::from_secs(10);
+pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Empties the key, waits until all servers have applied their logs, and cuts off the leader
 /// together with one follower. Returns the leader and the majority.
@@ -19,7 +19,7 @@ pub(super) const HEALED_WITHIN: Duration = Duration::from_secs(10);
 pub(super) async fn cut_off_leader(cfg: &Config, clerk: &mut Client) -> (usize, Vec<usize>) {
     clerk.put("k", "").await;
     let knows_all = |status: &raft::Status| status.last_applied == status.last_index;
-    join_all(cfg.all().into_iter().map(|i| until(cfg, i, knows_all))).await;
+    join_all(cfg.all().into_iter().map(|i| wait_for_raft_status(cfg, i, knows_all))).await;
     let (majority, minority) = cfg.make_partition();
     cfg.partition(&majority, &minority);
     (minority[1], majority)
@@ -27,7 +27,11 @@ pub(super) async fn cut_off_leader(cfg: &Config, clerk: &mut Client) -> (usize, 
 
 /// Waits until the Raft status of server `i` satisfies `reached`. It polls every 10 ms, because
 /// Raft emits no event when it stores an entry.
-pub(super) async fn until(cfg: &Config, i: usize, reached: impl Fn(&raft::Status) -> bool) {
+pub(super) async fn wait_for_raft_status(
+    cfg: &Config,
+    i: usize,
+    reached: impl Fn(&raft::Status) -> bool,
+) {
     cfg.needs_status();
     let server = cfg.server(i);
     while !status(server.raft()).is_some_and(|status| reached(&status)) {

@@ -25,8 +25,8 @@ use crate::{Group, Server};
 /// The number of servers in every test of `rsm`.
 pub(crate) const SERVERS: usize = 3;
 
-/// How long [`Counters::submit`] keeps looking for a leader.
-pub(crate) const SUBMIT_TIME: Duration = Duration::from_secs(10);
+/// How long [`CounterCluster::submit`] keeps looking for a leader.
+pub(crate) const SUBMIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A request to the counter.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -41,7 +41,7 @@ pub(crate) enum Command {
     Dec,
 }
 
-pub(crate) const INC: Command = Command::Inc { padding: [0; 32] };
+pub(crate) const INCREMENT_COMMAND: Command = Command::Inc { padding: [0; 32] };
 
 /// The state machine. The test shares its value, and reads it without using the network.
 pub(crate) struct Counter(Arc<AtomicU64>);
@@ -55,7 +55,11 @@ impl StateMachine for Counter {
         match command {
             Command::Inc { .. } => Some(self.0.fetch_add(1, Relaxed) + 1),
             Command::Null => None,
-            Command::Dec => panic!("DoOp should execute only Inc and not rsm.Dec"),
+            Command::Dec => panic!(
+                "DoOp should execute only Inc and not rsm.Dec\n\
+                 the test submits Dec commands only to a leader that is cut off from the \
+                 majority, so they must never be committed or applied"
+            ),
         }
     }
 
@@ -94,31 +98,31 @@ impl Server for CounterServer {
 
 /// The servers of one test. Clones refer to the same servers.
 #[derive(Clone)]
-pub(crate) struct Counters {
+pub(crate) struct CounterCluster {
     pub(crate) tester: Tester,
     pub(crate) group: Arc<Group<CounterServer>>,
     leader: Arc<AtomicUsize>,
 }
 
-impl Counters {
+impl CounterCluster {
     /// Starts the servers and prints the test's title.
-    pub(crate) fn start(sim: &Sim, maxraftstate: Option<usize>) -> Counters {
+    pub(crate) fn start(sim: &Sim, maxraftstate: Option<usize>) -> CounterCluster {
         let tester = Tester::new(sim, SERVERS, Reliability::Reliable, Latency::Quick);
-        let group = Group::start_only(&tester, SERVERS, maxraftstate);
+        let group = Group::start_single_group(&tester, SERVERS, maxraftstate);
         tester.begin(sim.title());
-        Counters { tester, group, leader: Arc::default() }
+        CounterCluster { tester, group, leader: Arc::default() }
     }
 
-    /// Returns the server that last executed a command for [`Counters::submit`].
+    /// Returns the server that last executed a command for [`CounterCluster::submit`].
     pub(crate) fn leader(&self) -> usize {
         self.leader.load(Relaxed)
     }
 
     /// Submits a command to each connected server in `among` until a server executes it. Returns
-    /// its output, or `None` after [`SUBMIT_TIME`].
+    /// its output, or `None` after [`SUBMIT_TIMEOUT`].
     pub(crate) async fn submit(&self, command: Command, among: &[usize]) -> Option<u64> {
         let (cluster, start) = (&self.group.cluster, Instant::now());
-        while start.elapsed() < SUBMIT_TIME {
+        while start.elapsed() < SUBMIT_TIMEOUT {
             let first = self.leader();
             for i in (first..SERVERS).chain(0..first) {
                 if among.contains(&i)
@@ -138,11 +142,11 @@ impl Counters {
 
     /// Increments the counter. Returns its new value, or 0 if no server has returned one.
     #[track_caller]
-    pub(crate) fn inc(&self) -> impl Future<Output = u64> + use<> {
+    pub(crate) fn increment(&self) -> impl Future<Output = u64> + use<> {
         let (counters, caller) = (self.clone(), Location::caller());
         async move {
             let _step = counters.tester.sim().step_at("submitting an Inc", caller);
-            counters.submit(INC, &counters.group.servers()).await.unwrap_or(0)
+            counters.submit(INCREMENT_COMMAND, &counters.group.servers()).await.unwrap_or(0)
         }
     }
 
@@ -166,7 +170,7 @@ impl Counters {
             }
             let message = format!(
                 "checkCounter: only {count} srvs have {value} instead of {servers}\n\
-                 their counters are {values:?}"
+                 at least {servers} servers should have the counter value {value}, but the servers' counters are {values:?}"
             );
             self.tester.sim().fail_at(FailureKind::Check, message, caller);
         }

@@ -35,11 +35,11 @@ impl<S: Server> Group<S> {
     pub fn new(tester: &Tester, gid: u64, size: usize, maxraftstate: Option<usize>) -> Arc<Self> {
         let prefix = format!("server-{gid}-");
         let cluster = Cluster::named(tester.sim(), tester.net().clone(), &prefix, size);
-        Group { cluster, tester: tester.clone(), gid, maxraftstate }.revivable()
+        Group { cluster, tester: tester.clone(), gid, maxraftstate }.with_restart_callback()
     }
 
     /// Creates and starts group 0, the only group of a test in Lab 4.
-    pub(crate) fn start_only(
+    pub(crate) fn start_single_group(
         tester: &Tester,
         size: usize,
         maxraftstate: Option<usize>,
@@ -56,11 +56,12 @@ impl<S: Server> Group<S> {
     /// storage.
     pub fn replace(&self) -> Arc<Self> {
         let (cluster, tester) = (self.cluster.replace(), self.tester.clone());
-        Group { cluster, tester, gid: self.gid, maxraftstate: self.maxraftstate }.revivable()
+        Group { cluster, tester, gid: self.gid, maxraftstate: self.maxraftstate }
+            .with_restart_callback()
     }
 
     /// Registers the callback that restarts a server after a fault schedule has crashed it.
-    fn revivable(self) -> Arc<Self> {
+    fn with_restart_callback(self) -> Arc<Self> {
         let group = Arc::new(self);
         let weak = Arc::downgrade(&group);
         group.cluster.revive_by(move |i| {
@@ -133,7 +134,7 @@ impl<S: Server> Group<S> {
 
     /// Partitions the servers so that `leader` is in the minority. Returns the majority and the
     /// minority.
-    pub(crate) fn isolate(&self, leader: usize) -> (Vec<usize>, Vec<usize>) {
+    pub(crate) fn put_leader_in_minority(&self, leader: usize) -> (Vec<usize>, Vec<usize>) {
         let mut majority: Vec<usize> = (0..self.cluster.len()).filter(|&i| i != leader).collect();
         let mut minority = majority.split_off(self.cluster.len() / 2 + 1);
         minority.push(leader);
@@ -142,7 +143,7 @@ impl<S: Server> Group<S> {
     }
 
     /// Returns the size of the largest saved Raft state, in bytes.
-    pub(crate) fn raft_size(&self) -> usize {
+    pub(crate) fn largest_raft_state_bytes(&self) -> usize {
         self.cluster.persisters().iter().map(Persister::raft_state_size).max().unwrap_or(0)
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
-use crate::counter::{Command, Counters, INC, SERVERS, SUBMIT_TIME};
+use crate::counter::{Command, CounterCluster, INCREMENT_COMMAND, SERVERS, SUBMIT_TIMEOUT};
 
 pub(crate) const CASES: &[Case] = cases! {
     "rsm1" Official "TestBasic4A" basic_4a "Test RSM basic";
@@ -21,36 +21,42 @@ pub(crate) const CASES: &[Case] = cases! {
 const SECOND: Duration = Duration::from_secs(1);
 
 async fn basic_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
-    count_to(&counters, 10).await;
+    let counters = CounterCluster::start(&sim, None);
+    increment_and_check_up_to(&counters, 10).await;
     counters.tester.end();
 }
 
 /// Increments a new counter, and checks each reply and all servers after each increment.
-async fn count_to(counters: &Counters, last: u64) {
+async fn increment_and_check_up_to(counters: &CounterCluster, last: u64) {
     for expected in 1..=last {
-        let value = counters.inc().await;
+        let value = counters.increment().await;
         let sim = counters.tester.sim();
-        sim.check(value == expected, format_args!("expected {expected} instead of {value}"));
+        sim.check(
+            value == expected,
+            format_args!(
+                "expected {expected} instead of {value}\n\
+                 an increment should have returned the counter value {expected}"
+            ),
+        );
         counters.check(expected, SERVERS).await;
     }
 }
 
 async fn concurrent_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
-    counters.tester.run_all((0..50).map(|_| counters.inc())).await;
+    let counters = CounterCluster::start(&sim, None);
+    counters.tester.run_all((0..50).map(|_| counters.increment())).await;
     counters.check(50, SERVERS).await;
     counters.tester.end();
 }
 
 async fn leader_failure_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
-    let value = counters.inc().await;
+    let counters = CounterCluster::start(&sim, None);
+    let value = counters.increment().await;
     counters.check(value, SERVERS).await;
 
     let leader = counters.leader();
     counters.group.cluster.disconnect(leader);
-    let value = counters.inc().await;
+    let value = counters.increment().await;
     counters.check(value, SERVERS - 1).await;
 
     counters.group.cluster.connect(leader);
@@ -62,27 +68,35 @@ async fn leader_failure_4a(sim: Sim) {
 /// Hardly any of their log indices ever gets a committed entry, so a call that only waits for its
 /// index to be applied would hang.
 async fn leader_partition_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
-    let value = counters.inc().await;
+    let counters = CounterCluster::start(&sim, None);
+    let value = counters.increment().await;
     counters.check(value, SERVERS).await;
 
     let leader = counters.leader();
-    let (majority, _) = counters.group.isolate(leader);
+    let (majority, _) = counters.group.put_leader_in_minority(leader);
     let isolated = counters.group.cluster.replica(leader).expect("no server has crashed");
     let mut decrements = counters.tester.run_all((0..100).map(|i| {
         let (sim, rsm) = (sim.clone(), isolated.rsm.clone());
         async move {
             if let Ok(reply) = rsm.submit(Command::Dec).await {
-                sim.fail(format!("Submit {i} in minority completed {reply:?}"));
+                sim.fail(format!(
+                    "Submit {i} in minority completed {reply:?}\n\
+                     the leader is cut off from the majority, so its Submit must not succeed"
+                ));
             }
         }
     }));
     sleep(Duration::from_millis(10)).await;
-    let value = counters.submit(INC, &majority).await;
+    let value = counters.submit(INCREMENT_COMMAND, &majority).await;
     let value = value.unwrap_or_else(|| sim.fail("the majority has not executed an Inc in 10 s"));
 
     let is_waiting = timeout(SECOND, &mut decrements).await.is_err();
-    sim.check(is_waiting, "Dec's in minority completed; Submit returns {}");
+    sim.check(
+        is_waiting,
+        "Dec's in minority completed; Submit returns {}\n\
+         the leader is cut off from the majority, so its Submit calls for Dec \
+         commands should still be waiting, but all of them have returned",
+    );
     counters.group.cluster.connect(leader);
     sim.check(timeout(SECOND, decrements).await.is_ok(), "Submit after healing didn't return");
     counters.check(value, SERVERS).await;
@@ -90,68 +104,78 @@ async fn leader_partition_4a(sim: Sim) {
 }
 
 async fn restart_replay_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
-    count_across_restart(&counters).await;
+    let counters = CounterCluster::start(&sim, None);
+    check_counter_survives_restart(&counters).await;
     counters.check(101, SERVERS).await;
     counters.tester.end();
 }
 
 /// After a restart, the old entries are applied again. None of them may be mistaken for a new
 /// request.
-async fn count_across_restart(counters: &Counters) {
-    count_to(counters, 100).await;
+async fn check_counter_survives_restart(counters: &CounterCluster) {
+    increment_and_check_up_to(counters, 100).await;
     counters.group.shutdown();
     sleep(SECOND).await;
     counters.group.start_all();
-    let value = counters.inc().await;
-    counters.tester.sim().check(value == 101, format_args!("expected 101 got {value}"));
+    let value = counters.increment().await;
+    counters.tester.sim().check(
+        value == 101,
+        format_args!(
+            "expected 101 got {value}\n\
+             after 100 increments and a restart of all servers, the next increment should \
+             return 101"
+        ),
+    );
     sleep(SECOND).await;
 }
 
 async fn shutdown_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
+    let counters = CounterCluster::start(&sim, None);
     shutdown_while_submitting(&counters).await;
     counters.tester.end();
 }
 
 /// Calls of `submit` must return when their server is killed.
-async fn shutdown_while_submitting(counters: &Counters) {
+async fn shutdown_while_submitting(counters: &CounterCluster) {
     let submits = counters.tester.run_all((0..100).map(|_| {
         let counters = counters.clone();
         async move { counters.submit(Command::Null, &counters.group.servers()).await }
     }));
     sleep(Duration::from_millis(20)).await;
     counters.group.shutdown();
-    let have_returned = timeout(SUBMIT_TIME + SECOND, submits).await.is_ok();
+    let have_returned = timeout(SUBMIT_TIMEOUT + SECOND, submits).await.is_ok();
     counters.tester.sim().check(have_returned, "Submit didn't stop after shutdown");
 }
 
 async fn restart_submit_4a(sim: Sim) {
-    let counters = Counters::start(&sim, None);
-    count_across_restart(&counters).await;
+    let counters = CounterCluster::start(&sim, None);
+    check_counter_survives_restart(&counters).await;
     shutdown_while_submitting(&counters).await;
     counters.group.start_all();
-    let value = counters.inc().await;
+    let value = counters.increment().await;
     counters.check(value, SERVERS).await;
     counters.tester.end();
 }
 
 async fn snapshot_4c(sim: Sim) {
     const MAXRAFTSTATE: usize = 1000;
-    let counters = Counters::start(&sim, Some(MAXRAFTSTATE));
+    let counters = CounterCluster::start(&sim, Some(MAXRAFTSTATE));
     for _ in 0..100 {
-        counters.inc().await;
+        counters.increment().await;
     }
     counters.check(100, SERVERS).await;
-    let size = counters.group.raft_size();
+    let size = counters.group.largest_raft_state_bytes();
     sim.check(
         size <= 2 * MAXRAFTSTATE,
-        format_args!("logs were not trimmed ({size} > 2 * {MAXRAFTSTATE})"),
+        format_args!(
+            "logs were not trimmed ({size} > 2 * {MAXRAFTSTATE})\n\
+             the largest saved Raft state has {size} bytes, more than twice maxraftstate"
+        ),
     );
 
     counters.group.shutdown();
     counters.group.start_all();
-    counters.inc().await;
+    counters.increment().await;
     counters.check(101, SERVERS).await;
     counters.tester.end();
 }

@@ -60,27 +60,27 @@ impl Setup {
         }
     }
 
-    pub(crate) fn unreliable(self) -> Setup {
+    pub(crate) fn with_unreliable_network(self) -> Setup {
         Setup { reliability: Reliability::Unreliable, ..self }
     }
 
     /// Makes all servers crash and restart during the test.
-    pub(crate) fn restarts(self) -> Setup {
+    pub(crate) fn with_restarts(self) -> Setup {
         Setup { has_restarts: true, ..self }
     }
 
     /// Makes the test partition the servers at random.
-    pub(crate) fn partitions(self) -> Setup {
+    pub(crate) fn with_partitions(self) -> Setup {
         Setup { has_partitions: true, ..self }
     }
 
     /// Makes the servers take snapshots.
-    pub(crate) fn snapshots(self) -> Setup {
+    pub(crate) fn with_snapshots(self) -> Setup {
         Setup { has_snapshots: true, ..self }
     }
 
     /// Makes the clients choose among a hundred keys instead of using a single key.
-    pub(crate) fn random_keys(self) -> Setup {
+    pub(crate) fn with_random_keys(self) -> Setup {
         Setup { has_random_keys: true, ..self }
     }
 }
@@ -97,7 +97,7 @@ impl Service {
         let latency = if setup.clients > 1 { Latency::Slow } else { Latency::Quick };
         let tester = Tester::new(sim, setup.servers, setup.reliability, latency);
         let maxraftstate = setup.has_snapshots.then_some(MAXRAFTSTATE);
-        let group = Group::start_only(&tester, setup.servers, maxraftstate);
+        let group = Group::start_single_group(&tester, setup.servers, maxraftstate);
         tester.begin(sim.title());
         Service { tester, group }
     }
@@ -112,7 +112,7 @@ impl Service {
     }
 
     /// Creates a client that can reach only these servers.
-    pub(crate) fn client_of(&self, servers: &[usize]) -> Client<Clerk> {
+    pub(crate) fn client_connected_to(&self, servers: &[usize]) -> Client<Clerk> {
         let client = self.client();
         client
             .endpoints
@@ -123,10 +123,14 @@ impl Service {
     /// Fails the test if a server's Raft state is far beyond `maxraftstate`.
     #[track_caller]
     pub(crate) fn check_logs_are_trimmed(&self) {
-        let size = self.group.raft_size();
+        let size = self.group.largest_raft_state_bytes();
         self.tester.sim().check(
             size <= 8 * MAXRAFTSTATE,
-            format_args!("logs were not trimmed ({size} > 8*{MAXRAFTSTATE})"),
+            format_args!(
+                "logs were not trimmed ({size} > 8*{MAXRAFTSTATE})\n\
+                 the largest saved Raft state has {size} bytes, more than 8 times \
+                 maxraftstate"
+            ),
         );
     }
 
@@ -159,7 +163,7 @@ impl Service {
 /// The course's generic test. In each of three iterations, clients race to write for a second, and
 /// then the history is checked. Depending on `setup`, the partitions are then healed and all
 /// servers restart.
-pub(crate) async fn generic(sim: Sim, setup: Setup) {
+pub(crate) async fn run_generic_test(sim: Sim, setup: Setup) {
     let service = Service::start(&sim, setup);
     let Service { tester, group } = &service;
     let keys = if setup.has_random_keys { numbered_keys(100) } else { vec!["k".to_owned()] };
@@ -200,7 +204,9 @@ pub(crate) async fn generic(sim: Sim, setup: Setup) {
             sim.check(
                 size == 0,
                 format_args!(
-                    "snapshot too large ({size}), should not be used when maxraftstate = -1"
+                    "snapshot too large ({size}), should not be used when maxraftstate = -1\n\
+                     snapshots are disabled in this test, but a server has saved one of {size} \
+                     bytes"
                 ),
             );
         }

@@ -6,7 +6,7 @@ use kvsrv1::KvClerk;
 use simulator::{Case, Sim, cases};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::service::{ELECTION_TIMEOUT, Service, Setup, generic};
+use crate::service::{ELECTION_TIMEOUT, Service, Setup, run_generic_test};
 
 pub(crate) const CASES: &[Case] = cases! {
     "kvraft1" Official "TestBasic4B" basic_4b "Test: one client (4B basic)";
@@ -34,84 +34,116 @@ pub(crate) const CASES: &[Case] = cases! {
 };
 
 async fn basic_4b(sim: Sim) {
-    generic(sim, Setup::new(1, 5)).await;
+    run_generic_test(sim, Setup::new(1, 5)).await;
 }
 
 async fn concurrent_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5)).await;
+    run_generic_test(sim, Setup::new(5, 5)).await;
 }
 
 async fn unreliable_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5).unreliable()).await;
+    run_generic_test(sim, Setup::new(5, 5).with_unreliable_network()).await;
 }
 
 async fn many_partitions_one_client_4b(sim: Sim) {
-    generic(sim, Setup::new(1, 5).partitions()).await;
+    run_generic_test(sim, Setup::new(1, 5).with_partitions()).await;
 }
 
 async fn many_partitions_many_clients_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5).partitions()).await;
+    run_generic_test(sim, Setup::new(5, 5).with_partitions()).await;
 }
 
 async fn persist_one_client_4b(sim: Sim) {
-    generic(sim, Setup::new(1, 5).restarts()).await;
+    run_generic_test(sim, Setup::new(1, 5).with_restarts()).await;
 }
 
 async fn persist_concurrent_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5).restarts()).await;
+    run_generic_test(sim, Setup::new(5, 5).with_restarts()).await;
 }
 
 async fn persist_concurrent_unreliable_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5).unreliable().restarts()).await;
+    run_generic_test(sim, Setup::new(5, 5).with_unreliable_network().with_restarts()).await;
 }
 
 async fn persist_partition_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5).restarts().partitions()).await;
+    run_generic_test(sim, Setup::new(5, 5).with_restarts().with_partitions()).await;
 }
 
 async fn persist_partition_unreliable_4b(sim: Sim) {
-    generic(sim, Setup::new(5, 5).unreliable().restarts().partitions()).await;
+    run_generic_test(
+        sim,
+        Setup::new(5, 5).with_unreliable_network().with_restarts().with_partitions(),
+    )
+    .await;
 }
 
 async fn persist_partition_unreliable_linearizable_4b(sim: Sim) {
-    generic(sim, Setup::new(15, 7).unreliable().restarts().partitions().random_keys()).await;
+    run_generic_test(
+        sim,
+        Setup::new(15, 7)
+            .with_unreliable_network()
+            .with_restarts()
+            .with_partitions()
+            .with_random_keys(),
+    )
+    .await;
 }
 
 async fn snapshot_recover_4c(sim: Sim) {
-    generic(sim, Setup::new(1, 5).restarts().snapshots()).await;
+    run_generic_test(sim, Setup::new(1, 5).with_restarts().with_snapshots()).await;
 }
 
 async fn snapshot_recover_many_clients_4c(sim: Sim) {
-    generic(sim, Setup::new(20, 5).restarts().snapshots()).await;
+    run_generic_test(sim, Setup::new(20, 5).with_restarts().with_snapshots()).await;
 }
 
 async fn snapshot_unreliable_4c(sim: Sim) {
-    generic(sim, Setup::new(5, 5).unreliable().snapshots()).await;
+    run_generic_test(sim, Setup::new(5, 5).with_unreliable_network().with_snapshots()).await;
 }
 
 async fn snapshot_unreliable_recover_4c(sim: Sim) {
-    generic(sim, Setup::new(5, 5).unreliable().restarts().snapshots()).await;
+    run_generic_test(
+        sim,
+        Setup::new(5, 5).with_unreliable_network().with_restarts().with_snapshots(),
+    )
+    .await;
 }
 
 async fn snapshot_unreliable_recover_concurrent_partition_4c(sim: Sim) {
-    generic(sim, Setup::new(5, 5).unreliable().restarts().partitions().snapshots()).await;
+    run_generic_test(
+        sim,
+        Setup::new(5, 5)
+            .with_unreliable_network()
+            .with_restarts()
+            .with_partitions()
+            .with_snapshots(),
+    )
+    .await;
 }
 
 async fn snapshot_unreliable_recover_concurrent_partition_linearizable_4c(sim: Sim) {
-    generic(sim, Setup::new(15, 7).unreliable().restarts().partitions().random_keys().snapshots())
-        .await;
+    run_generic_test(
+        sim,
+        Setup::new(15, 7)
+            .with_unreliable_network()
+            .with_restarts()
+            .with_partitions()
+            .with_random_keys()
+            .with_snapshots(),
+    )
+    .await;
 }
 
 async fn speed_4b(sim: Sim) {
-    speed(sim, Setup::new(1, 3)).await;
+    run_speed_test(sim, Setup::new(1, 3)).await;
 }
 
 async fn speed_4c(sim: Sim) {
-    speed(sim, Setup::new(1, 3).snapshots()).await;
+    run_speed_test(sim, Setup::new(1, 3).with_snapshots()).await;
 }
 
 /// A single client must complete at least three operations per heartbeat interval of 100 ms.
-async fn speed(sim: Sim, setup: Setup) {
+async fn run_speed_test(sim: Sim, setup: Setup) {
     const OPERATIONS: u32 = 1000;
     const TIME_PER_OPERATION: Duration = Duration::from_nanos(33_333_333);
     let service = Service::start(&sim, setup);
@@ -128,7 +160,14 @@ async fn speed(sim: Sim, setup: Setup) {
     let elapsed = start.elapsed();
 
     let (_, version) = client.get("k").await.unwrap_or_else(|e| sim.fail(format!("Get err {e}")));
-    sim.check(version == u64::from(OPERATIONS), format_args!("Get too few ops {version}"));
+    sim.check(
+        version == u64::from(OPERATIONS),
+        format_args!(
+            "Get too few ops {version}\n\
+             after {OPERATIONS} Puts the key should have version {OPERATIONS}, but it has \
+             version {version}"
+        ),
+    );
     let mean = elapsed / OPERATIONS;
     sim.check(
         elapsed <= TIME_PER_OPERATION * OPERATIONS,
@@ -139,14 +178,14 @@ async fn speed(sim: Sim, setup: Setup) {
 
 /// A majority serves clients, and a minority with the old leader does not until the network heals.
 async fn one_partition_4b(sim: Sim) {
-    let service = Service::start(&sim, Setup::new(0, 5).unreliable());
+    let service = Service::start(&sim, Setup::new(0, 5).with_unreliable_network());
     let Service { tester, group } = &service;
     let mut client = service.client();
     let version = client.put_at_least_once("1", "13", 0).await;
 
-    let (majority, minority) = group.isolate(client.clerk.leader());
-    let mut in_majority = service.client_of(&majority);
-    let [mut writer, mut reader] = [(); 2].map(|()| service.client_of(&minority));
+    let (majority, minority) = group.put_leader_in_minority(client.clerk.leader());
+    let mut in_majority = service.client_connected_to(&majority);
+    let [mut writer, mut reader] = [(); 2].map(|()| service.client_connected_to(&minority));
     let version = in_majority.put_at_least_once("1", "14", version).await;
     in_majority.check_get("1", "14", version).await;
     tester.end();
@@ -181,7 +220,7 @@ async fn one_partition_4b(sim: Sim) {
 
 /// A server that has missed more entries than the leader keeps must catch up from a snapshot.
 async fn snapshot_rpc_4c(sim: Sim) {
-    let service = Service::start(&sim, Setup::new(0, 3).snapshots());
+    let service = Service::start(&sim, Setup::new(0, 3).with_snapshots());
     let Service { tester, group } = &service;
     let mut client = service.client();
     tester.begin("Test: InstallSnapshot RPC (4C)");
@@ -189,7 +228,7 @@ async fn snapshot_rpc_4c(sim: Sim) {
     client.check_get("a", "A", version_a).await;
 
     group.partition(&[0, 1], &[2]);
-    let mut in_majority = service.client_of(&[0, 1]);
+    let mut in_majority = service.client_connected_to(&[0, 1]);
     // The course writes 50 entries, which is enough to trigger a snapshot in Go's encoding. Entries
     // may be smaller here, so keep writing until there is a snapshot, up to 200 entries.
     for number in (0..200).take_while(|&number| number < 50 || group.snapshot_size() == 0) {
@@ -202,7 +241,7 @@ async fn snapshot_rpc_4c(sim: Sim) {
 
     // Now nothing can be committed until server 2 has caught up.
     group.partition(&[0, 2], &[1]);
-    let mut in_majority = service.client_of(&[0, 2]);
+    let mut in_majority = service.client_connected_to(&[0, 2]);
     let version_c = in_majority.put_at_least_once("c", "C", 0).await;
     in_majority.put_at_least_once("d", "D", 0).await;
     in_majority.check_get("a", "A", version_a).await;
@@ -221,7 +260,7 @@ async fn snapshot_rpc_4c(sim: Sim) {
 /// The size of a snapshot must not grow with the number of requests.
 async fn snapshot_size_4c(sim: Sim) {
     const SNAPSHOT_BYTES_MAX: usize = 500;
-    let service = Service::start(&sim, Setup::new(0, 3).snapshots());
+    let service = Service::start(&sim, Setup::new(0, 3).with_snapshots());
     let mut client = service.client();
     let mut version = 0;
     for _ in 0..200 {
@@ -234,7 +273,11 @@ async fn snapshot_size_4c(sim: Sim) {
     let size = service.group.snapshot_size();
     sim.check(
         size <= SNAPSHOT_BYTES_MAX,
-        format_args!("snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})"),
+        format_args!(
+            "snapshot too large ({size} > {SNAPSHOT_BYTES_MAX})\n\
+             the largest snapshot has {size} bytes, but the limit is {SNAPSHOT_BYTES_MAX} \
+             bytes"
+        ),
     );
     service.tester.end();
 }

@@ -28,14 +28,14 @@ impl<C: KvClerk> KvClerk for Client<C> {
     async fn get(&mut self, key: &str) -> Result<(String, Version), Error> {
         let traced = self.trace_call(|| get_input(key));
         let result = self.clerk.get(key).await;
-        self.count_return(traced, || get_output(&result));
+        self.count_and_trace_returned_call(traced, || get_output(&result));
         result
     }
 
     async fn put(&mut self, key: &str, value: &str, version: Version) -> Result<(), Error> {
         let traced = self.trace_call(|| put_input(key, value, version));
         let result = self.clerk.put(key, value, version).await;
-        self.count_return(traced, || put_output(result));
+        self.count_and_trace_returned_call(traced, || put_output(result));
         result
     }
 }
@@ -58,7 +58,11 @@ impl<C: KvClerk> Client<C> {
     }
 
     /// Counts a call that has returned, and writes its output to the trace if the call is traced.
-    fn count_return(&mut self, traced: Option<String>, output: impl FnOnce() -> Output) {
+    fn count_and_trace_returned_call(
+        &mut self,
+        traced: Option<String>,
+        output: impl FnOnce() -> Output,
+    ) {
         if let Some(call) = traced {
             client_is_answered(self.endpoints.name(), &call, &format_args!("{}", output()));
         }
@@ -108,11 +112,16 @@ impl<C: KvClerk> Client<C> {
     pub(crate) async fn get_json<T: DeserializeOwned>(&mut self, key: &str) -> (T, Version) {
         let result = self.recorded_get(key).await;
         let (sim, me) = (self.tester.sim(), self.endpoints.number());
-        let (text, version) =
-            result.unwrap_or_else(|error| sim.fail(format!("{me}: Get {key:?} err {error}")));
+        let (text, version) = result.unwrap_or_else(|error| {
+            sim.fail(format!(
+                "{me}: Get {key:?} err {error}\n\
+                 client {me} expected a value for the key {key:?}, but its Get returned an \
+                 error"
+            ))
+        });
         match serde_json::from_str(&text) {
             Ok(value) => (value, version),
-            Err(_) => sim.fail(format!("Unmarshal err {version}\nno client has written {text:?}")),
+            Err(_) => sim.fail(format!("Unmarshal err {version}\nGet returned the value {text:?} with version {version}, but no client has written this value")),
         }
     }
 
@@ -129,7 +138,11 @@ impl<C: KvClerk> Client<C> {
             let _step = self.tester.sim().step_at(format_args!("Get({key})"), caller);
             let message = match self.recorded_get(key).await {
                 Ok((v, n)) if v == value && n == version => return,
-                Ok((v, n)) => format!("Get({key}) returns ({v}, {n}) != ({value}, {version})"),
+                Ok((v, n)) => format!(
+                    "Get({key}) returns ({v}, {n}) != ({value}, {version})\n\
+                     expected the value {value:?} with version {version}, but got {v:?} with \
+                     version {n}"
+                ),
                 Err(error) => format!("Get({key}) returns error = {error}"),
             };
             self.tester.sim().fail_at(FailureKind::Check, message, caller);
@@ -154,7 +167,10 @@ impl<C: KvClerk> Client<C> {
                     Err(Error::Maybe | Error::Version) => version += 1,
                     Err(Error::NoKey) if version == 0 => {}
                     Err(error) => {
-                        let message = format!("Put {key} ver {version} err {error}");
+                        let message = format!(
+                            "Put {key} ver {version} err {error}\n\
+                             a Put to the key {key} with version {version} returned an unexpected error"
+                        );
                         self.tester.sim().fail_at(FailureKind::Check, message, caller);
                     }
                 }

@@ -19,17 +19,17 @@ pub struct Endpoints {
     net: Network,
     name: Arc<str>,
     number: usize,
-    state: Arc<Lock<State>>,
+    state: Arc<Lock<EndpointsState>>,
 }
 
 #[derive(Default)]
-struct State {
+struct EndpointsState {
     ends: BTreeMap<String, End>,
     /// The servers that the client can reach, or `None` if it can reach all of them.
     reachable: Option<Vec<String>>,
 }
 
-impl State {
+impl EndpointsState {
     fn reaches(&self, server: &str) -> bool {
         self.reachable.as_ref().is_none_or(|names| names.iter().any(|name| name == server))
     }

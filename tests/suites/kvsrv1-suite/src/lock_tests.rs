@@ -22,7 +22,7 @@ pub(crate) const CASES: &[Case] = cases! {
     "lock1" Official "TestManyClientsUnreliable" many_clients_unreliable "Test: 10 lock clients";
 };
 
-const NAME_LENGTH: usize = 12;
+const LOCK_NAME_LENGTH: usize = 12;
 
 /// The key to which a client writes its number while it holds the lock.
 const HOLDER_KEY: &str = "l0";
@@ -30,7 +30,7 @@ const HOLDER_KEY: &str = "l0";
 async fn reliable_basic(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
     let client = &mut tester.client();
-    let mut lock = Lock::new(&tester.random_letters(NAME_LENGTH));
+    let mut lock = Lock::new(&tester.random_letters(LOCK_NAME_LENGTH));
     lock.acquire(client).await;
     lock.release(client).await;
     tester.end();
@@ -40,7 +40,7 @@ async fn reliable_basic(sim: Sim) {
 async fn reliable_nested(sim: Sim) {
     let tester = Tester::with_server(&sim, Reliable, Latency::Jitter);
     let client = &mut tester.client();
-    let [mut a, mut b] = [(); 2].map(|()| Lock::new(&tester.random_letters(NAME_LENGTH)));
+    let [mut a, mut b] = [(); 2].map(|()| Lock::new(&tester.random_letters(LOCK_NAME_LENGTH)));
 
     a.acquire(client).await;
     b.acquire(client).await;
@@ -57,34 +57,42 @@ async fn reliable_nested(sim: Sim) {
 }
 
 async fn one_client_reliable(sim: Sim) {
-    compete(sim, 1, Reliable).await;
+    run_clients_competing_for_lock(sim, 1, Reliable).await;
 }
 
 async fn many_clients_reliable(sim: Sim) {
-    compete(sim, 10, Reliable).await;
+    run_clients_competing_for_lock(sim, 10, Reliable).await;
 }
 
 async fn one_client_unreliable(sim: Sim) {
-    compete(sim, 1, Unreliable).await;
+    run_clients_competing_for_lock(sim, 1, Unreliable).await;
 }
 
 async fn many_clients_unreliable(sim: Sim) {
-    compete(sim, 10, Unreliable).await;
+    run_clients_competing_for_lock(sim, 10, Unreliable).await;
 }
 
 /// Lets several clients compete for one lock for two seconds.
-async fn compete(sim: Sim, clients: usize, reliability: Reliability) {
+async fn run_clients_competing_for_lock(sim: Sim, clients: usize, reliability: Reliability) {
     let tester = Tester::with_server(&sim, reliability, Latency::Jitter);
-    let names = [(); 2].map(|()| tester.random_letters(NAME_LENGTH));
+    let names = [(); 2].map(|()| tester.random_letters(LOCK_NAME_LENGTH));
     let deadline = Instant::now() + Duration::from_secs(2);
-    let run = |me| take_turns(sim.clone(), me, tester.client(), names.clone(), deadline);
+    let run = |me| {
+        acquire_and_release_until_deadline(
+            sim.clone(),
+            me,
+            tester.client(),
+            names.clone(),
+            deadline,
+        )
+    };
     tester.run_all((0..clients).map(run)).await;
     tester.end();
 }
 
 /// Runs one client, which acquires and releases a lock until `deadline`, and checks each time that
 /// no other client holds it.
-async fn take_turns(
+async fn acquire_and_release_until_deadline(
     sim: Sim,
     me: usize,
     mut client: Client<Clerk>,
@@ -103,18 +111,34 @@ async fn take_turns(
     while Instant::now() < deadline {
         a.acquire(client).await;
         let read = client.get(HOLDER_KEY).await;
-        let (holder, version) = read.unwrap_or_else(|e| sim.fail(format!("{me}: get failed {e}")));
-        sim.check(holder.is_empty(), format_args!("{me}: two clients acquired lock {holder}"));
-        set_holder(client, me, &me.to_string(), version).await;
+        let (holder, version) = read.unwrap_or_else(|e| {
+            sim.fail(format!(
+                "{me}: get failed {e}\n\
+                 client {me} holds the lock, and its Get of the key {HOLDER_KEY} returned an \
+                 error"
+            ))
+        });
+        sim.check(
+            holder.is_empty(),
+            format_args!(
+                "{me}: two clients acquired lock {holder}\n\
+                 client {me} acquired the lock while client {holder} still held it"
+            ),
+        );
+        write_lock_holder(client, me, &me.to_string(), version).await;
         sleep(Duration::from_millis(10)).await;
-        set_holder(client, me, "", version + 1).await;
+        write_lock_holder(client, me, "", version + 1).await;
         a.release(client).await;
     }
 }
 
-async fn set_holder(client: &mut Client<Clerk>, me: usize, holder: &str, version: Version) {
+async fn write_lock_holder(client: &mut Client<Clerk>, me: usize, holder: &str, version: Version) {
     match client.put(HOLDER_KEY, holder, version).await {
         Ok(()) | Err(Error::Maybe) => {}
-        Err(error) => client.tester.sim().fail(format!("{me}: put failed {error}")),
+        Err(error) => client.tester.sim().fail(format!(
+            "{me}: put failed {error}\n\
+             client {me} holds the lock, and its Put to the key {HOLDER_KEY} returned an \
+             error"
+        )),
     }
 }

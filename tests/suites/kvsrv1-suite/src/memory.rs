@@ -24,7 +24,7 @@ static SERVER_BYTES: AtomicUsize = AtomicUsize::new(0);
 pub struct CountingAllocator;
 
 /// Returns `layout` with one more byte, which marks whether the server allocated the block.
-fn with_mark(layout: Layout) -> Option<Layout> {
+fn layout_with_owner_byte(layout: Layout) -> Option<Layout> {
     Layout::from_size_align(layout.size() + 1, layout.align()).ok()
 }
 
@@ -33,7 +33,7 @@ fn with_mark(layout: Layout) -> Option<Layout> {
 #[allow(unsafe_code)]
 unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        let Some(marked) = with_mark(layout) else { return std::ptr::null_mut() };
+        let Some(marked) = layout_with_owner_byte(layout) else { return std::ptr::null_mut() };
         // SAFETY: The size of `marked` is not zero.
         let block = unsafe { System.alloc(marked) };
         if !block.is_null() {
@@ -48,34 +48,36 @@ unsafe impl GlobalAlloc for CountingAllocator {
     }
 
     unsafe fn dealloc(&self, block: *mut u8, layout: Layout) {
-        // SAFETY: `alloc` has returned this block for this layout, so `with_mark` has succeeded and
-        // the mark has been written.
+        // SAFETY: `alloc` has returned this block for this layout, so `layout_with_owner_byte` has
+        // succeeded and the mark has been written.
         unsafe {
             if block.add(layout.size()).read() != 0 {
                 SERVER_BYTES.fetch_sub(layout.size(), Ordering::Relaxed);
             }
-            System.dealloc(block, with_mark(layout).unwrap_unchecked());
+            System.dealloc(block, layout_with_owner_byte(layout).unwrap_unchecked());
         }
     }
 }
 
-/// Returns the number of bytes that [`measured`] services have allocated and that are still in use.
-pub(crate) fn server_bytes() -> usize {
+/// Returns the number of bytes that services wrapped by [`with_allocation_counting`] have allocated
+/// and that are still in use.
+pub(crate) fn server_heap_bytes() -> usize {
     SERVER_BYTES.load(Ordering::Relaxed)
 }
 
 /// Wraps a server's services so that the allocations of their handlers are counted.
-pub(crate) fn measured(services: Server) -> Server {
+pub(crate) fn with_allocation_counting(services: Server) -> Server {
     Server::new().with(Service::elsewhere(move |service, request| {
         let context = tarpc::context::current();
-        let mut handler = in_server(|| services.try_dispatch(service, context, request))
-            .unwrap_or_else(|error| panic!("labrpc: {error}"));
-        Box::pin(poll_fn(move |task| in_server(|| handler.as_mut().poll(task))))
+        let mut handler =
+            count_allocations_as_server(|| services.try_dispatch(service, context, request))
+                .unwrap_or_else(|error| panic!("labrpc: {error}"));
+        Box::pin(poll_fn(move |task| count_allocations_as_server(|| handler.as_mut().poll(task))))
     }))
 }
 
 /// Calls `run`, and counts its allocations as the server's.
-fn in_server<T>(run: impl FnOnce() -> T) -> T {
+fn count_allocations_as_server<T>(run: impl FnOnce() -> T) -> T {
     IS_IN_SERVER.set(true);
     let output = run();
     IS_IN_SERVER.set(false);

@@ -65,7 +65,7 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
     const BYTES_PER_CLIENT_MAX: usize = 10;
     let tester = Tester::new(&sim, 1, Reliable, Latency::Jitter);
     let server = labrpc::tasks::on_behalf_of(SERVER_NAME, KvServer::start);
-    tester.net().add_server(SERVER_NAME, memory::measured(server.services()));
+    tester.net().add_server(SERVER_NAME, memory::with_allocation_counting(server.services()));
     let value = tester.random_letters(1000);
 
     let mut clients: Vec<_> = (0..CLIENTS).map(|_| tester.client()).collect();
@@ -78,18 +78,20 @@ async fn mem_put_many_clients_reliable(sim: Sim) {
 
     tester.begin(sim.title());
     sleep(Duration::from_secs(1)).await;
-    let before = memory::server_bytes();
+    let before = memory::server_heap_bytes();
     for (version, client) in (0..).zip(&mut clients) {
         if let Err(error) = client.put("k", &value, version).await {
             sim.fail(format!("Put failed {error}"));
         }
     }
-    let after = memory::server_bytes();
+    let after = memory::server_heap_bytes();
     let growth = (after as f64 - before as f64) / CLIENTS as f64;
     sim.check(
         after <= before + CLIENTS * BYTES_PER_CLIENT_MAX,
         format_args!(
-            "error: server using too much memory {before} {after} ({growth:.2} byte per client)"
+            "error: server using too much memory {before} {after} ({growth:.2} byte per client)\n\
+             the server's memory grew from {before} to {after} bytes, but it may grow by \
+             at most {BYTES_PER_CLIENT_MAX} bytes per client"
         ),
     );
     tester.end();
@@ -116,7 +118,9 @@ async fn unreliable_net(sim: Sim) {
                 sim.check(
                     attempt == 0 || result == Err(Error::Version),
                     format_args!(
-                        "Put shouldn't have happen more than once {}",
+                        "Put shouldn't have happen more than once {}\n\
+                         the test repeated a Put that had returned ErrMaybe, and the repeated Put \
+                         should return ErrVersion",
                         result_name(&result)
                     ),
                 );
@@ -126,7 +130,14 @@ async fn unreliable_net(sim: Sim) {
         }
         let ((value, found), expected): ((u64, _), _) = (client.get_json("k").await, version + 1);
         sim.check(found == expected, format_args!("Wrong version {found} expect {expected}"));
-        sim.check(value == 0, format_args!("Wrong value {value} expect 0"));
+        sim.check(
+            value == 0,
+            format_args!(
+                "Wrong value {value} expect 0\n\
+                 the key should hold 0, the value of the first attempt of the Put, but it \
+                 holds the value of a later attempt"
+            ),
+        );
     }
     sim.check(!needs_maybe, "Clerk.Put never returned ErrMaybe");
     tester.check_linearizable();

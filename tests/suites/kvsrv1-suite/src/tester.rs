@@ -33,10 +33,10 @@ pub enum Reliability {
 /// One test's network, history and statistics. Clones refer to the same test.
 #[derive(Clone)]
 pub struct Tester {
-    shared: Arc<Shared>,
+    shared: Arc<TesterState>,
 }
 
-struct Shared {
+struct TesterState {
     sim: Sim,
     net: Network,
     reliability: Reliability,
@@ -57,7 +57,7 @@ impl Tester {
     pub fn new(sim: &Sim, peers: usize, reliability: Reliability, latency: Latency) -> Tester {
         let net = sim.network_always_with(latency);
         net.reliable(reliability == Reliability::Reliable);
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(TesterState {
             sim: sim.clone(),
             net,
             reliability,
@@ -185,7 +185,7 @@ impl Tester {
 
     /// Reports that the current section has passed, with its statistics.
     pub fn end(&self) {
-        let Shared { sim, net, peers, operations, baseline, .. } = &*self.shared;
+        let TesterState { sim, net, peers, operations, baseline, .. } = &*self.shared;
         let operations = operations.load(Ordering::Relaxed);
         let section = baseline.lock().section(sim, net, *peers, operations);
         let Section { seconds, rpcs, .. } = section;

@@ -51,7 +51,7 @@ pub fn race_puts<C: KvClerk + 'static>(
     duration: Duration,
 ) -> impl Future<Output = PutCounts> + use<C> {
     let (keys, deadline): (Arc<[String]>, _) = (keys.into(), Instant::now() + duration);
-    let run = |(me, client)| put_until(deadline, me, client, keys.clone());
+    let run = |(me, client)| put_until_deadline(deadline, me, client, keys.clone());
     let finished = tester.run_all(clients.into_iter().enumerate().map(run));
     async move {
         let mut total = PutCounts::default();
@@ -62,7 +62,7 @@ pub fn race_puts<C: KvClerk + 'static>(
     }
 }
 
-async fn put_until<C: KvClerk>(
+async fn put_until_deadline<C: KvClerk>(
     deadline: Instant,
     me: usize,
     mut client: Client<C>,
@@ -85,7 +85,11 @@ impl<C: KvClerk> Client<C> {
         loop {
             let written = Entry { writer: me, version: *version };
             let result = self.put_json(key, written, *version).await;
-            self.tester.sim().check(result != Err(Error::NoKey), "Wrong error ErrNoKey");
+            self.tester.sim().check(
+                result != Err(Error::NoKey),
+                "Wrong error ErrNoKey\n\
+                 a Put returned ErrNoKey, although its key exists or its version is 0",
+            );
             let read: Entry;
             (read, *version) = self.get_json(key).await;
             match result {
@@ -94,7 +98,7 @@ impl<C: KvClerk> Client<C> {
                     self.tester.sim().check(
                         is_overwritten || read == written,
                         format_args!(
-                            "Wrong value {read:?}\nthis version was written as {written:?}"
+                            "Wrong value {read:?}\nGet returned this value, but the successful Put that created the key's current version wrote {written:?}"
                         ),
                     );
                     return PutCounts { ok: 1, maybe: 0 };
@@ -116,7 +120,11 @@ impl<C: KvClerk> Client<C> {
         };
         self.tester.sim().check(
             holds,
-            format_args!("{network}: Wrong number of puts: server {version} clnts {counts}"),
+            format_args!(
+                "{network}: Wrong number of puts: server {version} clnts {counts}\n\
+                 the key's version on the server is {version}, which does not match the \
+                 clients' counts of Puts that returned OK and ErrMaybe"
+            ),
         );
     }
 }

@@ -12,7 +12,7 @@ use simulator::{Case, Sim, cases};
 use super::{
     interface::SOCKET,
     process::Process,
-    rig::{Rig, words},
+    rig::{Rig, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -90,7 +90,7 @@ async fn bad_arguments(sim: Sim) {
     ];
     for (program, arguments, wanted) in cases {
         let _step = rig.round(format!("{program} {}", arguments.join(" ")));
-        check_refused(&rig, rig.start(program, &words(arguments)), wanted).await;
+        check_refused(&rig, rig.start(program, &to_owned_arguments(arguments)), wanted).await;
     }
     rig.check_clean();
     rig.passed();
@@ -115,8 +115,11 @@ async fn bad_places(sim: Sim) {
         .expect("the text is there")
         .display()
         .to_string();
-    let second =
-        rig.start_in(&elsewhere, "mrcoordinator", &words(&["--listen=../mr-socket", &text]));
+    let second = rig.start_in(
+        &elsewhere,
+        "mrcoordinator",
+        &to_owned_arguments(&["--listen=../mr-socket", &text]),
+    );
     check_refused(&rig, second, &["../mr-socket is in use by another coordinator"]).await;
     live.kill().await;
     rig.check(
@@ -138,10 +141,11 @@ async fn bad_places(sim: Sim) {
         let process = rig.start_in(
             Path::new("/proc"),
             "mrcoordinator",
-            &words(&["--listen=/tmp/never", &text]),
+            &to_owned_arguments(&["--listen=/tmp/never", &text]),
         );
         check_refused(&rig, process, &["cannot write files in this directory"]).await;
-        let process = rig.start_in(Path::new("/proc"), "mrsequential", &words(&["wc", &text]));
+        let process =
+            rig.start_in(Path::new("/proc"), "mrsequential", &to_owned_arguments(&["wc", &text]));
         check_refused(&rig, process, &["cannot write mr-out-0"]).await;
     }
     rig.passed();

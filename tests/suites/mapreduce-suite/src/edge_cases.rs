@@ -44,24 +44,24 @@ async fn tiny_inputs(sim: Sim) {
 }
 
 /// The application that stops its worker when one of the following two files exists.
-const APP: &str = "stop";
-const STOP_IN_MAP: &str = "mr-worker-stop-map";
-const STOP_IN_REDUCE: &str = "mr-worker-stop-reduce";
+const STOPPING_APP_NAME: &str = "stop";
+const STOP_IN_MAP_FILE: &str = "mr-worker-stop-map";
+const STOP_IN_REDUCE_FILE: &str = "mr-worker-stop-reduce";
 /// The course's hash function sends at least one of these words to each of the ten partitions.
-const WORDS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
+const WORDS_FOR_ALL_PARTITIONS: &str = "a b c d e f g h i j k l m n o p q r s t u v w x y z";
 /// How long to wait for the late worker to reach a reduce task. It may never be given a reduce
 /// task.
 const LATE_WORKER_TIME_MAX: Duration = Duration::from_secs(3);
 
 /// The description of the test's steps that is printed after a failure.
-const SCENARIO: &str = "\
+const LATE_REPORT_TEST_DESCRIPTION: &str = "\
 --- A worker was stopped in the only map task. A second worker repeated that task and began a reduce task.
 --- The first worker then resumed and finished its map task. Both were killed, and a third was started.
 --- For comparison, the job was run again, and the first worker was killed without resuming.";
 
 /// What happens to the worker that was stopped in the map task, once the reduce phase has begun.
 #[derive(Clone, Copy, PartialEq)]
-enum SlowWorker {
+enum StoppedWorkerFate {
     ReportsLate,
     Dies,
 }
@@ -70,15 +70,15 @@ enum SlowWorker {
 /// completion of a reduce task.
 async fn late_map_report(sim: Sim) {
     let rig = Rig::new(&sim, "late map report");
-    let files = [rig.write_input("letters", WORDS)];
-    if !rig.start(SEQUENTIAL, &[APP, &files[0]]).exit().await.success() {
+    let files = [rig.write_input("letters", WORDS_FOR_ALL_PARTITIONS)];
+    if !rig.start(SEQUENTIAL, &[STOPPING_APP_NAME, &files[0]]).exit().await.success() {
         sim.skip("these programs do not have the application `stop`, which is in `src/given/apps`");
     }
-    let correct = rig.sequential_of(APP, &files).await;
+    let correct = rig.sequential_of(STOPPING_APP_NAME, &files).await;
     if let Err(problem) =
-        run_with_slow_worker(&rig, &files, &correct, SlowWorker::ReportsLate).await
+        run_with_slow_worker(&rig, &files, &correct, StoppedWorkerFate::ReportsLate).await
     {
-        let control = run_with_slow_worker(&rig, &files, &correct, SlowWorker::Dies).await;
+        let control = run_with_slow_worker(&rig, &files, &correct, StoppedWorkerFate::Dies).await;
         // Summaries show only the first line of a failure, so that line must state the problem.
         let summary = match control {
             Ok(()) => format!(
@@ -87,7 +87,9 @@ async fn late_map_report(sim: Sim) {
             ),
             Err(problem) => format!("after a worker was killed in a reduce task, {problem}"),
         };
-        sim.fail(format!("--- {summary}\n{SCENARIO}\n--- late map report test: FAIL"));
+        sim.fail(format!(
+            "--- {summary}\n{LATE_REPORT_TEST_DESCRIPTION}\n--- late map report test: FAIL"
+        ));
     }
     rig.passed();
 }
@@ -98,26 +100,31 @@ async fn run_with_slow_worker(
     rig: &Rig,
     files: &[String],
     correct: &[String],
-    slow_worker: SlowWorker,
+    slow_worker: StoppedWorkerFate,
 ) -> Result<(), String> {
-    rig.start_afresh();
-    let mut coordinator = rig.impatient_coordinator(files);
+    rig.clear_working_directory();
+    let mut coordinator = rig.coordinator_with_short_task_timeout(files);
     rig.until("the coordinator listens", || rig.exists(SOCKET)).await;
-    let slow = start_and_stop(rig, STOP_IN_MAP, "the first worker did not call `map`").await;
+    let slow = start_worker_and_wait_until_stopped(
+        rig,
+        STOP_IN_MAP_FILE,
+        "the first worker did not call `map`",
+    )
+    .await;
     let problem = "a worker was stopped in the only map task, and a second worker did not reach a reduce task";
-    let second = start_and_stop(rig, STOP_IN_REDUCE, problem).await;
-    if slow_worker == SlowWorker::ReportsLate {
+    let second = start_worker_and_wait_until_stopped(rig, STOP_IN_REDUCE_FILE, problem).await;
+    if slow_worker == StoppedWorkerFate::ReportsLate {
         // A worker that has begun its next task has reported the previous one.
-        request_stop(rig, STOP_IN_REDUCE);
+        create_stop_request_file(rig, STOP_IN_REDUCE_FILE);
         slow.signal(Signal::SIGCONT);
         let next_task =
-            rig.until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE));
+            rig.until("the late worker has a reduce task", || !rig.exists(STOP_IN_REDUCE_FILE));
         timeout(LATE_WORKER_TIME_MAX, next_task).await.ok();
     }
     slow.kill().await;
     second.kill().await;
-    fs::remove_file(rig.folder().join(STOP_IN_REDUCE)).ok();
-    let third = rig.worker(APP);
+    fs::remove_file(rig.folder().join(STOP_IN_REDUCE_FILE)).ok();
+    let third = rig.worker(STOPPING_APP_NAME);
     let status = coordinator.exit_within(JOB_TIME_MAX).await;
     third.kill().await;
     let Some(status) = status else {
@@ -137,15 +144,15 @@ async fn run_with_slow_worker(
 
 /// Creates the file `request`, which makes the next worker that calls the corresponding function
 /// stop.
-fn request_stop(rig: &Rig, request: &str) {
+fn create_stop_request_file(rig: &Rig, request: &str) {
     fs::write(rig.folder().join(request), "").expect("the working directory can be written");
 }
 
 /// Starts a worker, and waits until it stops in its map or reduce function, depending on the file
 /// name `request`. Fails with `problem` if the worker does not stop in time.
-async fn start_and_stop(rig: &Rig, request: &str, problem: &str) -> Process {
-    request_stop(rig, request);
-    let worker = rig.worker(APP);
+async fn start_worker_and_wait_until_stopped(rig: &Rig, request: &str, problem: &str) -> Process {
+    create_stop_request_file(rig, request);
+    let worker = rig.worker(STOPPING_APP_NAME);
     let stopped =
         timeout(JOB_TIME_MAX, rig.until("a worker begins its task", || !rig.exists(request))).await;
     rig.check(stopped.is_ok(), &format!("--- {problem} within {} s", JOB_TIME_MAX.as_secs()));

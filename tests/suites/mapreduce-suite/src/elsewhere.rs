@@ -31,7 +31,7 @@ async fn other_file_system(sim: Sim) {
     let counts = rig.merged();
     rig.check(
         counts == ["be 2", "not 1", "or 1", "to 2"],
-        &format!("--- the counts are {counts:?}; {why} ({ended:?})"),
+        &format!("--- the word counts are wrong: {counts:?}; {why}; the worker's exit status is {ended:?}"),
     );
     rig.end_well([coordinator]).await;
     rig.passed();

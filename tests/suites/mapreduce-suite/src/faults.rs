@@ -27,7 +27,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 const ROUNDS: usize = 20;
 /// The number of result files of a job, unless an option sets it.
-const REDUCES: usize = 10;
+const DEFAULT_REDUCE_TASKS: usize = 10;
 
 /// Goal: a worker may die at any instant. Method: the test runs twenty jobs, and in each it kills
 /// workers at random and replaces them.
@@ -72,11 +72,11 @@ async fn kill_coordinator(sim: Sim) {
             let coordinator = start();
             tokio::time::sleep(Duration::from_millis(rng.random_range(0..60))).await;
             coordinator.kill().await;
-            if is_over(&rig) {
+            if is_job_finished(&rig) {
                 break;
             }
         }
-        if !is_over(&rig) {
+        if !is_job_finished(&rig) {
             rig.end_well([start()]).await;
         }
         rig.end_well(workers).await;
@@ -89,8 +89,9 @@ async fn kill_coordinator(sim: Sim) {
 /// Returns whether the coordinator had finished everything before it was killed, as happens on a
 /// fast machine. In that case the test must not restart it, because a new coordinator would start
 /// the job again and wait for workers that have left.
-fn is_over(rig: &Rig) -> bool {
-    !rig.exists("save") && (0..REDUCES).all(|reduce| rig.exists(&format!("mr-out-{reduce}")))
+fn is_job_finished(rig: &Rig) -> bool {
+    !rig.exists("save")
+        && (0..DEFAULT_REDUCE_TASKS).all(|reduce| rig.exists(&format!("mr-out-{reduce}")))
 }
 
 /// Goal: tasks that are recorded in the checkpoint do not run again. Method: each map call leaves a
@@ -113,7 +114,7 @@ async fn checkpoint_spares_work(sim: Sim) {
             "--- {calls} map calls for {files} files, expected one per file and at most two more"
         ),
     );
-    check_counted(&rig, calls, "one for each marker file that the map calls created");
+    check_map_call_count(&rig, calls, "one for each marker file that the map calls created");
     rig.check_clean();
     rig.passed();
 }
@@ -124,7 +125,7 @@ async fn checkpoint_spares_work(sim: Sim) {
 async fn stopped_worker(sim: Sim) {
     let rig = Rig::new(&sim, "stopped worker");
     let stopped = run_with_stopped_worker(&rig, 1, &[]).await;
-    stopped.check_taken_over(&rig);
+    stopped.check_task_was_reassigned(&rig);
     rig.passed();
 }
 
@@ -166,8 +167,8 @@ fn check_results_unchanged(rig: &Rig, seen: &mut BTreeMap<String, Vec<u8>>) {
 async fn straggler(sim: Sim) {
     let rig = Rig::new(&sim, "straggler");
     let stopped = run_with_stopped_worker(&rig, 2, &["--timeout=100"]).await;
-    if stopped.waited < WOKEN_AFTER {
-        stopped.check_taken_over(&rig);
+    if stopped.waited < WORKER_RESUME_DELAY {
+        stopped.check_task_was_reassigned(&rig);
     } else {
         rig.sim.skip("no task was given to a second worker; backup tasks are optional (§3.6)");
     }
@@ -182,7 +183,7 @@ struct StoppedWorkerOutcome {
 }
 
 /// A stopped worker is resumed after this long.
-const WOKEN_AFTER: Duration = Duration::from_secs(20);
+const WORKER_RESUME_DELAY: Duration = Duration::from_secs(20);
 /// The maximum duration of a map call in the application `jobcount`, whose calls take at least two
 /// seconds. A coordinator cannot presume that a worker has failed before this time has passed.
 const TASK_TIME_MAX: Duration = Duration::from_secs(5);
@@ -190,10 +191,10 @@ const TASK_TIME_MAX: Duration = Duration::from_secs(5);
 impl StoppedWorkerOutcome {
     /// Checks that another worker took over the task. The result must have appeared after
     /// `TASK_TIME_MAX`, but before the stopped worker was resumed.
-    fn check_taken_over(&self, rig: &Rig) {
-        let (waited, expected) = (self.waited, TASK_TIME_MAX..WOKEN_AFTER);
+    fn check_task_was_reassigned(&self, rig: &Rig) {
+        let (waited, expected) = (self.waited, TASK_TIME_MAX..WORKER_RESUME_DELAY);
         rig.check(expected.contains(&waited), &format!("--- the result appeared {waited:?} after the worker was stopped, expected a time in {expected:?}"));
-        check_counted(
+        check_map_call_count(
             rig,
             self.files + 1,
             "one for each file, and one more for the worker that was stopped",
@@ -220,7 +221,7 @@ async fn run_with_stopped_worker(
         rig.sim.now() - stopped
     };
     let going_on = async {
-        tokio::time::sleep(WOKEN_AFTER).await;
+        tokio::time::sleep(WORKER_RESUME_DELAY).await;
         sleeper.signal(Signal::SIGCONT);
     };
     let (waited, ()) = tokio::join!(ended, going_on);
@@ -231,7 +232,7 @@ async fn run_with_stopped_worker(
 }
 
 /// Checks the single output line of `jobcount`, which says how many map calls started.
-fn check_counted(rig: &Rig, calls: usize, why: &str) {
+fn check_map_call_count(rig: &Rig, calls: usize, why: &str) {
     let merged = rig.merged();
     let found = match merged.as_slice() {
         [] => "there is no output".to_owned(),

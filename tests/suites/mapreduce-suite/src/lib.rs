@@ -42,7 +42,7 @@ use simulator::Case;
 
 /// Tests that use options of the reference solution's programs.
 #[cfg(feature = "inside")]
-const INSIDE: [&[Case]; 7] = [
+const REFERENCE_ONLY_CASES: [&[Case]; 7] = [
     shapes::CASES,
     options::CASES,
     faults::CASES,
@@ -54,12 +54,12 @@ const INSIDE: [&[Case]; 7] = [
 
 /// Other solutions may not have these options, so the tests are left out.
 #[cfg(not(feature = "inside"))]
-const INSIDE: [&[Case]; 0] = [];
+const REFERENCE_ONLY_CASES: [&[Case]; 0] = [];
 
 /// Returns all tests of Lab 1, in the order of the course's script.
 pub fn cases() -> Vec<Case> {
     let official = [official::CASES, official_crash::CASES, spring_2026::CASES].concat();
-    let real = official.into_iter().chain(INSIDE.concat()).map(Case::on_real_clock);
+    let real = official.into_iter().chain(REFERENCE_ONLY_CASES.concat()).map(Case::on_real_clock);
     // These apply to any design, and are quick enough to follow every run of the official tests.
     let after_green = elsewhere::CASES
         .iter()

@@ -10,7 +10,7 @@ use tokio::{io::AsyncWriteExt, net::UnixListener};
 use super::{
     bad_input::check_refused,
     interface::SOCKET,
-    rig::{Rig, words},
+    rig::{Rig, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -37,8 +37,11 @@ async fn few_descriptors(sim: Sim) {
         let limit = "ulimit -n 64;";
         let coordinator = [vec![reducers.to_owned()], files.clone()].concat();
         let mut coordinator = rig.start_after(limit, "mrcoordinator", &coordinator);
-        let mut worker =
-            rig.start_after(limit, "mrworker", &words(&["--retry=20", "--no-combine", work, "wc"]));
+        let mut worker = rig.start_after(
+            limit,
+            "mrworker",
+            &to_owned_arguments(&["--retry=20", "--no-combine", work, "wc"]),
+        );
         let ends = [coordinator.exit().await, worker.exit().await];
         if worker.output().contains("Too many open files") {
             rig.check(rig.merged().is_empty(), "--- a job that has failed left results");
@@ -66,7 +69,7 @@ async fn full_disk(sim: Sim) {
     let long = "x".repeat(150);
     let files: Vec<String> =
         (0..30).map(|number| rig.write_input(&format!("{long}{number}"), "")).collect();
-    let all = [words(&["nocrash"]), files.clone()].concat();
+    let all = [to_owned_arguments(&["nocrash"]), files.clone()].concat();
     check_refused(&rig, rig.start_after(limit, "mrsequential", &all), &["cannot write mr-out-0"])
         .await;
     let text: String = (0..1000).map(|number| format!("{}x ", "ab".repeat(number % 40))).collect();
@@ -76,7 +79,7 @@ async fn full_disk(sim: Sim) {
     {
         let _step = rig.round(expected);
         let coordinator = rig.coordinator_of(inputs, &["--reducers=1"]);
-        let arguments = words(&["--retry=20", "--threads=1", "--no-combine", app]);
+        let arguments = to_owned_arguments(&["--retry=20", "--threads=1", "--no-combine", app]);
         check_refused(&rig, rig.start_after(limit, "mrworker", &arguments), &[expected]).await;
         check_refused(&rig, coordinator, &[expected]).await;
     }
@@ -122,7 +125,7 @@ async fn names_of_bytes(sim: Sim) {
 
 /// Returns the arguments for a worker that connects to `place`.
 fn worker_arguments(place: &str) -> Vec<String> {
-    words(&["--threads=1", "--retry=60", &format!("--coordinator={place}"), "wc"])
+    to_owned_arguments(&["--threads=1", "--retry=60", &format!("--coordinator={place}"), "wc"])
 }
 
 /// Goal: a worker that is given the wrong address says so at once, or after ten seconds if the peer
@@ -155,19 +158,26 @@ async fn strangers(sim: Sim) {
     }
     let _step = rig.round("a peer that stays silent");
     let silent = UnixListener::bind(rig.folder().join("silent")).expect("a socket can be made");
-    let mut worker = rig.start("mrworker", &words(&["--threads=1", "--coordinator=silent", "wc"]));
+    let mut worker =
+        rig.start("mrworker", &to_owned_arguments(&["--threads=1", "--coordinator=silent", "wc"]));
     let (wire, _) = silent.accept().await.expect("a worker comes");
     let status = worker.exit_within(Duration::from_secs(20)).await;
     let output = worker.output();
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- {status:?}: {output}"),
+        &format!("--- expected exit status 1, got {status:?}: {output}"),
     );
-    rig.check(output.contains("nobody has greeted within 10 s"), &format!("--- {output}"));
+    rig.check(
+        output.contains("nobody has greeted within 10 s"),
+        &format!(
+            "--- the worker should report that its peer sent no greeting, but printed: {output}"
+        ),
+    );
     drop(wire);
     let _step = rig.round("a peer that hangs up");
     let closing = UnixListener::bind(rig.folder().join("closing")).expect("a socket can be made");
-    let worker = rig.start("mrworker", &words(&["--threads=1", "--coordinator=closing", "wc"]));
+    let worker =
+        rig.start("mrworker", &to_owned_arguments(&["--threads=1", "--coordinator=closing", "wc"]));
     drop(closing.accept().await.expect("a worker comes"));
     check_refused(&rig, worker, &["no coordinator at closing: the other side hung up"]).await;
 

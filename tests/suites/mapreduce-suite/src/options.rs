@@ -79,7 +79,7 @@ async fn summary(sim: Sim) {
     let maps = rig.files.len() as u64;
     rig.check(
         [number("maps"), number("reduces")] == [Some(maps), Some(10)],
-        &format!("--- the summary is {output}"),
+        &format!("--- the summary should report {maps} map tasks and 10 reduce tasks: {output}"),
     );
     let written: u64 = rig.merged().iter().map(|line| line.len() as u64 + 1).sum();
     rig.check(
@@ -91,7 +91,7 @@ async fn summary(sim: Sim) {
         rig.sim.skip("this scheduler does not count its attempts, which is optional");
     }
     let found = ["attempts", "redispatched", "backups"].map(number);
-    rig.check(found == [maps + 10, 0, 0].map(Some), &format!("--- the summary is {output}"));
+    rig.check(found == [maps + 10, 0, 0].map(Some), &format!("--- the summary should report one attempt per task, and no reassigned or backup tasks: {output}"));
     rig.passed();
 }
 
@@ -131,10 +131,10 @@ async fn large_file(sim: Sim) {
 }
 
 /// How many seconds a coordinator may wait for workers that do not know that the job is over.
-const GRACE_MAX: f64 = 1.0;
-/// At least one of this many jobs must end sooner than `GRACE_MAX`. A busy machine may delay some
-/// jobs, but a systematic delay affects all of them.
-const JOBS: usize = 5;
+const COORDINATOR_EXIT_SECONDS_MAX: f64 = 1.0;
+/// At least one of this many jobs must end sooner than `COORDINATOR_EXIT_SECONDS_MAX`. A busy
+/// machine may delay some jobs, but a systematic delay affects all of them.
+const TIMED_JOBS: usize = 5;
 
 /// Goal: a coordinator exits as soon as all workers know that the job is over. It waits a second
 /// only for an expected worker that does not come. Method: the test runs jobs with two workers, one
@@ -143,11 +143,11 @@ const JOBS: usize = 5;
 async fn ends_when_all_know(sim: Sim) {
     let rig = Rig::new(&sim, "ends when all know");
     let mut stays = Vec::new();
-    for job in 0..JOBS {
+    for job in 0..TIMED_JOBS {
         let _step = rig.round(format!("job {job}"));
         stays.push(seconds_until_exit(&rig, "--workers=2").await);
     }
-    if stays.iter().all(|stay| *stay >= GRACE_MAX) {
+    if stays.iter().all(|stay| *stay >= COORDINATOR_EXIT_SECONDS_MAX) {
         rig.sim.skip(format!(
             "these workers poll, so they learn late that the job is over; the coordinators kept running for {stays:.3?} seconds after the last report"
         ));
@@ -155,7 +155,7 @@ async fn ends_when_all_know(sim: Sim) {
     let _step = rig.round("a worker that does not come");
     let stay = seconds_until_exit(&rig, "--workers=3").await;
     rig.check(
-        stay >= GRACE_MAX,
+        stay >= COORDINATOR_EXIT_SECONDS_MAX,
         &format!("--- the coordinator exited after only {stay:.3} seconds, although a worker had not connected"),
     );
     rig.passed();

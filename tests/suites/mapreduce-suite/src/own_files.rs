@@ -10,7 +10,7 @@ use simulator::{Case, Sim, cases};
 use super::{
     bad_input::REFUSAL_TIME_MAX,
     process::Process,
-    rig::{Rig, is_result, words},
+    rig::{Rig, is_result_file_name, to_owned_arguments},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Names of a user's files, some of which resemble those of a job's files.
-const NAMES: [&str; 10] = [
+const USER_FILE_NAMES: [&str; 10] = [
     "book.txt",
     "mr-0-3",
     "mr-2024-12",
@@ -40,24 +40,25 @@ const NAMES: [&str; 10] = [
 type Files = BTreeMap<String, Vec<u8>>;
 
 /// Returns all files in the working directory, excluding directories.
-fn files(rig: &Rig) -> Files {
+fn read_working_directory(rig: &Rig) -> Files {
     let read = |name: String| Some((name.clone(), fs::read(rig.folder().join(name)).ok()?));
     rig.names().into_iter().filter_map(read).collect()
 }
 
-/// Creates the user's files that `NAMES` lists, and returns all files in the working directory.
-fn write_own(rig: &Rig) -> Files {
-    for name in NAMES {
+/// Creates the user's files that `USER_FILE_NAMES` lists, and returns all files in the working
+/// directory.
+fn write_user_files(rig: &Rig) -> Files {
+    for name in USER_FILE_NAMES {
         fs::write(rig.folder().join(name), format!("what I wrote into {name}"))
             .expect("the file can be written");
     }
-    files(rig)
+    read_working_directory(rig)
 }
 
 /// Returns the lines of the results. Checks that every file in `own` is unchanged and that nothing
 /// else is left.
-fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
-    let mut now = files(rig);
+fn read_results_and_check_user_files(rig: &Rig, own: &Files) -> Vec<String> {
+    let mut now = read_working_directory(rig);
     for (name, contents) in own {
         let is_same = now.remove(name).is_some_and(|found| found == *contents);
         rig.check(is_same, &format!("--- {name} existed before the job, and has been changed"));
@@ -65,7 +66,7 @@ fn results_among(rig: &Rig, own: &Files) -> Vec<String> {
     let left: Vec<String> = rig
         .names()
         .into_iter()
-        .filter(|name| !own.contains_key(name) && !is_result(name))
+        .filter(|name| !own.contains_key(name) && !is_result_file_name(name))
         .collect();
     rig.check(left.is_empty(), &format!("--- left behind: {left:?}"));
     let text = now.into_values().map(|text| String::from_utf8(text).expect("results are text"));
@@ -84,13 +85,13 @@ async fn chained_jobs(sim: Sim) {
     rig.end_well([rig.coordinator_of(&[text], &["--reducers=3"]), rig.early_worker("wc", &[])])
         .await;
     symlink("mr-out-1", rig.folder().join("link")).expect("a link can be made");
-    let before = files(&rig);
+    let before = read_working_directory(&rig);
     let absolute = rig.folder().join("mr-out-0").display().to_string();
     for input in ["mr-out-0", "./mr-out-0", "../mr-tmp/mr-out-0", &absolute, "link"] {
         for (program, app) in [("mrcoordinator", None), ("mrsequential", Some("wc"))] {
             let _step = rig.round(format!("{program} {input}"));
             let arguments: Vec<&str> = app.into_iter().chain([input]).collect();
-            let mut job = rig.start(program, &words(&arguments));
+            let mut job = rig.start(program, &to_owned_arguments(&arguments));
             let status = job.exit_within(REFUSAL_TIME_MAX).await;
             let is_explained = job.output().contains("run `mkdir next; cd next` first");
             rig.check(
@@ -98,7 +99,7 @@ async fn chained_jobs(sim: Sim) {
                 &job.output(),
             );
             rig.check(
-                files(&rig) == before,
+                read_working_directory(&rig) == before,
                 "--- a job that was refused has changed files in the directory",
             );
         }
@@ -106,12 +107,12 @@ async fn chained_jobs(sim: Sim) {
     let next = rig.folder().join("next");
     fs::create_dir(&next).expect("a folder can be made");
     let inputs = ["../mr-out-0", "../mr-out-1", "../mr-out-2"];
-    let coordinator = rig.start_in(&next, "mrcoordinator", &words(&inputs));
-    let worker = rig.start_in(&next, "mrworker", &words(&["--retry=20", "wc"]));
+    let coordinator = rig.start_in(&next, "mrcoordinator", &to_owned_arguments(&inputs));
+    let worker = rig.start_in(&next, "mrworker", &to_owned_arguments(&["--retry=20", "wc"]));
     rig.end_well([coordinator, worker]).await;
     let count = fs::read_dir(&next).expect("the file or directory exists").count();
     rig.check(
-        count == 10 && files(&rig) == before,
+        count == 10 && read_working_directory(&rig) == before,
         &format!("--- expected 10 files in the second directory (found {count}), and no changes in the first"),
     );
     let read =
@@ -132,10 +133,10 @@ async fn earlier_results(sim: Sim) {
     let first = rig.write_input("first", "a b c d e f g h i j\n");
     let second = rig.write_input("second", "k l m n\n");
     rig.end_well([rig.coordinator_of(&[first], &["--keep"]), rig.early_worker("wc", &[])]).await;
-    rig.check(rig.exists("mr-0-9"), "--- --keep has not kept the intermediate files");
+    rig.check(rig.exists("mr-0-9"), "--- the option --keep has not kept the intermediate files");
     fs::write(rig.folder().join("mr-out-12"), "mine").expect("the file can be written");
     fs::write(rig.folder().join("mr-out-1"), "j 1, I think").expect("the file can be written");
-    let before = files(&rig);
+    let before = read_working_directory(&rig);
     for option in
         ["--journal=no/such/folder", "--checkpoint=no/such/folder", "--listen=no/such/folder"]
     {
@@ -145,7 +146,7 @@ async fn earlier_results(sim: Sim) {
             &format!("--- {option}: {}", refused.output()),
         );
         rig.check(
-            files(&rig) == before,
+            read_working_directory(&rig) == before,
             &format!(
                 "--- a job that was refused because of {option} has changed files in the directory"
             ),
@@ -155,14 +156,14 @@ async fn earlier_results(sim: Sim) {
     let code = refused.exit().await.code();
     let is_explained = refused.output().contains("is a file of an earlier job");
     rig.check(
-        code == Some(1) && is_explained && files(&rig) == before,
+        code == Some(1) && is_explained && read_working_directory(&rig) == before,
         "--- a job whose input would be removed was not refused with an explanation",
     );
     let job = rig.coordinator_of(&[second], &["--reducers=3"]);
     rig.end_well([job, rig.early_worker("wc", &[])]).await;
     let expected = [("old-mr-out-1", "j 1, I think"), ("old-mr-out-12", "mine")];
     let own = expected.map(|(name, text)| (name.to_owned(), text.as_bytes().to_vec())).into();
-    let lines = results_among(&rig, &own);
+    let lines = read_results_and_check_user_files(&rig, &own);
     rig.check(lines == ["k 1", "l 1", "m 1", "n 1"], &format!("--- wrong output: {lines:?}"));
     rig.check(!rig.exists("mr-out-3"), "--- a result of the earlier job is left");
     rig.passed();
@@ -170,7 +171,7 @@ async fn earlier_results(sim: Sim) {
 
 /// Shell commands with which users keep results. Afterwards, the files in `../kept` belong to the
 /// user.
-const WAYS_TO_KEEP: [&str; 6] = [
+const COMMANDS_THAT_KEEP_RESULTS: [&str; 6] = [
     "cp -a . ../kept",
     "mkdir ../kept; mv mr-out-0 ../kept",
     "mkdir ../kept; ln mr-out-0 ../kept",
@@ -186,7 +187,7 @@ async fn kept_results(sim: Sim) {
     let rig = Rig::new(&sim, "kept results");
     let [one, two] = ["one", "two"].map(|name| rig.write_input(name, name));
     let kept = rig.folder().join("../kept");
-    for way in WAYS_TO_KEEP {
+    for way in COMMANDS_THAT_KEEP_RESULTS {
         for program in ["mrsequential", "mrcoordinator"] {
             let _step = rig.round(format!("{way}; {program}"));
             rig.end_well([rig.start("mrsequential", &["wc", &one])]).await;
@@ -233,16 +234,16 @@ async fn killed_among_files(sim: Sim) {
         })
         .collect();
     let correct = rig.sequential_of("wc", &inputs).await;
-    let own = write_own(&rig);
+    let own = write_user_files(&rig);
     let mut rng = sim.rng("kills");
     for round in 0..ROUNDS {
-        let way = [Way::Plain, Way::Checkpoint, Way::Sequential][round % 3];
+        let way = [JobRunMode::Plain, JobRunMode::Checkpoint, JobRunMode::Sequential][round % 3];
         let _step = rig.round(format!("round {round}, {way:?}"));
         for _ in 0..2 {
-            interrupt(way.start(&rig, &inputs), &mut rng).await;
+            kill_after_random_delay(way.start(&rig, &inputs), &mut rng).await;
         }
         rig.end_well(way.start(&rig, &inputs)).await;
-        let lines = results_among(&rig, &own);
+        let lines = read_results_and_check_user_files(&rig, &own);
         rig.check(lines == correct, &format!("--- wrong output: {lines:?}"));
     }
     rig.passed();
@@ -250,22 +251,22 @@ async fn killed_among_files(sim: Sim) {
 
 /// How a job is run: by a coordinator without or with a checkpoint, or by the sequential program.
 #[derive(Clone, Copy, Debug)]
-enum Way {
+enum JobRunMode {
     Plain,
     Checkpoint,
     Sequential,
 }
 
-impl Way {
+impl JobRunMode {
     /// Starts all processes of a job.
     fn start(self, rig: &Rig, inputs: &[String]) -> Vec<Process> {
         let options: &[&str] = match self {
-            Way::Sequential => {
+            JobRunMode::Sequential => {
                 rig.remove_results();
                 return vec![rig.start("mrsequential", &[&["wc".to_owned()], inputs].concat())];
             }
-            Way::Checkpoint => &["--reducers=5", "--checkpoint=save", "--workers=2"],
-            Way::Plain => &["--reducers=5", "--workers=2"],
+            JobRunMode::Checkpoint => &["--reducers=5", "--checkpoint=save", "--workers=2"],
+            JobRunMode::Plain => &["--reducers=5", "--workers=2"],
         };
         let workers = [(); 2].map(|()| rig.early_worker("wc", &["--threads=1", "--no-combine"]));
         [rig.coordinator_of(inputs, options)].into_iter().chain(workers).collect()
@@ -273,7 +274,7 @@ impl Way {
 }
 
 /// Terminates all processes after a random delay. The first gets either SIGINT or SIGKILL.
-async fn interrupt(processes: Vec<Process>, rng: &mut SmallRng) {
+async fn kill_after_random_delay(processes: Vec<Process>, rng: &mut SmallRng) {
     tokio::time::sleep(Duration::from_millis(rng.random_range(0..JOB_MILLIS))).await;
     let mut processes = processes.into_iter();
     if let Some(mut first) = processes.next() {
@@ -298,7 +299,7 @@ async fn other_directory(sim: Sim) {
     let correct = rig.sequential_of("wc", &inputs).await;
     let elsewhere = rig.folder().join("elsewhere/deeper");
     fs::create_dir_all(&elsewhere).expect("a folder can be made");
-    let arguments = words(&["--retry=20", "--coordinator=../../mr-socket", "wc"]);
+    let arguments = to_owned_arguments(&["--retry=20", "--coordinator=../../mr-socket", "wc"]);
     let worker = rig.start_in(&elsewhere, "mrworker", &arguments);
     rig.end_well([rig.coordinator_of(&inputs, &[]), worker]).await;
     rig.check_merged("wc", &correct);

@@ -22,7 +22,7 @@ use tokio::{
 };
 
 use super::{
-    panics::Listener,
+    panics::PanicDetector,
     started::{ProcessHandle, ProcessList},
 };
 
@@ -51,11 +51,11 @@ impl Process {
         let mut command = Command::new(program);
         // Use environment variables rather than options, because programs that do not support them
         // simply ignore them.
-        set(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
+        set_or_remove_env_var(&mut command, "MR_JOURNAL", journal.as_deref().map(Path::as_os_str));
         for name in ["MR_WORKERS", "MR_THREADS", "MR_TIMEOUT"] {
             let number =
                 numbered.filter(|(meant, _)| *meant == name).map(|(_, number)| number.to_string());
-            set(&mut command, name, number.as_deref().map(OsStr::new));
+            set_or_remove_env_var(&mut command, name, number.as_deref().map(OsStr::new));
         }
         let mut child = command
             .args(arguments)
@@ -77,7 +77,12 @@ impl Process {
         let stderr = child.stderr.take().expect("standard error was set up as a pipe");
         let name = program.file_name().unwrap_or_default().to_string_lossy();
         let place = started.add(&name, pid, log.clone(), journal);
-        let listener = Some(tokio::spawn(listen(stderr, output, sim.clone(), place.clone())));
+        let listener = Some(tokio::spawn(log_stderr_and_fail_on_panic(
+            stderr,
+            output,
+            sim.clone(),
+            place.clone(),
+        )));
         Self { child, place, listener, pid, log }
     }
 
@@ -105,7 +110,7 @@ impl Process {
             listener.await.expect("the task that reads standard error does not panic");
             self.listener = None;
         }
-        self.place.ended(status);
+        self.place.record_exit(status);
         status
     }
 
@@ -121,7 +126,7 @@ impl Process {
 }
 
 /// Sets an environment variable, or removes any value inherited from the caller of the tests.
-fn set(command: &mut Command, name: &str, value: Option<&OsStr>) {
+fn set_or_remove_env_var(command: &mut Command, name: &str, value: Option<&OsStr>) {
     match value {
         Some(value) => command.env(name, value),
         None => command.env_remove(name),
@@ -130,9 +135,14 @@ fn set(command: &mut Command, name: &str, value: Option<&OsStr>) {
 
 /// Copies a process's standard error to its log. A panic fails the test at once, because it may
 /// leave other processes waiting forever.
-async fn listen(stderr: ChildStderr, mut log: File, sim: Sim, place: ProcessHandle) {
+async fn log_stderr_and_fail_on_panic(
+    stderr: ChildStderr,
+    mut log: File,
+    sim: Sim,
+    place: ProcessHandle,
+) {
     let mut lines = BufReader::new(stderr);
-    let (mut line, mut listener) = (Vec::new(), Listener::default());
+    let (mut line, mut listener) = (Vec::new(), PanicDetector::default());
     while lines.read_until(b'\n', &mut line).await.is_ok_and(|length| length > 0) {
         log.write_all(&line).expect("the log can be written");
         if let Some(panic) = listener.process_line(&String::from_utf8_lossy(&line)) {

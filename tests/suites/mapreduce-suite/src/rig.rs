@@ -23,11 +23,11 @@ use super::{
 };
 
 /// In the course's script, workers start this long after the coordinator.
-const HEAD_START: Duration = Duration::from_secs(1);
+const WORKER_START_DELAY: Duration = Duration::from_secs(1);
 /// The polling interval when waiting for another process to do something.
 const POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The path of the course's books, relative to the workspace.
-const BOOKS: &str = "../shared/corpus";
+const COURSE_BOOKS_PATH: &str = "../shared/corpus";
 /// The seed for generating input texts if the course's books are not available.
 const SEED: u64 = 6824;
 
@@ -55,11 +55,11 @@ impl Rig {
     /// Works like `new`, but on a different file system from the system's temporary directory.
     /// Returns `None` if no such file system is writable.
     pub fn on_other_file_system(sim: &Sim, name: &'static str) -> Option<Self> {
-        other_file_system().map(|root| Self::in_folder(sim, name, root))
+        temp_dir_on_other_file_system().map(|root| Self::in_folder(sim, name, root))
     }
 
     fn in_folder(sim: &Sim, name: &'static str, root: TempDir) -> Self {
-        let books = books(root.path());
+        let books = prepare_input_books(root.path());
         fs::create_dir(root.path().join("mr-tmp")).expect("a subdirectory can be made");
         fs::create_dir(root.path().join("logs")).expect("a subdirectory can be made");
         if prints_script_lines(sim) {
@@ -104,7 +104,13 @@ impl Rig {
         };
         let has_journal =
             program == COORDINATOR && !arguments.iter().any(|argument| is_named(&argument));
-        self.start_as(&programs().join(program), folder, has_journal, None, arguments)
+        self.start_with_log_file(
+            &programs_directory().join(program),
+            folder,
+            has_journal,
+            None,
+            arguments,
+        )
     }
 
     /// Starts a program of the lab after a shell command that sets up limits or signals, such as
@@ -116,15 +122,15 @@ impl Rig {
         arguments: &[impl AsRef<OsStr>],
     ) -> Process {
         let script = format!("{order} exec \"$0\" \"$@\"");
-        let program = programs().join(program);
+        let program = programs_directory().join(program);
         let mut all = vec!["-c".into(), script.into(), program.into_os_string()];
         all.extend(arguments.iter().map(|argument| argument.as_ref().to_owned()));
-        self.start_as(Path::new("sh"), &self.folder(), false, None, &all)
+        self.start_with_log_file(Path::new("sh"), &self.folder(), false, None, &all)
     }
 
     /// Starts `program` in `folder`, with its output in a new log file. `numbered` is an
     /// environment variable to set, with its numeric value.
-    fn start_as(
+    fn start_with_log_file(
         &self,
         program: &Path,
         folder: &Path,
@@ -153,7 +159,7 @@ impl Rig {
     /// the report omits the processes of earlier rounds.
     #[track_caller]
     pub fn round(&self, what: impl Display) -> Step {
-        self.started.forget_ended();
+        self.started.hide_exited_processes();
         self.sim.step(what)
     }
 
@@ -164,16 +170,16 @@ impl Rig {
 
     /// Starts a coordinator for these files.
     pub fn coordinator_of(&self, files: &[String], options: &[&str]) -> Process {
-        let mut arguments = words(options);
+        let mut arguments = to_owned_arguments(options);
         arguments.extend_from_slice(files);
         self.start(COORDINATOR, &arguments)
     }
 
     /// Starts a coordinator that may reassign a task after one second. A coordinator that ignores
     /// the variable `MR_TIMEOUT` waits the usual ten seconds.
-    pub(super) fn impatient_coordinator(&self, files: &[String]) -> Process {
-        self.start_as(
-            &programs().join(COORDINATOR),
+    pub(super) fn coordinator_with_short_task_timeout(&self, files: &[String]) -> Process {
+        self.start_with_log_file(
+            &programs_directory().join(COORDINATOR),
             &self.folder(),
             true,
             Some(("MR_TIMEOUT", 1)),
@@ -182,7 +188,7 @@ impl Rig {
     }
 
     /// Empties the working directory.
-    pub(super) fn start_afresh(&self) {
+    pub(super) fn clear_working_directory(&self) {
         fs::remove_dir_all(self.folder()).expect("the working directory can be removed");
         fs::create_dir(self.folder()).expect("the working directory can be created again");
     }
@@ -190,8 +196,8 @@ impl Rig {
     /// Starts a worker that runs one task at a time, like the course's. It gets only the course's
     /// argument; the reference worker reads its thread count from the environment.
     pub fn worker(&self, app: &str) -> Process {
-        self.start_as(
-            &programs().join(WORKER),
+        self.start_with_log_file(
+            &programs_directory().join(WORKER),
             &self.folder(),
             false,
             Some(("MR_THREADS", 1)),
@@ -201,7 +207,15 @@ impl Rig {
 
     /// Starts a worker that waits for the coordinator if it is not running yet.
     pub fn early_worker(&self, app: &str, options: &[&str]) -> Process {
-        self.start(WORKER, &[words(&["--retry=20"]), words(options), words(&[app])].concat())
+        self.start(
+            WORKER,
+            &[
+                to_owned_arguments(&["--retry=20"]),
+                to_owned_arguments(options),
+                to_owned_arguments(&[app]),
+            ]
+            .concat(),
+        )
     }
 
     /// Starts a coordinator as the course's script does, and gives it time to start listening. It
@@ -209,15 +223,15 @@ impl Rig {
     /// that a worker that connects after the others have finished still learns that the job is
     /// over.
     pub async fn coordinator_ahead(&self, workers: usize) -> Process {
-        let program = programs().join(COORDINATOR);
-        let coordinator = self.start_as(
+        let program = programs_directory().join(COORDINATOR);
+        let coordinator = self.start_with_log_file(
             &program,
             &self.folder(),
             true,
             Some(("MR_WORKERS", workers)),
             &self.files,
         );
-        tokio::time::sleep(HEAD_START).await;
+        tokio::time::sleep(WORKER_START_DELAY).await;
         coordinator
     }
 
@@ -242,15 +256,15 @@ impl Rig {
 
     /// Removes all `mr-out*`.
     pub fn remove_outputs(&self) {
-        self.remove(|name| name.starts_with("mr-out"));
+        self.remove_files_matching(|name| name.starts_with("mr-out"));
     }
 
     /// Removes the result files `mr-out-N`, and leaves other files whose names start with `mr-out`.
     pub fn remove_results(&self) {
-        self.remove(is_result);
+        self.remove_files_matching(is_result_file_name);
     }
 
-    fn remove(&self, unwanted: impl Fn(&str) -> bool) {
+    fn remove_files_matching(&self, unwanted: impl Fn(&str) -> bool) {
         for name in self.names().iter().filter(|name| unwanted(name)) {
             fs::remove_file(self.folder().join(name)).expect("a listed file still exists");
         }
@@ -302,7 +316,11 @@ impl Rig {
     #[track_caller]
     pub fn check(&self, holds: bool, message: &str) {
         if !holds {
-            let causes = self.started.broken_rule().into_iter().chain(self.started.complaints());
+            let causes = self
+                .started
+                .describe_broken_rule()
+                .into_iter()
+                .chain(self.started.error_messages());
             let causes: String = causes.map(|cause| format!("--- {cause}\n")).collect();
             if prints_script_lines(&self.sim) {
                 self.sim.fail(format!("{causes}{message}\n--- {} test: FAIL", self.name));
@@ -375,13 +393,13 @@ fn prints_script_lines(sim: &Sim) -> bool {
 }
 
 /// Returns whether this is the name of a job's output file.
-pub(super) fn is_result(name: &str) -> bool {
+pub(super) fn is_result_file_name(name: &str) -> bool {
     let number = name.strip_prefix("mr-out-").and_then(|number| number.parse::<u32>().ok());
     number.is_some_and(|number| name == format!("mr-out-{number}"))
 }
 
 /// Converts command-line arguments to owned strings.
-pub(super) fn words(arguments: &[&str]) -> Vec<String> {
+pub(super) fn to_owned_arguments(arguments: &[&str]) -> Vec<String> {
     arguments.iter().copied().map(str::to_owned).collect()
 }
 
@@ -405,17 +423,17 @@ pub(super) fn first_difference(merged: &[String], correct: &[String]) -> String 
 
 /// Creates a directory on a different file system from the system's temporary directory. Returns
 /// `None` if no such file system is writable.
-fn other_file_system() -> Option<TempDir> {
+fn temp_dir_on_other_file_system() -> Option<TempDir> {
     let device = |folder: &Path| fs::metadata(folder).map(|metadata| metadata.dev()).ok();
     // Some programs look up the temporary directory, and others assume `/tmp`.
     let temporary = [env::temp_dir(), "/tmp".into()].map(|folder| device(&folder));
-    let folders = [PathBuf::from("/dev/shm"), programs()];
+    let folders = [PathBuf::from("/dev/shm"), programs_directory()];
     let others = folders.into_iter().filter(|folder| !temporary.contains(&device(folder)));
     others.filter_map(|folder| tempfile::tempdir_in(folder).ok()).next()
 }
 
 /// Returns the directory of the lab's programs, which are next to the current executable.
-fn programs() -> PathBuf {
+fn programs_directory() -> PathBuf {
     let own = env::current_exe().expect("the path of the executable is available");
     own.parent().expect("a program is in a folder").to_owned()
 }
@@ -423,7 +441,7 @@ fn programs() -> PathBuf {
 /// Puts the books in `root`, taking them from `CORPUS` if it is set, else from the course if
 /// available, else from the generator. Returns their paths relative to a subdirectory of `root`,
 /// and whether their results are known.
-fn books(root: &Path) -> (Vec<String>, bool) {
+fn prepare_input_books(root: &Path) -> (Vec<String>, bool) {
     let workspace = Path::new(env!("CARGO_MANIFEST_DIR"))
         .ancestors()
         .nth(3)
@@ -431,7 +449,7 @@ fn books(root: &Path) -> (Vec<String>, bool) {
     let chosen = env::var_os("CORPUS")
         .filter(|folder| !folder.is_empty())
         .map(|folder| workspace.join(folder));
-    let official = workspace.join(BOOKS);
+    let official = workspace.join(COURSE_BOOKS_PATH);
     match chosen.or_else(|| official.exists().then_some(official)) {
         Some(folder) => link_books(&folder, root),
         None => corpus::generate(root, SEED).expect("books can be written"),

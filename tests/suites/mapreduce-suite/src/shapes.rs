@@ -19,7 +19,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How long a worker may keep running after the job is done. A worker that polls once a second
 /// needs three seconds if the coordinator also waits a second before it exits.
-const LEAVE_TIME_MAX: Duration = Duration::from_secs(5);
+const WORKER_EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// Goal: the course's books give the same results as with the course's programs. Method: the test
 /// counts and indexes the words and compares with known results. For other books, no results are
@@ -31,11 +31,11 @@ async fn known_answers(sim: Sim) {
         let first = ["A 509", "ABOUT 2", "ACT 8", "ACTRESS 1", "ACTUAL 8", "ADLER 1"];
         rig.check(
             counts.len() == 22_107 && counts.starts_with(&first.map(str::to_owned)),
-            "--- the set of words is wrong",
+            "--- the output does not contain the expected set of words",
         );
         rig.check(
             counts.last().is_some_and(|line| line == "zithers 1"),
-            "--- the last word is wrong",
+            "--- the last word in the sorted output is wrong",
         );
         for line in ["the 29748", "and 23612", "to 16079"] {
             rig.check(
@@ -45,7 +45,7 @@ async fn known_answers(sim: Sim) {
         }
         let numbers = counts.iter().filter_map(|line| line.split(' ').nth(1)?.parse::<u64>().ok());
         rig.check(numbers.sum::<u64>() == 623_948, "--- the sum of all counts is wrong");
-        let sizes = run(&rig, "wc", 1).await;
+        let sizes = run_job_and_count_lines_per_partition(&rig, "wc", 1).await;
         rig.check(
             sizes == [2190, 2177, 2173, 2215, 2233, 2209, 2248, 2194, 2251, 2217],
             "--- the numbers of lines per output file differ from the known ones",
@@ -69,7 +69,7 @@ async fn known_answers(sim: Sim) {
 }
 
 /// Runs a job over all books, and returns how many lines each partition has.
-async fn run(rig: &Rig, app: &str, workers: usize) -> Vec<usize> {
+async fn run_job_and_count_lines_per_partition(rig: &Rig, app: &str, workers: usize) -> Vec<usize> {
     let coordinator = rig.coordinator(&[&format!("--workers={workers}")]);
     let workers: Vec<_> = (0..workers).map(|_| rig.early_worker(app, &["--threads=1"])).collect();
     rig.end_well([coordinator].into_iter().chain(workers)).await;
@@ -81,7 +81,7 @@ async fn run(rig: &Rig, app: &str, workers: usize) -> Vec<usize> {
 async fn one_worker(sim: Sim) {
     let rig = Rig::new(&sim, "one worker");
     let correct = rig.sequential("indexer").await;
-    run(&rig, "indexer", 1).await;
+    run_job_and_count_lines_per_partition(&rig, "indexer", 1).await;
     rig.check_merged("indexer", &correct);
     rig.check_clean();
     rig.passed();
@@ -165,24 +165,24 @@ async fn workers_leave_in_time(sim: Sim) {
     rig.until("all results are there", || rig.merged().len() == rig.files.len()).await;
     let end = sim.now();
     for worker in &mut workers {
-        let left = (end + LEAVE_TIME_MAX).saturating_sub(sim.now());
+        let left = (end + WORKER_EXIT_TIME_MAX).saturating_sub(sim.now());
         let status = worker.exit_within(left).await;
         rig.check(
             status.is_some_and(|status| status.success()),
             &format!("--- a worker did not exit successfully in time: {status:?}"),
         );
     }
-    let status = coordinator.exit_within(LEAVE_TIME_MAX).await;
+    let status = coordinator.exit_within(WORKER_EXIT_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.success()),
         &format!("--- the coordinator did not exit successfully in time: {status:?}"),
     );
     // A worker that starts after the job has ended must exit at once.
     let mut late = rig.worker("wc");
-    let status = late.exit_within(LEAVE_TIME_MAX).await;
+    let status = late.exit_within(WORKER_EXIT_TIME_MAX).await;
     rig.check(
         status.is_some_and(|status| status.code() == Some(1)),
-        &format!("--- a worker started after the job did not exit as expected: {status:?}"),
+        &format!("--- a worker that was started after the job had ended should exit with status 1, but its status is {status:?}"),
     );
     rig.check(late.output().contains("no coordinator at mr-socket"), &late.output());
     rig.passed();

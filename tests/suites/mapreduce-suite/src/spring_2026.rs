@@ -28,18 +28,18 @@ pub(super) const CASES: &[Case] = cases! {
 async fn mr_wc(sim: Sim) {
     let rig = Rig::new(&sim, "wc");
     let correct = rig.sequential("wc").await;
-    check_output(&rig, &run(&rig, "wc", 3).await, &correct);
+    check_output(&rig, &run_job_and_read_output(&rig, "wc", 3).await, &correct);
 }
 
 async fn mr_indexer(sim: Sim) {
     let rig = Rig::new(&sim, "indexer");
     let correct = rig.sequential("indexer").await;
-    check_output(&rig, &run(&rig, "indexer", 2).await, &correct);
+    check_output(&rig, &run_job_and_read_output(&rig, "indexer", 2).await, &correct);
 }
 
 async fn mr_map_parallel(sim: Sim) {
     let rig = Rig::new(&sim, "map parallelism");
-    let output = run(&rig, "mtiming", 2).await.join("\n");
+    let output = run_job_and_read_output(&rig, "mtiming", 2).await.join("\n");
     let workers = output.matches("times-").count();
     rig.check(workers == 2, &format!("saw {workers} worker(s) instead of 2"));
     rig.check(output.contains("parallel"), "map workers did not run in parallel");
@@ -47,14 +47,14 @@ async fn mr_map_parallel(sim: Sim) {
 
 async fn mr_reduce_parallel(sim: Sim) {
     let rig = Rig::new(&sim, "reduce parallelism");
-    let output = run(&rig, "rtiming", 2).await.join("\n");
+    let output = run_job_and_read_output(&rig, "rtiming", 2).await.join("\n");
     let parallel = Regex::new("[a-z] 2").expect("the expression is valid");
     rig.check(parallel.find_iter(&output).count() >= 2, "too few parallel reduces");
 }
 
 async fn mr_job_count(sim: Sim) {
     let rig = Rig::new(&sim, "job count");
-    let output = run(&rig, "jobcount", 4).await.join("\n");
+    let output = run_job_and_read_output(&rig, "jobcount", 4).await.join("\n");
     let expected = format!("a {}", rig.files.len());
     rig.check(
         output.matches(&expected).count() == 1,
@@ -98,7 +98,7 @@ async fn mr_crash_worker(sim: Sim) {
 }
 
 /// Runs a job, and returns its output as it is when the coordinator has exited.
-async fn run(rig: &Rig, app: &str, workers: usize) -> Vec<String> {
+async fn run_job_and_read_output(rig: &Rig, app: &str, workers: usize) -> Vec<String> {
     let mut coordinator = rig.coordinator_ahead(workers).await;
     let _workers: Vec<Process> = (0..workers).map(|_| rig.worker(app)).collect();
     wait_for_success(rig, &mut coordinator).await;

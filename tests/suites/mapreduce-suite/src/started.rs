@@ -22,7 +22,7 @@ const OUTPUT_TAIL_MAX: usize = 200;
 /// The maximum number of lines of one kind that are printed. The rest are only counted.
 const LINES_MAX: usize = 12;
 /// The prefix of the programs' error messages.
-const COMPLAINT: &str = "error: ";
+const ERROR_MESSAGE_PREFIX: &str = "error: ";
 
 /// The list of processes. Clones share the same list.
 #[derive(Clone, Default)]
@@ -33,14 +33,14 @@ struct ProcessRecord {
     pid: i32,
     log: PathBuf,
     journal: Option<PathBuf>,
-    end: End,
+    end: ProcessEnd,
     /// Whether the process has closed its output streams, as it does when it exits.
     is_silent: bool,
 }
 
 /// What the test knows about how a process ended.
 #[derive(Clone, Copy, PartialEq)]
-enum End {
+enum ProcessEnd {
     /// The process is not known to have exited.
     Unknown,
     /// The process exited successfully or was killed by the test, or it belongs to an earlier job
@@ -59,13 +59,17 @@ pub(super) struct ProcessHandle {
 
 impl ProcessHandle {
     /// Records that the process exited by itself.
-    pub(super) fn ended(&self, status: ExitStatus) {
-        self.set(if status.success() { End::Settled } else { End::Bad(status) });
+    pub(super) fn record_exit(&self, status: ExitStatus) {
+        self.set_process_end(if status.success() {
+            ProcessEnd::Settled
+        } else {
+            ProcessEnd::Bad(status)
+        });
     }
 
     /// Records that the test killed the process.
     pub(super) fn record_killed(&self) {
-        self.set(End::Settled);
+        self.set_process_end(ProcessEnd::Settled);
     }
 
     /// Records that the process has closed its outputs.
@@ -73,7 +77,7 @@ impl ProcessHandle {
         self.list.0.lock()[self.index].is_silent = true;
     }
 
-    fn set(&self, end: End) {
+    fn set_process_end(&self, end: ProcessEnd) {
         self.list.0.lock()[self.index].end = end;
     }
 }
@@ -98,7 +102,7 @@ impl ProcessList {
             pid,
             log,
             journal,
-            end: End::Unknown,
+            end: ProcessEnd::Unknown,
             is_silent: false,
         });
         ProcessHandle { list: self.clone(), index: list.len() - 1 }
@@ -106,26 +110,26 @@ impl ProcessList {
 
     /// Leaves the processes that have exited out of later reports, because a test's earlier jobs
     /// are irrelevant when a later job fails.
-    pub(super) fn forget_ended(&self) {
-        for one in self.0.lock().iter_mut().filter(|one| one.end != End::Unknown) {
-            one.end = End::Settled;
+    pub(super) fn hide_exited_processes(&self) {
+        for one in self.0.lock().iter_mut().filter(|one| one.end != ProcessEnd::Unknown) {
+            one.end = ProcessEnd::Settled;
             one.journal = None;
         }
     }
 
     /// Describes the MapReduce rule that the current job's coordinator has broken according to its
     /// journal, if any.
-    pub(super) fn broken_rule(&self) -> Option<String> {
+    pub(super) fn describe_broken_rule(&self) -> Option<String> {
         let journals = self.journals();
-        journals.iter().find_map(|entries| JobProgress::new(entries)?.broken_rule())
+        journals.iter().find_map(|entries| JobProgress::new(entries)?.describe_broken_rule())
     }
 
     /// Returns the error messages of failed programs, without duplicates.
-    pub(super) fn complaints(&self) -> Vec<String> {
+    pub(super) fn error_messages(&self) -> Vec<String> {
         let mut reasons: Vec<String> = Vec::new();
-        for one in self.0.lock().iter().filter(|one| one.end != End::Settled) {
+        for one in self.0.lock().iter().filter(|one| one.end != ProcessEnd::Settled) {
             let text = fs::read_to_string(&one.log).unwrap_or_default();
-            let lines = text.lines().filter_map(|line| line.strip_prefix(COMPLAINT));
+            let lines = text.lines().filter_map(|line| line.strip_prefix(ERROR_MESSAGE_PREFIX));
             for reason in lines.map(|line| line.trim_start_matches("the job has failed: ")) {
                 if !reasons.iter().any(|known| known.ends_with(reason)) {
                     reasons.push(format!("{} {}: {reason}", one.program, one.pid));
@@ -146,11 +150,11 @@ impl ProcessList {
         let mut lines = Vec::new();
         for entries in self.journals() {
             let Some(work) = JobProgress::new(&entries) else { continue };
-            lines.extend(work.broken_rule());
-            lines.extend(shortened(work.state(|at| at - began, now)));
+            lines.extend(work.describe_broken_rule());
+            lines.extend(truncate_lines(work.describe_progress(|at| at - began, now)));
         }
         let said = self.0.lock().iter().filter_map(ProcessRecord::output_tail).collect();
-        lines.extend(shortened(said));
+        lines.extend(truncate_lines(said));
         lines
     }
 
@@ -161,12 +165,12 @@ impl ProcessList {
         let works: Vec<JobProgress<'_>> =
             journals.iter().filter_map(|entries| JobProgress::new(entries)).collect();
         if let Some(work) = works.iter().find(|work| !work.is_done()) {
-            return work.counts();
+            return work.describe_task_counts();
         }
         let list = self.0.lock();
         let left = |program: &str| {
             let is_left = |one: &&ProcessRecord| {
-                one.program == program && one.end == End::Unknown && !one.is_silent
+                one.program == program && one.end == ProcessEnd::Unknown && !one.is_silent
             };
             list.iter().filter(is_left).count()
         };
@@ -191,12 +195,12 @@ impl ProcessRecord {
     /// to report.
     fn output_tail(&self) -> Option<String> {
         let how = match self.end {
-            End::Settled => return None,
-            End::Unknown => String::new(),
-            End::Bad(status) => format!(" ({status})"),
+            ProcessEnd::Settled => return None,
+            ProcessEnd::Unknown => String::new(),
+            ProcessEnd::Bad(status) => format!(" ({status})"),
         };
         let text = fs::read_to_string(&self.log).ok()?;
-        let last = match panics::in_log(&text) {
+        let last = match panics::first_panic_in_log(&text) {
             Some(panic) => format!("panicked at {}:{}", panic.file, panic.line),
             None => output_tail(&text).unwrap_or("(no output)").to_owned(),
         };
@@ -208,11 +212,11 @@ impl ProcessRecord {
 /// Returns a program's last error message, or else its last line. The lines after an error message
 /// are only advice.
 fn output_tail(text: &str) -> Option<&str> {
-    text.lines().rfind(|line| line.starts_with(COMPLAINT)).or(text.lines().last())
+    text.lines().rfind(|line| line.starts_with(ERROR_MESSAGE_PREFIX)).or(text.lines().last())
 }
 
 /// Keeps the first `LINES_MAX` lines, and replaces the others with a line that counts them.
-fn shortened(mut lines: Vec<String>) -> Vec<String> {
+fn truncate_lines(mut lines: Vec<String>) -> Vec<String> {
     if lines.len() > LINES_MAX {
         let more = lines.len() - LINES_MAX;
         lines.truncate(LINES_MAX);

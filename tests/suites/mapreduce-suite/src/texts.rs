@@ -19,7 +19,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Checks a job's output with the sequential program, and with a coordinator and a worker on whole
 /// files and on pieces.
-async fn check_all_ways(
+async fn check_sequential_and_distributed_output(
     rig: &Rig,
     app: &str,
     files: &[String],
@@ -44,26 +44,40 @@ async fn check_all_ways(
 }
 
 /// Options that cut the input files into tiny pieces.
-const SPLITS: &[&str] = &["--split-bytes=5", "--split-bytes=8"];
+const SPLIT_OPTIONS: &[&str] = &["--split-bytes=5", "--split-bytes=8"];
 
 /// Goal: the lines are the same as those that `grep` finds. Method: the test uses files with and
 /// without empty lines, and both kinds of line ending.
 async fn lines(sim: Sim) {
     let rig = Rig::new(&sim, "lines as grep has them");
     let three = [rig.write_input("three", "one\ntwo\nthree\n")];
-    check_all_ways(&rig, "grep:^$", &three, SPLITS, &[]).await;
+    check_sequential_and_distributed_output(&rig, "grep:^$", &three, SPLIT_OPTIONS, &[]).await;
     let gaps = [rig.write_input("gaps", "one\n\ntwo\n\n")];
-    check_all_ways(&rig, "grep:^$", &gaps, SPLITS, &["../gaps:  (2x)"]).await;
+    check_sequential_and_distributed_output(
+        &rig,
+        "grep:^$",
+        &gaps,
+        SPLIT_OPTIONS,
+        &["../gaps:  (2x)"],
+    )
+    .await;
     let windows = [rig.write_input("windows", "key a\r\n\r\nb\r\na")];
-    check_all_ways(
+    check_sequential_and_distributed_output(
         &rig,
         "grep:a$",
         &windows,
-        SPLITS,
+        SPLIT_OPTIONS,
         &["../windows: a (1x)", "../windows: key a (1x)"],
     )
     .await;
-    check_all_ways(&rig, "grep:^$", &windows, SPLITS, &["../windows:  (1x)"]).await;
+    check_sequential_and_distributed_output(
+        &rig,
+        "grep:^$",
+        &windows,
+        SPLIT_OPTIONS,
+        &["../windows:  (1x)"],
+    )
+    .await;
     rig.passed();
 }
 
@@ -85,14 +99,27 @@ async fn encodings(sim: Sim) {
     for (number, bytes) in ways.iter().enumerate() {
         let _step = rig.round(format!("way {number}"));
         let file = [rig.write_input("t", bytes)];
-        check_all_ways(&rig, "wc", &file, SPLITS, &["hé 2", "Ёлка 1", "日本 1"]).await;
-        check_all_ways(&rig, "indexer", &file, &[], &["hé 1 ../t", "Ёлка 1 ../t", "日本 1 ../t"])
-            .await;
-        check_all_ways(
+        check_sequential_and_distributed_output(
+            &rig,
+            "wc",
+            &file,
+            SPLIT_OPTIONS,
+            &["hé 2", "Ёлка 1", "日本 1"],
+        )
+        .await;
+        check_sequential_and_distributed_output(
+            &rig,
+            "indexer",
+            &file,
+            &[],
+            &["hé 1 ../t", "Ёлка 1 ../t", "日本 1 ../t"],
+        )
+        .await;
+        check_sequential_and_distributed_output(
             &rig,
             "grep:^Ё|本$",
             &file,
-            SPLITS,
+            SPLIT_OPTIONS,
             &["../t: hé 日本 (1x)", "../t: Ёлка hé (1x)"],
         )
         .await;
@@ -106,7 +133,14 @@ async fn not_text(sim: Sim) {
     let rig = Rig::new(&sim, "not text");
     let file = [rig.write_input("latin1", b"one\ncaf\xe9 noir\n")];
     let note = "note: ../latin1, line 2: byte 0xE9 is not UTF-8";
-    check_all_ways(&rig, "wc", &file, SPLITS, &["caf 1", "noir 1", "one 1"]).await;
+    check_sequential_and_distributed_output(
+        &rig,
+        "wc",
+        &file,
+        SPLIT_OPTIONS,
+        &["caf 1", "noir 1", "one 1"],
+    )
+    .await;
     for app in ["wc", "indexer", "grep:noir"] {
         let _step = rig.round(app);
         let mut sequential = rig.start("mrsequential", &[app, &file[0]]);
@@ -155,7 +189,10 @@ async fn too_large(sim: Sim) {
         check_refused(&rig, rig.start(program, arguments), &[expected]).await;
         rig.check(
             start.elapsed() < REFUSAL_TIME_MAX,
-            &format!("--- refused after {:?}", start.elapsed()),
+            &format!(
+                "--- the job should be refused at once, but the refusal took {:?}",
+                start.elapsed()
+            ),
         );
     }
     rig.check_clean();

@@ -29,7 +29,7 @@ impl<'a> JobProgress<'a> {
     }
 
     /// Describes the first reduce task that was assigned before all map tasks were done, if any.
-    pub(super) fn broken_rule(&self) -> Option<String> {
+    pub(super) fn describe_broken_rule(&self) -> Option<String> {
         let mut done: BTreeSet<Task> = self.done_before.iter().copied().collect();
         for entry in self.entries {
             match entry.event {
@@ -37,7 +37,7 @@ impl<'a> JobProgress<'a> {
                 Event::Given(reduce @ Task::Reduce(_)) => {
                     let early = (0..self.maps).map(Task::Map).find(|map| !done.contains(map));
                     if let Some(map) = early {
-                        let (reduce, map) = (name(reduce), name(map));
+                        let (reduce, map) = (task_name(reduce), task_name(map));
                         return Some(format!(
                             "{reduce} was given out before {map} was done, but needs its file: no reduce task may start before all map tasks are done (§3.1)"
                         ));
@@ -51,12 +51,13 @@ impl<'a> JobProgress<'a> {
 
     /// Returns whether all tasks are done.
     pub(super) fn is_done(&self) -> bool {
-        self.all_done().collect::<BTreeSet<Task>>().len() == (self.maps + self.reduces) as usize
+        self.finished_tasks().collect::<BTreeSet<Task>>().len()
+            == (self.maps + self.reduces) as usize
     }
 
     /// Describes how many tasks are done.
-    pub(super) fn counts(&self) -> String {
-        let done: BTreeSet<Task> = self.all_done().collect();
+    pub(super) fn describe_task_counts(&self) -> String {
+        let done: BTreeSet<Task> = self.finished_tasks().collect();
         let maps = done.iter().filter(|task| matches!(task, Task::Map(_))).count();
         let reduces = done.len() - maps;
         format!("tasks done: {maps} of {} maps, {reduces} of {} reduces", self.maps, self.reduces)
@@ -64,17 +65,21 @@ impl<'a> JobProgress<'a> {
 
     /// Describes the job's progress and the worker of each assigned but unfinished task. `seconds`
     /// converts seconds since 1970 to the test's time, and `now` is the test's current time.
-    pub(super) fn state(&self, seconds: impl Fn(f64) -> f64, now: f64) -> Vec<String> {
-        let done: BTreeSet<Task> = self.all_done().collect();
-        let mut lines = vec![self.counts()];
-        let given: BTreeSet<Task> = self.given().collect();
-        lines.extend(given.difference(&done).filter_map(|task| self.holder(*task, &seconds, now)));
+    pub(super) fn describe_progress(&self, seconds: impl Fn(f64) -> f64, now: f64) -> Vec<String> {
+        let done: BTreeSet<Task> = self.finished_tasks().collect();
+        let mut lines = vec![self.describe_task_counts()];
+        let given: BTreeSet<Task> = self.assigned_tasks().collect();
+        lines.extend(
+            given
+                .difference(&done)
+                .filter_map(|task| self.describe_last_assignment(*task, &seconds, now)),
+        );
         lines
     }
 
     /// Returns the tasks that are done, including those that were done before this coordinator
     /// started.
-    fn all_done(&self) -> impl Iterator<Item = Task> {
+    fn finished_tasks(&self) -> impl Iterator<Item = Task> {
         let reported = self.entries.iter().filter_map(|entry| match entry.event {
             Event::Reported(task) => Some(task),
             _ => None,
@@ -83,7 +88,7 @@ impl<'a> JobProgress<'a> {
     }
 
     /// Returns the tasks that have been assigned to workers.
-    fn given(&self) -> impl Iterator<Item = Task> {
+    fn assigned_tasks(&self) -> impl Iterator<Item = Task> {
         self.entries.iter().filter_map(|entry| match entry.event {
             Event::Given(task) => Some(task),
             _ => None,
@@ -91,11 +96,17 @@ impl<'a> JobProgress<'a> {
     }
 
     /// Describes the last worker that was given this task, and what happened to it.
-    fn holder(&self, task: Task, seconds: &impl Fn(f64) -> f64, now: f64) -> Option<String> {
+    fn describe_last_assignment(
+        &self,
+        task: Task,
+        seconds: &impl Fn(f64) -> f64,
+        now: f64,
+    ) -> Option<String> {
         let at = self.entries.iter().rposition(|entry| entry.event == Event::Given(task))?;
         let Entry { at: when, worker, .. } = self.entries[at];
         let number = worker.unwrap_or_default();
-        let text = format!("{} was given to worker {number} at {:.1} s", name(task), seconds(when));
+        let text =
+            format!("{} was given to worker {number} at {:.1} s", task_name(task), seconds(when));
         let later = self.entries[at..].iter().filter(|entry| entry.worker == worker);
         let end = later.filter(|entry| match &entry.event {
             Event::Left => true,
@@ -118,7 +129,7 @@ impl<'a> JobProgress<'a> {
 }
 
 /// Returns a task's name for messages.
-fn name(task: Task) -> String {
+fn task_name(task: Task) -> String {
     match task {
         Task::Map(number) => format!("map task {number}"),
         Task::Reduce(number) => format!("reduce task {number}"),
@@ -129,7 +140,7 @@ fn name(task: Task) -> String {
 mod tests {
     use super::*;
 
-    fn entries(events: &[(f64, u32, Event)]) -> Vec<Entry> {
+    fn journal_entries(events: &[(f64, u32, Event)]) -> Vec<Entry> {
         let began = Event::Began { maps: 2, reduces: 1, done: vec![] };
         let began = Entry { at: 100.0, worker: None, event: began };
         let others = events.iter().map(|(at, worker, event)| Entry {
@@ -143,18 +154,22 @@ mod tests {
     #[test]
     fn reports_a_reduce_task_assigned_before_all_maps_are_done() {
         let (map, reduce) = (Task::Map(0), Task::Reduce(0));
-        let early = entries(&[(101.0, 7, Event::Reported(map)), (102.0, 7, Event::Given(reduce))]);
+        let early =
+            journal_entries(&[(101.0, 7, Event::Reported(map)), (102.0, 7, Event::Given(reduce))]);
         let rule = JobProgress::new(&early)
-            .and_then(|work| work.broken_rule())
+            .and_then(|work| work.describe_broken_rule())
             .expect("a rule was broken");
         assert!(
             rule.starts_with("reduce task 0 was given out before map task 1 was done"),
             "{rule}"
         );
         let last = (101.5, 7, Event::Reported(Task::Map(1)));
-        let right =
-            entries(&[(101.0, 7, Event::Reported(map)), last, (102.0, 7, Event::Given(reduce))]);
-        assert_eq!(JobProgress::new(&right).and_then(|work| work.broken_rule()), None);
+        let right = journal_entries(&[
+            (101.0, 7, Event::Reported(map)),
+            last,
+            (102.0, 7, Event::Given(reduce)),
+        ]);
+        assert_eq!(JobProgress::new(&right).and_then(|work| work.describe_broken_rule()), None);
     }
 
     #[test]
@@ -162,10 +177,10 @@ mod tests {
         let map = Task::Map(1);
         let described = |end: Option<(f64, u32, Event)>| {
             let given = (103.25, 7, Event::Given(map));
-            let entries = entries(&[vec![given], end.into_iter().collect()].concat());
+            let entries = journal_entries(&[vec![given], end.into_iter().collect()].concat());
             JobProgress::new(&entries)
                 .expect("the journal records the start of the job")
-                .state(|at| at - 99.0, 120.0)
+                .describe_progress(|at| at - 99.0, 120.0)
         };
         let dead = described(Some((103.5, 7, Event::Left)));
         let expected = "map task 1 was given to worker 7 at 4.2 s, which died at 4.5 s; it has not been reassigned for 115.5 s";

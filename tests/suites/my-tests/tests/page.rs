@@ -3,21 +3,22 @@
 
 use std::{fs, path::Path};
 
-fn folder() -> &'static Path {
+fn crate_folder() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
 fn page(name: &str) -> String {
-    fs::read_to_string(folder().join("../../../docs/src").join(name)).expect("the page can be read")
+    fs::read_to_string(crate_folder().join("../../../docs/src").join(name))
+        .expect("the page can be read")
 }
 
 /// Returns the Rust code blocks of a page.
-fn blocks(page: &str) -> Vec<&str> {
+fn rust_code_blocks(page: &str) -> Vec<&str> {
     page.split("```rust\n").skip(1).filter_map(|rest| Some(rest.split_once("```")?.0)).collect()
 }
 
 fn sources() -> Vec<String> {
-    let files = fs::read_dir(folder().join("src")).expect("the sources can be listed");
+    let files = fs::read_dir(crate_folder().join("src")).expect("the sources can be listed");
     let read =
         |file: fs::DirEntry| fs::read_to_string(file.path()).expect("the source file can be read");
     files.map(|file| read(file.expect("the directory entry can be read"))).collect()
@@ -29,7 +30,7 @@ fn sources() -> Vec<String> {
 fn code_on_the_pages_is_compiled() {
     let sources = sources();
     for page in ["your-own-test.md", "own-program.md"].map(page) {
-        let blocks = blocks(&page);
+        let blocks = rust_code_blocks(&page);
         assert!(!blocks.is_empty(), "the page has no Rust code");
         for block in blocks {
             let is_in_sources = sources.iter().any(|source| source.contains(block));

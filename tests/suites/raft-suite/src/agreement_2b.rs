@@ -56,7 +56,11 @@ pub(crate) async fn rpc_bytes_2b(sim: Sim) {
     let expected = servers as u64 * sent;
     sim.check(
         got <= expected + 50_000,
-        format!("too many RPC bytes; got {got}, expected {expected}"),
+        format!(
+            "too many RPC bytes; got {got}, expected {expected}\n\
+             the RPCs may exceed the expected size by at most 50,000 bytes, so send each \
+             command to each follower only once"
+        ),
     );
     cfg.end("");
 }
@@ -105,7 +109,14 @@ pub(crate) async fn fail_no_agree_2b(sim: Sim) {
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
     let details = cfg.logs().whereabouts(index);
-    sim.check(count == 0, format!("{count} committed but no majority\n{details}"));
+    sim.check(
+        count == 0,
+        format!(
+            "{count} committed but no majority\n{details}\n\
+             a majority of the servers is disconnected, so no server may deliver index \
+             {index}"
+        ),
+    );
     // Reconnect the followers. The disconnected majority may have chosen a leader from among
     // themselves, forgetting index 2.
     (1..=3).for_each(|k| cfg.connect(leader + k));
@@ -134,7 +145,7 @@ pub(crate) async fn concurrent_starts_2b(sim: Sim) {
             // Give the solution some time to settle.
             cfg.sleep_ms(3000).await;
         }
-        if concurrent_attempt(&cfg).await.is_some() {
+        if try_concurrent_starts(&cfg).await.is_some() {
             success = true;
             break;
         }
@@ -146,7 +157,7 @@ pub(crate) async fn concurrent_starts_2b(sim: Sim) {
 /// Makes one attempt to submit five commands concurrently, and checks that all are committed.
 /// Returns `None` if the attempt must be repeated, because the term changed or the server was no
 /// longer the leader.
-async fn concurrent_attempt(cfg: &Config) -> Option<()> {
+async fn try_concurrent_starts(cfg: &Config) -> Option<()> {
     let leader = cfg.check_one_leader().await;
     let (_, term, accepted) = cfg.start_on(leader, 1)?;
     if !accepted {
@@ -213,13 +224,13 @@ pub(crate) async fn backup_2b(sim: Sim) {
     // Put the leader and one follower in a partition, with many entries that will not commit.
     let leader1 = cfg.check_one_leader().await;
     (2..=4).for_each(|k| cfg.disconnect(leader1 + k));
-    submit_fifty(&cfg, leader1);
+    submit_fifty_commands(&cfg, leader1);
     tokio::time::sleep(ELECTION_TIMEOUT / 2).await;
     cfg.disconnect(leader1);
     cfg.disconnect(leader1 + 1);
     // The other partition recovers, and commits many entries.
     (2..=4).for_each(|k| cfg.connect(leader1 + k));
-    commit_fifty(&cfg, 3).await;
+    commit_fifty_commands(&cfg, 3).await;
     // Leave the new leader with only one follower too, and give it entries that will not commit
     // either.
     let leader2 = cfg.check_one_leader().await;
@@ -228,25 +239,25 @@ pub(crate) async fn backup_2b(sim: Sim) {
         other = (leader2 + 1) % servers;
     }
     cfg.disconnect(other);
-    submit_fifty(&cfg, leader2);
+    submit_fifty_commands(&cfg, leader2);
     tokio::time::sleep(ELECTION_TIMEOUT / 2).await;
     // Bring the original leader back.
     (0..servers).for_each(|i| cfg.disconnect(i));
     [leader1, leader1 + 1, other].into_iter().for_each(|i| cfg.connect(i));
-    commit_fifty(&cfg, 3).await;
+    commit_fifty_commands(&cfg, 3).await;
     // Reconnect all servers.
     (0..servers).for_each(|i| cfg.connect(i));
     cfg.one(cfg.big(), servers, true).await;
     cfg.end("");
 }
 
-fn submit_fifty(cfg: &Config, server: usize) {
+fn submit_fifty_commands(cfg: &Config, server: usize) {
     for _ in 0..50 {
         cfg.start_on(server, cfg.big());
     }
 }
 
-async fn commit_fifty(cfg: &Config, expected: usize) {
+async fn commit_fifty_commands(cfg: &Config, expected: usize) {
     for _ in 0..50 {
         cfg.one(cfg.big(), expected, true).await;
     }
@@ -261,14 +272,17 @@ pub(crate) async fn count_2b(sim: Sim) {
     let elected = total_rpc_count(&cfg);
     sim.check(
         (1..=30).contains(&elected),
-        format!("too many or few RPCs ({elected}) to elect initial leader"),
+        format!(
+            "too many or few RPCs ({elected}) to elect initial leader\n\
+             the first election should take between 1 and 30 RPCs"
+        ),
     );
     let mut after = None;
     for attempt in 0..5 {
         if attempt > 0 {
             cfg.sleep_ms(3000).await;
         }
-        after = count_attempt(&cfg).await;
+        after = try_counting_rpcs(&cfg).await;
         if after.is_some() {
             break;
         }
@@ -276,7 +290,13 @@ pub(crate) async fn count_2b(sim: Sim) {
     let after = after.unwrap_or_else(|| sim.fail("term changed too often"));
     tokio::time::sleep(ELECTION_TIMEOUT).await;
     let idle = total_rpc_count(&cfg) - after;
-    sim.check(idle <= 3 * 20, format!("too many RPCs ({idle}) for 1 second of idleness"));
+    sim.check(
+        idle <= 3 * 20,
+        format!(
+            "too many RPCs ({idle}) for 1 second of idleness\n\
+             an idle group of three servers may send at most 60 RPCs per second"
+        ),
+    );
     cfg.end("");
 }
 
@@ -286,7 +306,7 @@ fn total_rpc_count(cfg: &Config) -> u64 {
 
 /// Submits twelve commands to one leader. Returns the RPC count afterwards, or `None` if the term
 /// changed.
-async fn count_attempt(cfg: &Config) -> Option<u64> {
+async fn try_counting_rpcs(cfg: &Config) -> Option<u64> {
     const ITERATIONS: u64 = 10;
     let leader = cfg.check_one_leader().await;
     let before = total_rpc_count(cfg);
@@ -294,7 +314,7 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
     if !accepted {
         return None;
     }
-    let commands = submit_eleven(cfg, leader, start_index, term)?;
+    let commands = submit_eleven_commands(cfg, leader, start_index, term)?;
     for (i, command) in (1..=ITERATIONS).zip(commands) {
         match cfg.wait(start_index + i, 3, Some(term)).await {
             Waited::MovedOn => return None,
@@ -324,7 +344,12 @@ async fn count_attempt(cfg: &Config) -> Option<u64> {
 
 /// Submits eleven random commands to `leader`, and checks that they get the indices after
 /// `start_index`. Returns the commands, or `None` if the server no longer leads `term`.
-fn submit_eleven(cfg: &Config, leader: usize, start_index: Index, term: Term) -> Option<Vec<u64>> {
+fn submit_eleven_commands(
+    cfg: &Config,
+    leader: usize,
+    start_index: Index,
+    term: Term,
+) -> Option<Vec<u64>> {
     let mut commands = Vec::new();
     for i in 1..12 {
         let command = cfg.rng().random_range(0..=i32::MAX as u64);

@@ -46,26 +46,35 @@ type SnapshotContent = (Index, Vec<Option<Value>>);
 /// Fails the whole run because of a wrong message on the apply channel. The original tester exits
 /// its process in this case.
 #[track_caller]
-fn apply_error(config: &Config, error: impl std::fmt::Display) -> ! {
+fn fail_with_apply_error(config: &Config, error: impl std::fmt::Display) -> ! {
     config.sim().fail_at(FailureKind::Apply, format!("apply error: {error}"), Location::caller())
 }
 
 /// Reads one server's apply channel in the tests of 2A, 2B and 2C, and records the commands.
 /// Ignores snapshots.
-pub(super) async fn apply(config: Config, server: usize, receiver: ApplyReceiver) {
+pub(super) async fn record_applied_commands(
+    config: Config,
+    server: usize,
+    receiver: ApplyReceiver,
+) {
     while receiver.ready().await {
         let mut logs = config.logs();
         let Some(ApplyMsg::Command { index, command }) = receiver.try_take() else { continue };
         config.shared.cluster.applies(server, index, &command);
-        if let Err(error) = record(&mut logs, server, index, &command) {
+        if let Err(error) = record_command(&mut logs, server, index, &command) {
             drop(logs);
-            apply_error(&config, error);
+            fail_with_apply_error(&config, error);
         }
     }
 }
 
 /// Decodes a command that `server` has delivered at `index`, and checks and records it.
-fn record(logs: &mut Logs, server: usize, index: Index, command: &[u8]) -> Result<(), String> {
+fn record_command(
+    logs: &mut Logs,
+    server: usize,
+    index: Index,
+    command: &[u8],
+) -> Result<(), String> {
     let value =
         labgob::decode(command).map_err(|e| format!("server {server} index {index}: {e}"))?;
     logs.deliver(server, index, value)
@@ -82,11 +91,11 @@ pub(super) async fn apply_and_snapshot(
     pace: Pace,
 ) {
     while receiver.ready().await {
-        wait(&config, pace.before_message).await;
+        sleep_random_ms(&config, pace.before_message).await;
         let outcome = {
             let mut logs = config.logs();
             let Some(message) = receiver.try_take() else { continue };
-            take(&config, &mut logs, server, &raft, message, pace.interval)
+            handle_apply_message(&config, &mut logs, server, &raft, message, pace.interval)
         };
         match outcome {
             Ok(None) => {}
@@ -94,37 +103,49 @@ pub(super) async fn apply_and_snapshot(
                 raft.snapshot(index, snapshot);
             }
             Ok(Some((index, snapshot))) => {
-                let late = snapshot_late(config.clone(), raft.clone(), index, snapshot, pace);
+                let late = snapshot_after_random_delay(
+                    config.clone(),
+                    raft.clone(),
+                    index,
+                    snapshot,
+                    pace,
+                );
                 if config.chance(500) {
                     late.await;
                 } else {
                     tokio::spawn(late);
                 }
             }
-            Err(error) => apply_error(&config, error),
+            Err(error) => fail_with_apply_error(&config, error),
         }
     }
 }
 
 /// Sleeps for a random time of at most `up_to` milliseconds.
-async fn wait(config: &Config, up_to: u64) {
+async fn sleep_random_ms(config: &Config, up_to: u64) {
     if up_to > 0 {
         config.sleep_ms(config.random(up_to)).await;
     }
 }
 
 /// Passes a snapshot to Raft after a random delay, and sometimes again after another delay.
-async fn snapshot_late(config: Config, raft: Raft, index: Index, snapshot: Bytes, pace: Pace) {
-    wait(&config, pace.before_snapshot).await;
+async fn snapshot_after_random_delay(
+    config: Config,
+    raft: Raft,
+    index: Index,
+    snapshot: Bytes,
+    pace: Pace,
+) {
+    sleep_random_ms(&config, pace.before_snapshot).await;
     raft.snapshot(index, snapshot.clone());
     if config.chance(10 * pace.twice) {
-        wait(&config, pace.before_snapshot).await;
+        sleep_random_ms(&config, pace.before_snapshot).await;
         raft.snapshot(index, snapshot);
     }
 }
 
 /// Handles one message from the apply channel. Returns the snapshot to take, if one is due.
-fn take(
+fn handle_apply_message(
     config: &Config,
     logs: &mut Logs,
     server: usize,
@@ -136,7 +157,7 @@ fn take(
         ApplyMsg::Snapshot { index, term, snapshot } => {
             if may_install(raft, term, index, &snapshot) {
                 config.shared.cluster.resets(server, index);
-                install(config, logs, server, (index, term), &snapshot)?;
+                install_snapshot(config, logs, server, (index, term), &snapshot)?;
             }
             Ok(None)
         }
@@ -165,18 +186,18 @@ fn record_in_order(
             "server {server} apply out of order, expected index {expected}, got {index}{empty}"
         ));
     }
-    record(logs, server, index, command)?;
+    record_command(logs, server, index, command)?;
     logs.last_applied[server] = index;
     if !(index + 1).is_multiple_of(interval) {
         return Ok(None);
     }
-    let bytes = content(logs, server, index)?;
-    compare_snapshot(config, logs.note_snapshot(server, index, None, &bytes));
+    let bytes = encode_snapshot(logs, server, index)?;
+    warn_if_snapshots_differ(config, logs.note_snapshot(server, index, None, &bytes));
     Ok(Some((index, bytes)))
 }
 
 /// Encodes the snapshot of the commands that a service has applied up to `index`.
-fn content(logs: &Logs, server: usize, index: Index) -> Result<Bytes, String> {
+fn encode_snapshot(logs: &Logs, server: usize, index: Index) -> Result<Bytes, String> {
     let content: SnapshotContent = (index, logs.prefix(server, index));
     Ok(labgob::encode(&content).map_err(|e| format!("snapshot at {index}: {e}"))?.into())
 }
@@ -185,21 +206,21 @@ impl Config {
     /// Returns the snapshot that the service of server `i` would take at `index`, which it must
     /// have applied.
     pub fn snapshot_of(&self, i: usize, index: Index) -> Bytes {
-        content(&self.logs(), i % self.servers(), index)
+        encode_snapshot(&self.logs(), i % self.servers(), index)
             .unwrap_or_else(|error| self.sim().fail(error))
     }
 }
 
 /// Installs a snapshot that Raft has delivered. The course accepts any snapshot whose index matches
 /// its contents, so the other checks here are warnings.
-fn install(
+fn install_snapshot(
     config: &Config,
     logs: &mut Logs,
     server: usize,
     (index, term): (Index, Term),
     snapshot: &Bytes,
 ) -> Result<(), String> {
-    let (inside, content) = read(server, snapshot)?;
+    let (inside, content) = decode_snapshot(server, snapshot)?;
     if index != inside {
         return Err(format!(
             "server {server} delivered a snapshot that was taken at index {inside}, but labelled it with index {index}"
@@ -209,17 +230,17 @@ fn install(
     let applied = logs.last_applied[server];
     if index < applied {
         let message = format!(
-            "server {server} has applied up to {applied}, and then delivers an older snapshot up to {index} \
+            "server {server} has applied up to index {applied}, and then delivers an older snapshot up to index {index} \
              (Figure 13, InstallSnapshot 5 and 8; §7)"
         );
         config.sim().checks().found("InstallSnapshot 5 and 8", message);
     }
-    compare_snapshot(config, logs.note_snapshot(server, index, Some(term), snapshot));
+    warn_if_snapshots_differ(config, logs.note_snapshot(server, index, Some(term), snapshot));
     logs.install(server, index, content)
 }
 
 /// Warns if a snapshot differs from an earlier one of the same index.
-fn compare_snapshot(config: &Config, comparison: Result<(), String>) {
+fn warn_if_snapshots_differ(config: &Config, comparison: Result<(), String>) {
     if let Err(difference) = comparison {
         let message = format!("{difference} (snapshots of the same index must be equal; §7)");
         config.sim().checks().found("equal snapshots", message);
@@ -227,15 +248,15 @@ fn compare_snapshot(config: &Config, comparison: Result<(), String>) {
 }
 
 /// Decodes a snapshot. `server` is used only in the error message.
-fn read(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, String> {
+fn decode_snapshot(server: usize, snapshot: &[u8]) -> Result<SnapshotContent, String> {
     labgob::decode(snapshot).map_err(|e| format!("server {server} got a bad snapshot: {e}"))
 }
 
 /// Loads the stored snapshot into the service, which reads it by itself after a restart.
-pub(super) fn restore(config: &Config, server: usize, snapshot: &Bytes) {
+pub(super) fn restore_from_snapshot(config: &Config, server: usize, snapshot: &Bytes) {
     let outcome = {
         let mut logs = config.logs();
-        read(server, snapshot).map(|(index, content)| {
+        decode_snapshot(server, snapshot).map(|(index, content)| {
             config.shared.cluster.restores(server, index);
             logs.restore(server, content);
         })

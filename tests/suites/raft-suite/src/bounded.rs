@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use super::{
     applier::{Pace, Paces},
     config::Config,
-    extra::all_agree,
+    extra::check_all_servers_agree,
     waits::ELECTED_WITHIN,
 };
 
@@ -29,7 +29,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Tests for hand-written schedules. `lab explore` does not search them.
-pub(super) const STAGE: &[Case] = cases! {
+pub(super) const HAND_WRITTEN_SCHEDULE_CASES: &[Case] = cases! {
     "2C" Extra slow "TestFigure8Stage2C" figure8_stage_2c "Test (2C): five servers for replaying Figure 8 from a schedule";
 };
 
@@ -47,7 +47,7 @@ async fn election_2a(sim: Sim) {
     cfg.sleep_ms(ELECTION_MS).await;
     cfg.moment("at step 1");
     cfg.sleep_ms(ELECTION_MS).await;
-    cfg.must_elect().await;
+    cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
 
@@ -58,7 +58,7 @@ async fn pair_2a(sim: Sim) {
     cfg.disconnect(2);
     sim.allow_faults(AllowedFaults::Network);
     cfg.sleep_ms(2 * ELECTION_MS).await;
-    cfg.must_elect().await;
+    cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
 
@@ -71,8 +71,8 @@ async fn pair_2b(sim: Sim) {
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
     sim.allow_faults(AllowedFaults::Network);
-    commands_and_more(&cfg, || cfg.connect(leader + 1)).await;
-    cfg.must_agree().await;
+    submit_commands_before_and_after_election(&cfg, || cfg.connect(leader + 1)).await;
+    cfg.end_faults_and_check_agreement().await;
 }
 
 /// Goal: Log Matching and State Machine Safety hold (§5.3).
@@ -81,8 +81,8 @@ async fn append_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.require_leader(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::Network);
-    commands_and_more(&cfg, || ()).await;
-    cfg.must_agree().await;
+    submit_commands_before_and_after_election(&cfg, || ()).await;
+    cfg.end_faults_and_check_agreement().await;
 }
 
 /// Goal: a follower removes its conflicting entries, and no others (§5.3).
@@ -92,8 +92,8 @@ async fn divergent_2b(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     make_logs_diverge(&cfg).await;
     sim.allow_faults(AllowedFaults::Network);
-    commands_and_more(&cfg, || ()).await;
-    cfg.must_agree().await;
+    submit_commands_before_and_after_election(&cfg, || ()).await;
+    cfg.end_faults_and_check_agreement().await;
 }
 
 async fn make_logs_diverge(cfg: &Config) {
@@ -114,7 +114,7 @@ async fn votes_2c(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(ELECTION_MS).await;
-    cfg.must_elect().await;
+    cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
 
@@ -124,8 +124,8 @@ async fn crashes_2c(sim: Sim) {
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.require_leader(&[0, 1, 2]).await;
     sim.allow_faults(AllowedFaults::All);
-    commands_and_more(&cfg, || ()).await;
-    cfg.must_agree().await;
+    submit_commands_before_and_after_election(&cfg, || ()).await;
+    cfg.end_faults_and_check_agreement().await;
 }
 
 /// Goal: snapshots change nothing that a service can observe (§7).
@@ -144,8 +144,8 @@ async fn snapshots_2d(sim: Sim) {
     }
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
-    commands_and_more(&cfg, || ()).await;
-    cfg.must_agree().await;
+    submit_commands_before_and_after_election(&cfg, || ()).await;
+    cfg.end_faults_and_check_agreement().await;
 }
 
 /// Goal: Figure 8 can be replayed exactly as it is drawn (§5.4.2).
@@ -166,27 +166,27 @@ async fn figure8_stage_2c(sim: Sim) {
     }
     cfg.heal();
     let last = cfg.one(cfg.big(), all.len(), true).await;
-    all_agree(&cfg, last);
+    check_all_servers_agree(&cfg, last);
     cfg.end("");
 }
 
 /// Submits two commands, waits long enough for an election, and submits two more just as the
 /// delayed messages about the first two arrive. `meanwhile` runs before the second pair. A last
 /// command follows after the time for another election.
-async fn commands_and_more(cfg: &Config, meanwhile: impl FnOnce()) {
-    const IDLE_MS: u64 = 50;
-    const LATE_MS: u64 = 800;
-    some_commands(cfg, 2, IDLE_MS).await;
-    cfg.sleep_ms(LATE_MS - 2 * IDLE_MS).await;
+async fn submit_commands_before_and_after_election(cfg: &Config, meanwhile: impl FnOnce()) {
+    const PAUSE_BETWEEN_COMMANDS_MS: u64 = 50;
+    const LATE_MESSAGE_WAIT_MS: u64 = 800;
+    submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
+    cfg.sleep_ms(LATE_MESSAGE_WAIT_MS - 2 * PAUSE_BETWEEN_COMMANDS_MS).await;
     meanwhile();
     cfg.sim().nothing_new();
-    some_commands(cfg, 2, IDLE_MS).await;
+    submit_commands_to_leaders(cfg, 2, PAUSE_BETWEEN_COMMANDS_MS).await;
     cfg.sleep_ms(ELECTION_MS).await;
-    some_commands(cfg, 1, IDLE_MS).await;
+    submit_commands_to_leaders(cfg, 1, PAUSE_BETWEEN_COMMANDS_MS).await;
 }
 
 /// Submits `commands` commands to every server that believes it is the leader.
-async fn some_commands(cfg: &Config, commands: usize, idle_ms: u64) {
+async fn submit_commands_to_leaders(cfg: &Config, commands: usize, idle_ms: u64) {
     for _ in 0..commands {
         for i in 0..SERVERS {
             cfg.start_on(i, cfg.big());
@@ -197,15 +197,15 @@ async fn some_commands(cfg: &Config, commands: usize, idle_ms: u64) {
 
 impl Config {
     /// Ends the faults, and checks that one server becomes leader and all servers reach its term.
-    pub(super) async fn must_elect(&self) {
+    pub(super) async fn end_faults_and_check_election(&self) {
         sleep(self.end_faults()).await;
-        self.must_settle().await;
+        self.wait_for_one_leader_and_term().await;
     }
 
     /// Waits until exactly one server is the leader and all servers are in the same term. It polls
     /// only every 20 ms, because frequent polling would take more CPU time than the election
     /// itself.
-    async fn must_settle(&self) {
+    async fn wait_for_one_leader_and_term(&self) {
         let until = self.sim().now() + ELECTED_WITHIN;
         loop {
             let states: Vec<_> =
@@ -215,7 +215,7 @@ impl Config {
                 return;
             }
             if self.sim().now() > until {
-                let message = "the faults have ended, but the servers do not agree on one leader and term; (term, is leader) of each server";
+                let message = "the faults have ended, but the servers do not agree on one leader and term; each server's term and whether it is the leader";
                 self.sim().fail(format!("{message}: {states:?}"));
             }
             self.sleep_ms(20).await;
@@ -224,15 +224,15 @@ impl Config {
 
     /// Ends the faults, and checks that the group works again and that all servers have delivered
     /// the same commands.
-    pub(super) async fn must_agree(&self) {
+    pub(super) async fn end_faults_and_check_agreement(&self) {
         let late = self.end_faults();
         let mut last = self.one(self.big(), SERVERS, true).await;
         if !late.is_zero() {
             sleep(late).await;
             last = self.one(self.big(), SERVERS, true).await;
         }
-        all_agree(self, last);
-        self.must_settle().await;
+        check_all_servers_agree(self, last);
+        self.wait_for_one_leader_and_term().await;
         self.end("");
     }
 

@@ -40,16 +40,16 @@ async fn deposed_2a(sim: Sim) {
     let (leader, term) = cfg.require_leader(&[old + 1, old + 2]).await;
     cfg.connect(old);
     let until = Instant::now() + late;
-    while Instant::now() < until && !has_ended(&cfg, leader, term) {
+    while Instant::now() < until && !has_leader_reached_newer_term(&cfg, leader, term) {
         cfg.sleep_ms(10).await;
     }
-    cfg.must_elect().await;
+    cfg.end_faults_and_check_election().await;
     cfg.end("");
 }
 
 /// Returns whether `leader` has reached a newer term. Fails if it stepped down within `term`, which
 /// it has no reason to do because all its followers are connected.
-fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
+fn has_leader_reached_newer_term(cfg: &Config, leader: usize, term: Term) -> bool {
     let (now, leads) = cfg.alive(leader).get_state();
     let message = format!(
         "server {leader} no longer leads term {term}, although there is no newer term (§5.1): the only event was the arrival of late messages from an earlier term"
@@ -65,12 +65,12 @@ fn has_ended(cfg: &Config, leader: usize, term: Term) -> bool {
 /// arrive. If the leader keeps its role the first time, it must keep it the second time.
 async fn busy_2b(sim: Sim) {
     /// The number of entries that the disconnected follower misses.
-    const MANY: usize = 200;
+    const MISSED_ENTRIES: usize = 200;
     let cfg = Config::make(&sim, SERVERS, true, false).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
-    submit_commands(&cfg, leader, MANY);
+    submit_commands(&cfg, leader, MISSED_ENTRIES);
     let last = cfg.one(cfg.big(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
     let has_all = || (cfg.n_committed(last).0 == SERVERS).then_some(());
@@ -79,12 +79,17 @@ async fn busy_2b(sim: Sim) {
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
     let late = (leader + 1) % SERVERS;
-    if keeps_leading(&cfg, leader, late, 2 * LATE, false).await {
+    if keeps_leading_with_delayed_replies(&cfg, leader, late, 2 * FOLLOWER_REPLY_DELAY, false).await
+    {
         let message = format!(
             "server {leader} is no longer the leader of term {term}: server {late}, whose replies are delayed, \
              gets heartbeats from an idle leader, but not while commands arrive (§5.2)"
         );
-        sim.check(keeps_leading(&cfg, leader, late, LATE, true).await, message);
+        sim.check(
+            keeps_leading_with_delayed_replies(&cfg, leader, late, FOLLOWER_REPLY_DELAY, true)
+                .await,
+            message,
+        );
     }
     cfg.one(cfg.big(), SERVERS, true).await;
     cfg.end("");
@@ -92,11 +97,11 @@ async fn busy_2b(sim: Sim) {
 
 /// How long a follower's replies are delayed. This is longer than the election timeout of any
 /// solution that elects a leader within five seconds.
-const LATE: Duration = Duration::from_secs(2);
+const FOLLOWER_REPLY_DELAY: Duration = Duration::from_secs(2);
 
 /// Returns whether `leader` keeps its role and term for `time` while the network holds back the
 /// replies of server `late`.
-async fn keeps_leading(
+async fn keeps_leading_with_delayed_replies(
     cfg: &Config,
     leader: usize,
     late: usize,
@@ -127,21 +132,21 @@ fn submit_commands(cfg: &Config, server: usize, commands: usize) {
 /// any of them or only the last. The next snapshot is far off, so nothing else can correct the
 /// leader's record of the follower.
 async fn lag_2d(sim: Sim) {
-    const INTERVAL: usize = 12;
-    let pace: Paces = |_| Pace { interval: INTERVAL as u64, ..Pace::OFFICIAL };
+    const SNAPSHOT_INTERVAL: usize = 12;
+    let pace: Paces = |_| Pace { interval: SNAPSHOT_INTERVAL as u64, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, SERVERS, true, pace).begun();
     cfg.one(cfg.big(), SERVERS, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader + 1);
-    submit_commands(&cfg, leader, INTERVAL - 2);
+    submit_commands(&cfg, leader, SNAPSHOT_INTERVAL - 2);
     cfg.one(cfg.big(), SERVERS - 1, true).await;
     cfg.connect(leader + 1);
     sim.allow_faults(AllowedFaults::All);
     cfg.sleep_ms(HEARTBEAT_MS).await;
-    for commands in [INTERVAL - 2, 1] {
+    for commands in [SNAPSHOT_INTERVAL - 2, 1] {
         (0..SERVERS).for_each(|i| submit_commands(&cfg, i, commands));
         cfg.sleep_ms(50).await;
     }
     cfg.sleep_ms(1000).await;
-    cfg.must_agree().await;
+    cfg.end_faults_and_check_agreement().await;
 }

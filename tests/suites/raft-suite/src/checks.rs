@@ -146,7 +146,7 @@ impl Config {
                 if pause < 1000 {
                     pause *= 2;
                 }
-                if start_term.is_some_and(|start| config.any_term_after(start)) {
+                if start_term.is_some_and(|start| config.has_any_server_passed_term(start)) {
                     return Waited::MovedOn;
                 }
             }
@@ -155,14 +155,14 @@ impl Config {
                 let details = config.logs().whereabouts(index);
                 config.fail_at(
                     at,
-                    format!("only {count} decided for index {index}; wanted {servers}\n{details}"),
+                    format!("only {count} decided for index {index}; wanted {servers}\n{servers} servers should have delivered this index; {details}"),
                 );
             }
             Waited::Committed(value.expect("a command that was counted exists"))
         }
     }
 
-    fn any_term_after(&self, start: Term) -> bool {
+    fn has_any_server_passed_term(&self, start: Term) -> bool {
         (0..self.servers()).filter_map(|i| self.raft(i)).any(|raft| raft.get_state().0 > start)
     }
 
@@ -207,15 +207,20 @@ fn encode(value: &Value) -> Bytes {
 }
 
 /// A command that a server has accepted as the leader.
-struct Accepted {
+struct AcceptedCommand {
     by: usize,
     index: Index,
     term: Term,
 }
 
 /// Describes which attempts of [`Config::one`] were accepted, and what happened to the last one.
-fn attempts(config: &Config, command: &Value, expected: usize, accepted: &[Accepted]) -> String {
-    let Some(Accepted { by, index, term }) = accepted.last() else {
+fn describe_attempts(
+    config: &Config,
+    command: &Value,
+    expected: usize,
+    accepted: &[AcceptedCommand],
+) -> String {
+    let Some(AcceptedCommand { by, index, term }) = accepted.last() else {
         return "no connected server said that it is the leader".to_owned();
     };
     let times =
@@ -239,17 +244,17 @@ async fn one(
     let start = Instant::now();
     let mut server = 0;
     let mut accepted = Vec::new();
-    let fail = |accepted: &[Accepted]| -> ! {
-        let attempts = attempts(&config, &command, expected, accepted);
+    let fail = |accepted: &[AcceptedCommand]| -> ! {
+        let attempts = describe_attempts(&config, &command, expected, accepted);
         config.fail_at(at, format!("one({command}) failed to reach agreement\n{attempts}"))
     };
     // The ten-second limit is checked only here, so the last attempt may take two more seconds.
     while start.elapsed() < Duration::from_secs(10) && !config.is_finished() {
-        let Some((index, term)) = submit(&config, &command, &mut server) else {
+        let Some((index, term)) = submit_to_next_leader(&config, &command, &mut server) else {
             config.sleep_ms(50).await;
             continue;
         };
-        accepted.push(Accepted { by: server, index, term });
+        accepted.push(AcceptedCommand { by: server, index, term });
         let submitted = Instant::now();
         while submitted.elapsed() < Duration::from_secs(2) {
             let (count, value) = config.n_committed_at(index, at);
@@ -270,7 +275,11 @@ async fn one(
 }
 
 /// Offers the command to each connected server once, beginning after the last one tried.
-fn submit(config: &Config, command: &Value, server: &mut usize) -> Option<(Index, Term)> {
+fn submit_to_next_leader(
+    config: &Config,
+    command: &Value,
+    server: &mut usize,
+) -> Option<(Index, Term)> {
     for _ in 0..config.servers() {
         *server = (*server + 1) % config.servers();
         if config.is_connected(*server)

@@ -24,8 +24,8 @@ impl Submitters {
     /// Starts `clients` clients.
     pub fn start(cfg: &Config, clients: u64) -> Submitters {
         let stop = Arc::new(AtomicBool::new(false));
-        let clients =
-            (0..clients).map(|client| tokio::spawn(submit(cfg.clone(), client, stop.clone())));
+        let clients = (0..clients)
+            .map(|client| tokio::spawn(submit_until_stopped(cfg.clone(), client, stop.clone())));
         Submitters { clients: clients.collect(), stop }
     }
 
@@ -43,7 +43,7 @@ impl Submitters {
 
 /// Submits commands and waits for each to commit, until `stop` is set. Returns the values that this
 /// client saw committed.
-async fn submit(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
+async fn submit_until_stopped(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
     cfg.sim().scatter().await;
     let mut seen = Vec::new();
     while !stop.load(Ordering::Acquire) {
@@ -55,7 +55,7 @@ async fn submit(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
             }
         }
         match index {
-            Some(index) => seen.extend(watch(&cfg, index, &value).await),
+            Some(index) => seen.extend(wait_for_committed_value(&cfg, index, &value).await),
             None => cfg.sleep_ms(79 + client * 17).await,
         }
     }
@@ -64,7 +64,7 @@ async fn submit(cfg: Config, client: u64, stop: Arc<AtomicBool>) -> Vec<Value> {
 
 /// Waits briefly for `index` to be committed. Returns the committed value if it equals `value`, and
 /// otherwise `None`.
-async fn watch(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
+async fn wait_for_committed_value(cfg: &Config, index: Index, value: &Value) -> Option<Value> {
     for pause in [10, 20, 50, 100, 200] {
         let (count, committed) = cfg.n_committed(index);
         if count > 0 {

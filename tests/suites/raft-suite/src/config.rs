@@ -28,10 +28,10 @@ pub const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 /// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<HarnessState>,
 }
 
-pub(super) struct Shared {
+pub(super) struct HarnessState {
     sim: Sim,
     pub(super) cluster: Cluster<Raft>,
     logs: Lock<Logs>,
@@ -43,12 +43,12 @@ pub(super) struct Shared {
     /// The number of successful calls of [`Config::one`].
     pub(super) agreements: AtomicU64,
     finished: AtomicBool,
-    baseline: Lock<Baseline>,
+    baseline: Lock<CountersAtBegin>,
 }
 
 /// The values of the counters when `begin` was called.
 #[derive(Default)]
-struct Baseline {
+struct CountersAtBegin {
     title: String,
     at: Duration,
     rpcs: u64,
@@ -64,36 +64,36 @@ impl Config {
 
     /// Like `make`, but on the given network.
     pub fn on(sim: &Sim, net: Network, servers: usize, reliable: bool, snapshots: bool) -> Config {
-        Self::with(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
+        Self::start_on_network(sim, net, servers, reliable, snapshots.then_some(|_| Pace::OFFICIAL))
     }
 
     /// Like `make`, but `pace` sets each service's snapshot interval and delays, instead of
     /// `Pace::OFFICIAL`.
     pub fn paced(sim: &Sim, servers: usize, reliable: bool, pace: Paces) -> Config {
-        Self::with(sim, sim.network(), servers, reliable, Some(pace))
+        Self::start_on_network(sim, sim.network(), servers, reliable, Some(pace))
     }
 
     /// Creates a second group in the same run, on its own network. Each server's name is `prefix`
     /// followed by its ID.
     pub fn second_group(sim: &Sim, prefix: &str, servers: usize) -> Config {
         let cluster = Cluster::named(sim, sim.network(), prefix, servers);
-        Self::of(sim, cluster, &format!("test {prefix}"), true, None)
+        Self::start_with_cluster(sim, cluster, &format!("test {prefix}"), true, None)
     }
 
     /// Creates the harness with a new cluster on the network `net`.
-    fn with(
+    fn start_on_network(
         sim: &Sim,
         net: Network,
         servers: usize,
         reliable: bool,
         pace: Option<Paces>,
     ) -> Config {
-        Self::of(sim, Cluster::on(sim, net, servers), "test", reliable, pace)
+        Self::start_with_cluster(sim, Cluster::on(sim, net, servers), "test", reliable, pace)
     }
 
     /// Creates the harness for `cluster`, and starts and connects all servers. `rng` names the
     /// harness's random stream.
-    fn of(
+    fn start_with_cluster(
         sim: &Sim,
         cluster: Cluster<Raft>,
         rng: &str,
@@ -101,7 +101,7 @@ impl Config {
         pace: Option<Paces>,
     ) -> Config {
         let servers = cluster.len();
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster,
             logs: Lock::new(Logs::new(servers)),
@@ -113,7 +113,7 @@ impl Config {
             baseline: Lock::default(),
         });
         let config = Config { shared };
-        config.report_servers();
+        config.add_server_states_to_failure_report();
         let weak = Arc::downgrade(&config.shared);
         config.shared.cluster.revive_by(move |i| {
             if let Some(shared) =
@@ -131,7 +131,7 @@ impl Config {
 
     /// Registers the callbacks that add the servers' states and the request count to a failure
     /// report.
-    fn report_servers(&self) {
+    fn add_server_states_to_failure_report(&self) {
         let shared = Arc::downgrade(&self.shared);
         self.sim().report_servers_by(move || {
             shared.upgrade().map_or_else(Vec::new, |s| s.cluster.status())
@@ -302,7 +302,7 @@ impl Config {
     }
 
     /// Turns off long delays, so that a call to an unreachable server fails quickly.
-    pub(super) fn quick(self) -> Self {
+    pub(super) fn without_long_delays(self) -> Self {
         self.net().long_delays(false);
         self
     }
@@ -322,7 +322,7 @@ impl Config {
             (true, true) => format!("{title} (reliable network)..."),
             (true, false) => format!("{title} (unreliable network)..."),
         };
-        *self.shared.baseline.lock() = Baseline {
+        *self.shared.baseline.lock() = CountersAtBegin {
             title: title.clone(),
             at: self.sim().now(),
             rpcs: self.net().total_count(),
@@ -340,7 +340,7 @@ impl Config {
 
     /// Reports that the test has passed, with its statistics, and cleans up.
     pub fn end(&self, warning: &str) {
-        let section = self.section(warning);
+        let section = self.section_statistics(warning);
         self.sim().passed(section);
         self.end_quietly();
     }
@@ -351,7 +351,7 @@ impl Config {
     }
 
     /// Returns the test's statistics since `begin`, for the line that reports that it has passed.
-    fn section(&self, warning: &str) -> Section {
+    fn section_statistics(&self, warning: &str) -> Section {
         let base = self.shared.baseline.lock();
         let seconds = (self.sim().now() - base.at).as_secs_f64();
         let servers = self.servers();

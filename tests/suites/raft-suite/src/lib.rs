@@ -62,7 +62,7 @@ pub fn cases() -> Vec<Case> {
         scenarios::CASES,
         bounded::CASES,
         bounded_liveness::CASES,
-        bounded::STAGE,
+        bounded::HAND_WRITTEN_SCHEDULE_CASES,
         play::CASES,
         fixtures::CASES,
         fixtures_messages::CASES,

@@ -74,7 +74,7 @@ impl Logs {
     /// If any server has delivered a different command there, or `server` has never delivered the
     /// previous index.
     pub fn deliver(&mut self, server: usize, index: Index, value: Value) -> Result<(), String> {
-        self.agrees(server, index, &value)?;
+        self.check_no_conflicting_command(server, index, &value)?;
         let has_previous = index <= 1 || self.get(server, index - 1).is_some();
         let log = &mut self.delivered[server];
         if log.len() <= index as usize {
@@ -92,7 +92,12 @@ impl Logs {
     }
 
     /// Returns an error if any server has delivered a command other than `value` at `index`.
-    fn agrees(&self, server: usize, index: Index, value: &Value) -> Result<(), String> {
+    fn check_no_conflicting_command(
+        &self,
+        server: usize,
+        index: Index,
+        value: &Value,
+    ) -> Result<(), String> {
         for other in 0..self.delivered.len() {
             if let Some(there) = self.get(other, index).filter(|&there| there != value) {
                 return Err(format!(
@@ -117,7 +122,7 @@ impl Logs {
 
     /// Replaces what `server` has delivered by the snapshot that it was started with.
     pub fn restore(&mut self, server: usize, content: Vec<Option<Value>>) {
-        self.ingest(server, content);
+        self.replace_with_snapshot_content(server, content);
     }
 
     /// Replaces what `server` has delivered by the content of a snapshot that Raft has delivered.
@@ -132,10 +137,10 @@ impl Logs {
     ) -> Result<(), String> {
         for (at, value) in (0..=index).zip(&content) {
             if let Some(value) = value {
-                self.agrees(server, at, value)?;
+                self.check_no_conflicting_command(server, at, value)?;
             }
         }
-        self.ingest(server, content);
+        self.replace_with_snapshot_content(server, content);
         Ok(())
     }
 
@@ -171,7 +176,7 @@ impl Logs {
     }
 
     /// Replaces the commands that `server` has delivered with the content of a snapshot.
-    fn ingest(&mut self, server: usize, content: Vec<Option<Value>>) {
+    fn replace_with_snapshot_content(&mut self, server: usize, content: Vec<Option<Value>>) {
         self.last_applied[server] = (content.len() as Index).saturating_sub(1);
         self.delivered[server] = content;
     }
@@ -187,7 +192,7 @@ impl Logs {
             if let Some(other) = found.filter(|&other| other != value) {
                 let details = self.whereabouts(index);
                 return Err(format!(
-                    "committed values do not match: index {index}, {other}, {value}\n{details}"
+                    "committed values do not match: index {index}, {other}, {value}\nservers have delivered two different commands at this index; {details}"
                 ));
             }
             found = Some(value);

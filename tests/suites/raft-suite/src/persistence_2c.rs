@@ -209,17 +209,17 @@ pub(crate) async fn figure8_unreliable_2c(sim: Sim) {
 }
 
 pub(crate) async fn reliable_churn_2c(sim: Sim) {
-    churn(sim, true).await;
+    run_churn_test(sim, true).await;
 }
 
 pub(crate) async fn unreliable_churn_2c(sim: Sim) {
-    churn(sim, false).await;
+    run_churn_test(sim, false).await;
 }
 
 /// Goal: what a client saw committed is never lost.
 /// Method: three clients submit to any server that accepts while servers are disconnected, crashed
 /// and restarted at random; in the end every value they saw must be in the log.
-async fn churn(sim: Sim, reliable: bool) {
+async fn run_churn_test(sim: Sim, reliable: bool) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, reliable, false).begun();
     let submitters = Submitters::start(&cfg, 3);

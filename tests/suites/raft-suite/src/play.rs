@@ -14,29 +14,29 @@ pub(super) const CASES: &[Case] = cases! {
 /// Goal: no schedule breaks an invariant.
 /// Method: the group gets no requests except those in the schedule.
 async fn play_2a(sim: Sim) {
-    play(sim, AllowedFaults::Network, false).await;
+    run_schedule(sim, AllowedFaults::Network, false).await;
 }
 
 /// Goal: no schedule breaks an invariant.
 /// Method: the group gets no requests except those in the schedule.
 async fn play_2b(sim: Sim) {
-    play(sim, AllowedFaults::Network, false).await;
+    run_schedule(sim, AllowedFaults::Network, false).await;
 }
 
 /// Goal: no schedule breaks an invariant.
 /// Method: the group gets no requests except those in the schedule.
 async fn play_2c(sim: Sim) {
-    play(sim, AllowedFaults::All, false).await;
+    run_schedule(sim, AllowedFaults::All, false).await;
 }
 
 /// Goal: no schedule breaks an invariant.
 /// Method: the group gets no requests except those in the schedule, and takes a snapshot after
 /// every ten commands.
 async fn play_2d(sim: Sim) {
-    play(sim, AllowedFaults::All, true).await;
+    run_schedule(sim, AllowedFaults::All, true).await;
 }
 
-async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
+async fn run_schedule(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
     let cfg = Config::make(&sim, sim.servers().unwrap_or(3), true, snapshots).begun();
     sim.allow_faults(allowed);
     for (_, calls) in sim.calls() {
@@ -44,7 +44,7 @@ async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
         tokio::spawn(async move {
             for (due, call) in calls {
                 cfg.sim().comes(&due).await;
-                start(&cfg, &call);
+                run_scheduled_call(&cfg, &call);
             }
         });
     }
@@ -54,7 +54,7 @@ async fn play(sim: Sim, allowed: AllowedFaults, snapshots: bool) {
 
 /// Runs one call of a schedule. `start a` submits the command to every server that believes it is
 /// the leader, and `start a on 2` submits it only to server 2.
-fn start(cfg: &Config, call: &str) {
+fn run_scheduled_call(cfg: &Config, call: &str) {
     let Some(command) = call.strip_prefix("start ") else {
         cfg.sim().fail(format!(
             "expected a call such as `start a` or `start a on 0`, but found `{call}`"

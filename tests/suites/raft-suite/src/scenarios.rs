@@ -29,7 +29,7 @@ pub(super) fn status(cfg: &Config, i: usize) -> Option<Status> {
 
 /// Submits a command directly to the leader, which must accept it. Returns the command's index and
 /// term.
-pub(super) fn accepted(cfg: &Config, leader: usize, command: u64) -> (Index, Term) {
+pub(super) fn submit_to_leader(cfg: &Config, leader: usize, command: u64) -> (Index, Term) {
     match cfg.start_on(leader, command) {
         Some((index, term, true)) => (index, term),
         Some((_, term, false)) => cfg
@@ -53,7 +53,7 @@ async fn crash_after_commit(sim: Sim) {
     sim.scene(format!(
         "server {leader} leads term {term}; {c} and {d} are cut off: they will lack the entry"
     ));
-    let (index, _) = accepted(&cfg, leader, 200);
+    let (index, _) = submit_to_leader(&cfg, leader, 200);
     let commits = |i| status(&cfg, i).is_some_and(|status| status.commit_index >= index);
     cfg.eventually("the leader commits", || commits(leader).then_some(())).await;
     let knowing: Vec<usize> = [a, b].into_iter().filter(|&i| commits(i)).collect();
@@ -105,7 +105,7 @@ async fn commit_prefix(sim: Sim) {
     cfg.needs_storage();
     let [follower, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     [third, fourth, fifth].into_iter().for_each(|i| cfg.disconnect(i));
-    let inherited = three_uncommitted(&cfg, leader, follower).await;
+    let inherited = submit_three_commands_to_minority(&cfg, leader, follower).await;
     let (first, last) = (*inherited.start(), *inherited.end());
     sim.scene(format!(
         "indices {first} to {last} of term {old_term} are on servers {leader} and {follower}; all servers crash"
@@ -141,7 +141,7 @@ async fn commit_prefix(sim: Sim) {
         "0.3 s later none of these entries is committed, because they are of an older term (commit index {commit_index})"
     ));
 
-    let (own, _) = accepted(&cfg, leader, 500);
+    let (own, _) = submit_to_leader(&cfg, leader, 500);
     sim.check(own == last + 1, format!("the new command is at index {own}, not {}", last + 1));
     sim.scene(format!("{leader} gets one command: index {own} of its own term {term}"));
     cfg.wait(own, 3, None).await;
@@ -159,8 +159,12 @@ async fn commit_prefix(sim: Sim) {
 
 /// Submits three commands that reach only the leader and one follower, too few to commit them.
 /// Returns their indices.
-async fn three_uncommitted(cfg: &Config, leader: usize, follower: usize) -> RangeInclusive<Index> {
-    let indices = [201, 202, 203].map(|command| accepted(cfg, leader, command).0);
+async fn submit_three_commands_to_minority(
+    cfg: &Config,
+    leader: usize,
+    follower: usize,
+) -> RangeInclusive<Index> {
+    let indices = [201, 202, 203].map(|command| submit_to_leader(cfg, leader, command).0);
     let stored = || status(cfg, follower)?.last_index.ge(&indices[2]).then_some(());
     cfg.eventually("the follower stores three entries", stored).await;
     for index in indices {

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::{
     config::Config,
-    scenarios::{accepted, must_be_committed, status},
+    scenarios::{must_be_committed, status, submit_to_leader},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -22,7 +22,7 @@ pub(super) const CASES: &[Case] = cases! {
 const ELECTIONS_MAX: usize = 100;
 
 /// The longest time for which the network delays a reply.
-const LONGEST_REPLY: Duration = Duration::from_millis(2300);
+const REPLY_DELAY_MAX: Duration = Duration::from_millis(2300);
 
 /// Goal: two servers may lead at the same time, but never in the same term, and the older leader
 /// commits nothing (§5.2).
@@ -47,7 +47,7 @@ async fn two_leaders(sim: Sim) {
         "server {new} is elected in term {new_term}; {old} has not noticed, so there are two leaders, in different terms"
     ));
 
-    let (index, _) = accepted(&cfg, old, 200);
+    let (index, _) = submit_to_leader(&cfg, old, 200);
     cfg.one(300, 4, true).await;
     must_be_committed(&cfg, index..=index, &[300], 4);
     must_still_lead(&cfg, old, old_term);
@@ -90,18 +90,20 @@ async fn cut_off_candidate(sim: Sim) {
     let net = sim.network_always_with(Latency::Slow);
     let cfg = Config::on(&sim, net, 3, true, false).begun();
     let watch = cfg.watch_election_safety();
-    repeat_until_seen(&cfg, "a vote is not needed", async |cfg| lost_vote_is_not_needed(cfg).await)
-        .await;
-    repeat_until_seen(&cfg, "the candidate loses a vote it needs", async |cfg| {
-        needed_vote_is_lost(cfg).await
+    repeat_until_case_occurs(&cfg, "a vote is not needed", async |cfg| {
+        try_election_losing_unneeded_vote(cfg).await
     })
     .await;
-    repeat_until_seen(&cfg, "the vote is on its way already", async |cfg| {
-        vote_is_in_flight(cfg).await
+    repeat_until_case_occurs(&cfg, "the candidate loses a vote it needs", async |cfg| {
+        try_election_losing_needed_vote(cfg).await
     })
     .await;
-    repeat_until_seen(&cfg, "the vote comes in a later term", async |cfg| {
-        vote_arrives_too_late(cfg).await
+    repeat_until_case_occurs(&cfg, "the vote is on its way already", async |cfg| {
+        try_election_with_vote_in_flight(cfg).await
+    })
+    .await;
+    repeat_until_case_occurs(&cfg, "the vote comes in a later term", async |cfg| {
+        try_election_with_late_vote(cfg).await
     })
     .await;
     cfg.end("");
@@ -109,7 +111,7 @@ async fn cut_off_candidate(sim: Sim) {
 }
 
 /// Repeats `play` until an election produces the wanted case.
-async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config) -> bool) {
+async fn repeat_until_case_occurs(cfg: &Config, what: &str, play: impl AsyncFn(&Config) -> bool) {
     for _ in 0..ELECTIONS_MAX {
         let seen = play(cfg).await;
         cfg.needs_storage();
@@ -126,7 +128,7 @@ async fn repeat_until_seen(cfg: &Config, what: &str, play: impl AsyncFn(&Config)
 /// Restarts all servers. The candidate loses its connection to one voter, and wins with the other's
 /// vote. Returns whether this happened. It may not happen if the votes are split, or are all cast
 /// before the test looks.
-async fn lost_vote_is_not_needed(cfg: &Config) -> bool {
+async fn try_election_losing_unneeded_vote(cfg: &Config) -> bool {
     for i in 0..3 {
         cfg.start_server(i);
         cfg.connect(i);
@@ -139,12 +141,12 @@ async fn lost_vote_is_not_needed(cfg: &Config) -> bool {
         .into_iter()
         .find(|&i| voted_for(cfg, i) != Some(candidate));
     let Some(lost) = lost.filter(|_| first.role == "candidate") else { return false };
-    link(cfg, candidate, lost, false);
+    set_link_enabled(cfg, candidate, lost, false);
     cfg.sim().scene(format!(
         "server {candidate} asks for votes in term {term}; its connection to {lost} closes"
     ));
     let (leader, later) = cfg.require_leader(&[0, 1, 2]).await;
-    link(cfg, candidate, lost, true);
+    set_link_enabled(cfg, candidate, lost, true);
     let wins = (leader, later) == (candidate, term);
     let how = if wins {
         "the lost vote is not needed: with two votes of three,"
@@ -156,15 +158,17 @@ async fn lost_vote_is_not_needed(cfg: &Config) -> bool {
 }
 
 /// Enables or disables the link between two servers, in both directions.
-fn link(cfg: &Config, one: usize, other: usize, enabled: bool) {
+fn set_link_enabled(cfg: &Config, one: usize, other: usize, enabled: bool) {
     cfg.link(one, other, enabled);
     cfg.link(other, one, enabled);
 }
 
 /// Cuts off the leader, and then the candidate before the one vote that it needs is cast. Returns
 /// whether this happened.
-async fn needed_vote_is_lost(cfg: &Config) -> bool {
-    let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
+async fn try_election_losing_needed_vote(cfg: &Config) -> bool {
+    let Some((candidate, voter, term)) = cut_off_leader_and_await_candidate(cfg).await else {
+        return false;
+    };
     let given = voted_for(cfg, voter) == Some(candidate);
     cfg.disconnect(candidate);
     if given
@@ -177,7 +181,7 @@ async fn needed_vote_is_lost(cfg: &Config) -> bool {
         "server {candidate} asks for votes in term {term}, and is cut off before {voter} votes"
     ));
     must_not_lead_after(cfg, candidate, 0, Duration::from_millis(1500)).await;
-    if !cfg.campaigns_beyond(candidate, term).await {
+    if !cfg.wait_for_election_after_term(candidate, term).await {
         cfg.sim().skip("this solution uses pre-vote, so the rest of the scenario does not apply");
     }
     let later = cfg.alive(candidate).get_state().0;
@@ -189,8 +193,10 @@ async fn needed_vote_is_lost(cfg: &Config) -> bool {
 
 /// Cuts off the leader, and then the candidate while the one vote that it needs is in flight. The
 /// candidate becomes leader, but no other server learns of it. Returns whether this happened.
-async fn vote_is_in_flight(cfg: &Config) -> bool {
-    let Some((candidate, voter, term)) = election_of_two(cfg).await else { return false };
+async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
+    let Some((candidate, voter, term)) = cut_off_leader_and_await_candidate(cfg).await else {
+        return false;
+    };
     let over = || {
         status(cfg, candidate).filter(|status| (status.role, status.term) != ("candidate", term))
     };
@@ -207,10 +213,13 @@ async fn vote_is_in_flight(cfg: &Config) -> bool {
     let leads =
         || status(cfg, candidate).filter(|status| status.role == "leader" || status.term > term);
     let then = cfg.eventually("the vote arrives", leads).await;
-    cfg.sim().check(then.term == term, format!("the vote for term {term} has not arrived: {then}"));
+    cfg.sim().check(
+        then.term == term,
+        format!("the vote for term {term} has not arrived; the candidate's status is: {then}"),
+    );
     cfg.sim()
         .scene(format!("the vote was already on its way, so it counts: {candidate} leads term {term} although it is cut off"));
-    let (index, _) = accepted(cfg, candidate, 200);
+    let (index, _) = submit_to_leader(cfg, candidate, 200);
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
     let (other, later) = cfg.require_leader(&rest).await;
@@ -228,11 +237,11 @@ async fn vote_is_in_flight(cfg: &Config) -> bool {
     true
 }
 
-/// Like `vote_is_in_flight`, except that the vote arrives after the candidate has started another
-/// term, in which it does not count. Returns whether this happened.
-async fn vote_arrives_too_late(cfg: &Config) -> bool {
+/// Like `try_election_with_vote_in_flight`, except that the vote arrives after the candidate has
+/// started another term, in which it does not count. Returns whether this happened.
+async fn try_election_with_late_vote(cfg: &Config) -> bool {
     cfg.net().long_reordering(true);
-    let election = election_of_two(cfg).await;
+    let election = cut_off_leader_and_await_candidate(cfg).await;
     let Some((candidate, voter, term)) = election else { return false };
     let over = || {
         status(cfg, candidate)
@@ -256,7 +265,7 @@ async fn vote_arrives_too_late(cfg: &Config) -> bool {
         "{voter} votes for {candidate} in term {term}; the vote is delayed, and term {} begins",
         then.term
     ));
-    must_not_lead_after(cfg, candidate, term, LONGEST_REPLY).await;
+    must_not_lead_after(cfg, candidate, term, REPLY_DELAY_MAX).await;
     cfg.sim().scene(format!(
         "the vote comes too late: it counts only in term {term}, and {candidate} does not lead"
     ));
@@ -265,7 +274,7 @@ async fn vote_arrives_too_late(cfg: &Config) -> bool {
 
 /// Cuts off the leader, and waits until one of the other two servers requests votes. Returns the
 /// candidate, the voter and the term, or `None` if the election ended before it was observed.
-async fn election_of_two(cfg: &Config) -> Option<(usize, usize, Term)> {
+async fn cut_off_leader_and_await_candidate(cfg: &Config) -> Option<(usize, usize, Term)> {
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2]).await;
     cfg.disconnect(leader);
     let two = [1, 2].map(|k| (leader + k) % 3);

@@ -20,36 +20,36 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How a server is removed while the others continue.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Removal {
+enum ServerRemovalMethod {
     Never,
     Disconnected,
     Crashed,
 }
 
 pub(crate) async fn snapshot_basic_2d(sim: Sim) {
-    snapshots(sim, Removal::Never, true).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Never, true).await;
 }
 
 pub(crate) async fn snapshot_install_2d(sim: Sim) {
-    snapshots(sim, Removal::Disconnected, true).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Disconnected, true).await;
 }
 
 pub(crate) async fn snapshot_install_unreliable_2d(sim: Sim) {
-    snapshots(sim, Removal::Disconnected, false).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Disconnected, false).await;
 }
 
 pub(crate) async fn snapshot_install_crash_2d(sim: Sim) {
-    snapshots(sim, Removal::Crashed, true).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Crashed, true).await;
 }
 
 pub(crate) async fn snapshot_install_un_crash_2d(sim: Sim) {
-    snapshots(sim, Removal::Crashed, false).await;
+    run_snapshot_test(sim, ServerRemovalMethod::Crashed, false).await;
 }
 
 /// Goal: logs are trimmed, lagging servers get snapshots, nothing is lost or repeated.
 /// Method: in each of thirty rounds, entries are committed while one server may be disconnected or
 /// crashed. In every third round, that server is the leader.
-async fn snapshots(sim: Sim, removal: Removal, reliable: bool) {
+async fn run_snapshot_test(sim: Sim, removal: ServerRemovalMethod, reliable: bool) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, reliable, true).begun();
     cfg.one(cfg.big(), servers, true).await;
@@ -67,7 +67,7 @@ async fn snapshots(sim: Sim, removal: Removal, reliable: bool) {
         }
         // Let the appliers catch up: all of them in the basic test, so that no follower needs a
         // snapshot.
-        let expected = if removal == Removal::Never { servers } else { servers - 1 };
+        let expected = if removal == ServerRemovalMethod::Never { servers } else { servers - 1 };
         cfg.one(cfg.big(), expected, true).await;
         let size = cfg.log_size();
         let subject = if cfg.is_spring_2026() { "Raft" } else { "log" };
@@ -79,21 +79,21 @@ async fn snapshots(sim: Sim, removal: Removal, reliable: bool) {
     cfg.end("");
 }
 
-async fn remove_server(cfg: &Config, victim: usize, removal: Removal) {
+async fn remove_server(cfg: &Config, victim: usize, removal: ServerRemovalMethod) {
     match removal {
-        Removal::Never => return,
-        Removal::Disconnected => cfg.disconnect(victim),
-        Removal::Crashed => cfg.crash(victim),
+        ServerRemovalMethod::Never => return,
+        ServerRemovalMethod::Disconnected => cfg.disconnect(victim),
+        ServerRemovalMethod::Crashed => cfg.crash(victim),
     }
     cfg.one(cfg.big(), cfg.servers() - 1, true).await;
 }
 
 /// Restores `victim`, and returns whether it had been removed.
-async fn restore_server(cfg: &Config, victim: usize, removal: Removal) -> bool {
+async fn restore_server(cfg: &Config, victim: usize, removal: ServerRemovalMethod) -> bool {
     match removal {
-        Removal::Never => return false,
-        Removal::Disconnected => {}
-        Removal::Crashed => cfg.start_server(victim),
+        ServerRemovalMethod::Never => return false,
+        ServerRemovalMethod::Disconnected => {}
+        ServerRemovalMethod::Crashed => cfg.start_server(victim),
     }
     // The returned server may need a snapshot.
     cfg.connect(victim);
@@ -104,10 +104,10 @@ async fn restore_server(cfg: &Config, victim: usize, removal: Removal) -> bool {
 /// Goal: all servers restart from their snapshot and the rest of their log.
 /// Method: all three servers crash, five times. Indices must keep increasing.
 async fn snapshot_all_crash_2d(sim: Sim) {
-    all_crash(sim, true).await;
+    run_crash_all_servers_test(sim, true).await;
 }
 
-pub(crate) async fn all_crash(sim: Sim, reliable: bool) {
+pub(crate) async fn run_crash_all_servers_test(sim: Sim, reliable: bool) {
     let servers = 3;
     let cfg = Config::make(&sim, servers, reliable, true).begun();
     let command = || -> Value { cfg.big() };
@@ -119,7 +119,14 @@ pub(crate) async fn all_crash(sim: Sim, reliable: bool) {
         let index1 = cfg.one(command(), servers, true).await;
         cfg.crash_and_restart_all();
         let index2 = cfg.one(command(), servers, true).await;
-        sim.check(index2 > index1, format!("index decreased from {index1} to {index2}"));
+        sim.check(
+            index2 > index1,
+            format!(
+                "index decreased from {index1} to {index2}\n\
+                 a command that is committed after all servers have restarted must get a \
+                 higher index than the commands before the restart"
+            ),
+        );
     }
     cfg.end("");
 }

@@ -13,16 +13,16 @@ use super::{
 };
 
 /// A size in bytes that exceeds the payload of a request with a few small commands.
-pub(super) const MIDDLE: usize = 600;
+pub(super) const MEDIUM_PAYLOAD_BYTES: usize = 600;
 /// A size in bytes that exceeds the payload of a request with a few dozen small commands.
-pub(super) const LARGE: usize = 4000;
+pub(super) const LARGE_PAYLOAD_BYTES: usize = 4000;
 
 /// A server that wins none of this many elections is assumed never to win.
 const ELECTIONS_MAX: usize = 40;
 
 /// Returns a large command. It becomes part of every later snapshot, so that the test can recognise
 /// snapshots by their size.
-pub(super) fn ballast(bytes: usize) -> Value {
+pub(super) fn large_command(bytes: usize) -> Value {
     Value::Text("-".repeat(bytes))
 }
 
@@ -32,7 +32,7 @@ pub(super) type Committed = (Index, Value);
 impl Config {
     /// Forces elections until `wanted` leads with all servers connected, and returns its term.
     /// Skips the test if it never wins, because some servers may always be slower than others.
-    pub(super) async fn lead(&self, wanted: usize) -> Term {
+    pub(super) async fn force_elections_until_leader(&self, wanted: usize) -> Term {
         let all: Vec<usize> = (0..self.servers()).collect();
         for _ in 0..ELECTIONS_MAX {
             let (leader, term) = self.require_leader(&all).await;
@@ -50,7 +50,11 @@ impl Config {
 
     /// Submits `count` commands to the leader at once. Returns `None` if it is no longer the
     /// leader.
-    pub(super) fn start_some(&self, leader: usize, count: usize) -> Option<Vec<Committed>> {
+    pub(super) fn submit_command_batch(
+        &self,
+        leader: usize,
+        count: usize,
+    ) -> Option<Vec<Committed>> {
         let start = |_| {
             let value = self.big();
             let (index, _, accepted) = self.start_on(leader, value.clone())?;
@@ -62,19 +66,20 @@ impl Config {
     /// Waits up to one election timeout for `found` to hold. Returns false if it does not, in which
     /// case the test cannot set up the situation that it needs. Use it for behaviour that is usual
     /// but not required.
-    pub(super) async fn comes_about(&self, found: impl Fn() -> bool) -> bool {
-        self.comes_about_within(ELECTION_TIMEOUT, found).await
+    pub(super) async fn wait_briefly_for_condition(&self, found: impl Fn() -> bool) -> bool {
+        self.wait_for_condition_within(ELECTION_TIMEOUT, found).await
     }
 
     /// Waits until the disconnected server `alone` has started a term after `term`. Returns false
     /// if it does not. With pre-vote (Ongaro's dissertation, 9.6), a server increases its term only
     /// if it can win the election.
-    pub(super) async fn campaigns_beyond(&self, alone: usize, term: Term) -> bool {
-        self.comes_about_within(ELECTED_WITHIN, || self.alive(alone).get_state().0 > term).await
+    pub(super) async fn wait_for_election_after_term(&self, alone: usize, term: Term) -> bool {
+        self.wait_for_condition_within(ELECTED_WITHIN, || self.alive(alone).get_state().0 > term)
+            .await
     }
 
     /// Waits up to `limit` for `found` to hold, and returns whether it does.
-    async fn comes_about_within(&self, limit: Duration, found: impl Fn() -> bool) -> bool {
+    async fn wait_for_condition_within(&self, limit: Duration, found: impl Fn() -> bool) -> bool {
         let start = Instant::now();
         while !found() {
             if start.elapsed() > limit {
@@ -87,7 +92,7 @@ impl Config {
 
     /// Skips the test if none of its attempts (`scenes` counts the successful ones) reached the
     /// situation under test, because a run that tested nothing must not count as a pass.
-    pub(super) fn must_have_played(&self, scenes: usize) {
+    pub(super) fn skip_if_no_attempt_succeeded(&self, scenes: usize) {
         if scenes == 0 {
             self.sim()
                 .skip("this run did not reach the situation that the test needs; try another seed");
@@ -97,7 +102,12 @@ impl Config {
     /// Checks that at least `servers` servers have delivered each committed command. `committer`
     /// names the servers that committed them, for the failure message.
     #[track_caller]
-    pub(super) fn still_there(&self, committed: &[Committed], servers: usize, committer: &str) {
+    pub(super) fn check_committed_commands_survive(
+        &self,
+        committed: &[Committed],
+        servers: usize,
+        committer: &str,
+    ) {
         for (index, value) in committed {
             let (count, found) = self.n_committed(*index);
             let message = format!(

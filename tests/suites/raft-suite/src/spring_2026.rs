@@ -23,7 +23,7 @@ use crate::{
         persist3_2c as persist3_3c, reliable_churn_2c as reliable_churn_3c,
         unreliable_agree_2c as unreliable_agree_3c, unreliable_churn_2c as unreliable_churn_3c,
     },
-    snapshot_2d::all_crash,
+    snapshot_2d::run_crash_all_servers_test,
     snapshot_2d::{
         snapshot_basic_2d as snapshot_basic_3d, snapshot_install_2d as snapshot_install_3d,
         snapshot_install_crash_2d as snapshot_install_crash_3d,
@@ -118,7 +118,7 @@ async fn persist2_3c(sim: Sim) {
 
 /// Like `snapshot_all_crash_2d`, but on an unreliable network.
 async fn snapshot_all_crash_3d(sim: Sim) {
-    all_crash(sim, false).await;
+    run_crash_all_servers_test(sim, false).await;
 }
 
 /// A server must read its snapshot when it starts, or its next save erases the snapshot. The second

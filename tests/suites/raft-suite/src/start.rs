@@ -17,7 +17,7 @@ impl Config {
         self.logs().comes_up(i);
         let persister = cluster.next_persister(i);
         if persister.snapshot_size() > 0 {
-            applier::restore(self, i, &persister.read_snapshot());
+            applier::restore_from_snapshot(self, i, &persister.read_snapshot());
         }
         let (sender, receiver) = apply_channel();
         let raft = cluster.on_behalf_of(i, || Raft::make(ends, i, persister, sender));
@@ -34,7 +34,7 @@ impl Config {
             Some(pace) => {
                 tokio::spawn(applier::apply_and_snapshot(config, i, raft, receiver, pace(i)))
             }
-            None => tokio::spawn(applier::apply(config, i, receiver)),
+            None => tokio::spawn(applier::record_applied_commands(config, i, receiver)),
         };
     }
 }

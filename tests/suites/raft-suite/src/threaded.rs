@@ -29,12 +29,12 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Returns the number of threads that call concurrently, depending on the available cores.
-fn threads() -> usize {
+fn caller_thread_count() -> usize {
     std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, 4))
 }
 
 /// The index and term that `Start` returned, and the command.
-type Answer = (Index, Term, Value);
+type AcceptedCommand = (Index, Term, Value);
 
 /// A spinning barrier. Waking a sleeping thread takes longer than a call does, so with a blocking
 /// barrier the calls would not overlap.
@@ -58,9 +58,14 @@ impl SpinBarrier {
 
 /// Makes several threads submit `each` commands each to one server, in lockstep. Returns the
 /// accepted commands.
-async fn start_at_once(cfg: &Config, server: usize, each: usize) -> Vec<Answer> {
-    let gathering = Arc::new(SpinBarrier { threads: threads(), arrived: AtomicUsize::new(0) });
-    let threads: Vec<JoinHandle<Vec<Answer>>> = (0..threads())
+async fn submit_from_several_threads(
+    cfg: &Config,
+    server: usize,
+    each: usize,
+) -> Vec<AcceptedCommand> {
+    let gathering =
+        Arc::new(SpinBarrier { threads: caller_thread_count(), arrived: AtomicUsize::new(0) });
+    let threads: Vec<JoinHandle<Vec<AcceptedCommand>>> = (0..caller_thread_count())
         .map(|_| {
             let (cfg, gathering) = (cfg.clone(), gathering.clone());
             let commands: Vec<Value> = (0..each).map(|_| cfg.big()).collect();
@@ -84,7 +89,7 @@ async fn start_at_once(cfg: &Config, server: usize, each: usize) -> Vec<Answer> 
 }
 
 /// Checks that no two commands got the same index in the same term.
-fn check_indices_are_unique(cfg: &Config, answers: &[Answer]) {
+fn check_indices_are_unique(cfg: &Config, answers: &[AcceptedCommand]) {
     let mut places = BTreeMap::new();
     for (index, term, command) in answers {
         if let Some(other) = places.insert((index, term), command) {
@@ -97,7 +102,11 @@ fn check_indices_are_unique(cfg: &Config, answers: &[Answer]) {
 }
 
 /// Checks that each command is at the index that Start returned, unless the term has changed.
-async fn check_commands_are_at_their_indices(cfg: &Config, server: usize, answers: &[Answer]) {
+async fn check_commands_are_at_their_indices(
+    cfg: &Config,
+    server: usize,
+    answers: &[AcceptedCommand],
+) {
     let Some((last, term, _)) = answers.iter().max_by_key(|(index, _, _)| *index) else { return };
     if cfg.wait(*last, cfg.servers(), Some(*term)).await == Waited::MovedOn {
         return;
@@ -121,7 +130,7 @@ async fn threaded_starts_2b(sim: Sim) {
     for round in 0..3 {
         let questions = start_query_thread(&cfg);
         cfg.net().reliable(round % 3 > 0);
-        let answers = start_at_once(&cfg, leader, 96).await;
+        let answers = submit_from_several_threads(&cfg, leader, 96).await;
         questions.end().await;
         check_indices_are_unique(&cfg, &answers);
         cfg.net().reliable(true);
@@ -143,7 +152,7 @@ async fn threaded_crashes_2c(sim: Sim) {
         let questions = start_query_thread(&cfg);
         let starts = tokio::spawn({
             let cfg = cfg.clone();
-            async move { start_at_once(&cfg, round, 16).await }
+            async move { submit_from_several_threads(&cfg, round, 16).await }
         });
         cfg.crash(round + usize::from(round % 2 == 0));
         cfg.restart(round + 1);
@@ -166,7 +175,7 @@ async fn threaded_snapshots_2d(sim: Sim) {
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     for _ in 0..4 {
         let questions = start_query_thread(&cfg);
-        let answers = start_at_once(&cfg, leader, 24).await;
+        let answers = submit_from_several_threads(&cfg, leader, 24).await;
         check_indices_are_unique(&cfg, &answers);
         check_commands_are_at_their_indices(&cfg, leader, &answers).await;
         questions.end().await;

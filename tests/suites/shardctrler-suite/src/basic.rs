@@ -21,20 +21,20 @@ const CLERKS: u64 = 10;
 async fn basic(sim: Sim) {
     let cfg = Config::make(&sim, 3, false);
     let mut ck = cfg.make_client(&cfg.all());
-    let seen = leave_join(&cfg, &mut ck).await;
+    let seen = check_joins_and_leaves(&cfg, &mut ck).await;
     historical_queries(&cfg, &mut ck, &seen).await;
-    moves(&cfg, &mut ck).await;
+    check_shard_moves(&cfg, &mut ck).await;
     let groups = concurrent_leave_join(&cfg).await;
     check(&sim, &groups, &ck.newest().await);
     cfg.end();
-    let joined = minimal_after_joins(&cfg, &mut ck).await;
-    minimal_after_leaves(&cfg, &mut ck, &joined).await;
+    let joined = check_minimal_transfers_after_joins(&cfg, &mut ck).await;
+    check_minimal_transfers_after_leaves(&cfg, &mut ck, &joined).await;
     cfg.cleanup();
 }
 
 /// Goal: shards are assigned to the existing groups, and a Query sees every completed change.
 /// Method: two groups join, and both leave. Returns the configurations seen.
-async fn leave_join(cfg: &Config, ck: &mut Client) -> [ShardConfig; 6] {
+async fn check_joins_and_leaves(cfg: &Config, ck: &mut Client) -> [ShardConfig; 6] {
     cfg.begin(cfg.sim().title());
     // `seen[3]` is never set, as in the original test. It keeps the number 0, so the later
     // comparison with Query(0) verifies configuration 0.
@@ -77,7 +77,7 @@ async fn historical_queries(cfg: &Config, ck: &mut Client, seen: &[ShardConfig])
 /// Goal: Move assigns a shard to a group and creates a configuration, and nothing undoes it before
 /// the next Join or Leave.
 /// Method: five shards are moved to each of two groups.
-async fn moves(cfg: &Config, ck: &mut Client) {
+async fn check_shard_moves(cfg: &Config, ck: &mut Client) {
     const GROUPS: [Gid; 2] = [503, 504];
     cfg.begin("Test: Move");
     ck.join(group(GROUPS[0], &["3a", "3b", "3c"])).await;
@@ -94,8 +94,14 @@ async fn moves(cfg: &Config, ck: &mut Client) {
     let config = ck.newest().await;
     for (shard, &gid) in config.shards.iter().enumerate() {
         let wanted = target(shard);
-        cfg.sim()
-            .check(gid == wanted, format!("expected shard {shard} on gid {wanted} actually {gid}"));
+        cfg.sim().check(
+            gid == wanted,
+            format!(
+                "expected shard {shard} on gid {wanted} actually {gid}\n\
+                 shard {shard} was moved to group {wanted}, but the configuration assigns it \
+                 to group {gid}"
+            ),
+        );
     }
     ck.leave(&[GROUPS[0]]).await;
     ck.leave(&[GROUPS[1]]).await;
@@ -124,7 +130,7 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
 }
 
 /// Goal: no shard moves between groups that stay. Method: see `check_minimal_as_in_the_course`.
-async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
+async fn check_minimal_transfers_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     cfg.begin("Test: Minimal transfers after joins");
     let before = ck.newest().await;
     for gid in 11..=15 {
@@ -142,8 +148,8 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     after
 }
 
-/// Like `minimal_after_joins`, but for groups that leave.
-async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfig) {
+/// Like `check_minimal_transfers_after_joins`, but for groups that leave.
+async fn check_minimal_transfers_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfig) {
     cfg.begin("Test: Minimal transfers after leaves");
     for gid in 11..=15 {
         ck.leave(&[gid]).await;

@@ -9,7 +9,9 @@ use simulator::Sim;
 #[track_caller]
 pub fn check(sim: &Sim, groups: &[Gid], config: &Config) {
     let (wanted, got) = (groups.len(), config.groups.len());
-    let whole = || format!("groups {groups:?} should be in {config:?}");
+    let whole = || {
+        format!("the configuration should have exactly the groups {groups:?}, but it is {config:?}")
+    };
     sim.check(got == wanted, format!("wanted {wanted} groups, got {got}\n{}", whole()));
     for gid in groups {
         sim.check(config.groups.contains_key(gid), format!("missing group {gid}\n{}", whole()));
@@ -21,22 +23,25 @@ pub fn check(sim: &Sim, groups: &[Gid], config: &Config) {
         let valid = config.groups.contains_key(gid);
         sim.check(valid, format!("shard {shard} -> invalid group {gid}\n{}", whole()));
     }
-    let counts = || config.groups.keys().map(|gid| count(config, *gid));
+    let counts = || config.groups.keys().map(|gid| shard_count(config, *gid));
     let (max, min) = (counts().max().unwrap_or(0), counts().min().unwrap_or(257));
     let shares: Vec<String> = config
         .groups
         .keys()
-        .map(|gid| format!("group {gid} has {}", count(config, *gid)))
+        .map(|gid| format!("group {gid} has {}", shard_count(config, *gid)))
         .collect();
     let shares = shares.join(", ");
     sim.check(
         max <= min + 1,
-        format!("max {max} too much larger than min {min}\nshards: {shares}"),
+        format!(
+            "max {max} too much larger than min {min}\nshards: {shares}\n\
+             the groups' numbers of shards may differ by at most one"
+        ),
     );
 }
 
 /// How many shards a group has.
-fn count(config: &Config, gid: Gid) -> usize {
+fn shard_count(config: &Config, gid: Gid) -> usize {
     config.shards.iter().filter(|&&owner| owner == gid).count()
 }
 
@@ -49,7 +54,7 @@ pub fn check_same_config(sim: &Sim, one: &Config, other: &Config) {
         )
     };
     let older = if one.num < other.num {
-        "\n  the answer is older than what was known before: does a Query go through the log?"
+        "\n  a Query returned an older configuration than an earlier call did: does a Query go through the log?"
     } else {
         ""
     };

@@ -54,7 +54,7 @@ impl Client {
     #[track_caller]
     pub fn query(&mut self, num: ConfigNum) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
-        let step = self.begin(format!("Query({num})"), at);
+        let step = self.begin_call_step(format!("Query({num})"), at);
         async move {
             let config = self.clerk.query(num).await;
             drop(step);
@@ -66,11 +66,11 @@ impl Client {
     #[track_caller]
     pub fn join(&mut self, groups: Groups) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
-        let step = self.begin(format!("Join({:?})", groups.keys()), at);
+        let step = self.begin_call_step(format!("Join({:?})", groups.keys()), at);
         async move {
             let answer = Clerk::join(&mut self.clerk, groups).await;
             drop(step);
-            self.accepted("Join", answer, at).await
+            self.expect_change_accepted("Join", answer, at).await
         }
     }
 
@@ -78,11 +78,11 @@ impl Client {
     #[track_caller]
     pub fn leave(&mut self, gids: &[Gid]) -> impl Future<Output = ShardConfig> + Send {
         let (at, gids) = (Location::caller(), gids.to_vec());
-        let step = self.begin(format!("Leave({gids:?})"), at);
+        let step = self.begin_call_step(format!("Leave({gids:?})"), at);
         async move {
             let answer = Clerk::leave(&mut self.clerk, &gids).await;
             drop(step);
-            self.accepted("Leave", answer, at).await
+            self.expect_change_accepted("Leave", answer, at).await
         }
     }
 
@@ -94,11 +94,11 @@ impl Client {
         gid: Gid,
     ) -> impl Future<Output = ShardConfig> + Send {
         let at = Location::caller();
-        let step = self.begin(format!("Move({shard}, {gid})"), at);
+        let step = self.begin_call_step(format!("Move({shard}, {gid})"), at);
         async move {
             let answer = Clerk::move_shard(&mut self.clerk, shard, gid).await;
             drop(step);
-            self.accepted("Move", answer, at).await
+            self.expect_change_accepted("Move", answer, at).await
         }
     }
 
@@ -109,8 +109,8 @@ impl Client {
 
     /// Counts a call, and records it as the test's current step, so that the report of a hang names
     /// it.
-    fn begin(&self, what: String, at: &Location<'_>) -> Step {
-        self.config.called();
+    fn begin_call_step(&self, what: String, at: &Location<'_>) -> Step {
+        self.config.count_clerk_call();
         self.config.sim().step_at(what, at)
     }
 
@@ -118,7 +118,7 @@ impl Client {
     /// refused. The tests' requests are valid, so a controller that refuses one has lost track of
     /// its groups. If the reply does not contain the resulting configuration, this queries the
     /// newest one.
-    async fn accepted(
+    async fn expect_change_accepted(
         &mut self,
         what: &str,
         answer: Answer,

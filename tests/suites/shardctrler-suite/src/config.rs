@@ -17,10 +17,10 @@ use super::interface::Server;
 /// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
-    shared: Arc<Shared>,
+    shared: Arc<HarnessState>,
 }
 
-struct Shared {
+struct HarnessState {
     sim: Sim,
     cluster: Cluster<ShardCtrlerServer>,
     /// The random stream that orders each clerk's servers.
@@ -34,7 +34,7 @@ impl Config {
     /// Starts and connects all servers on a reliable network, and then makes it unreliable if
     /// requested.
     pub fn make(sim: &Sim, servers: usize, unreliable: bool) -> Config {
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             cluster: Cluster::new(sim, servers),
             clerks: Lock::new(sim.rng("clerks")),
@@ -137,7 +137,7 @@ impl Config {
     /// server is inspected. Otherwise a clerk queries every configuration.
     pub async fn same_history(&self, newest: ConfigNum) {
         #[cfg(feature = "inside")]
-        self.same_on_all_servers(newest).await;
+        self.check_same_history_on_all_servers(newest).await;
         #[cfg(not(feature = "inside"))]
         {
             let mut clerk = self.make_client(&self.all());
@@ -157,7 +157,7 @@ impl Config {
     }
 
     /// Counts one call of a clerk.
-    pub(super) fn called(&self) {
+    pub(super) fn count_clerk_call(&self) {
         self.shared.calls.fetch_add(1, Ordering::Relaxed);
     }
 

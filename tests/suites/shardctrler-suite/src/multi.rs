@@ -21,23 +21,23 @@ const CLERKS: u64 = 10;
 async fn multi(sim: Sim) {
     let cfg = Config::make(&sim, 3, false);
     let mut ck = cfg.make_client(&cfg.all());
-    leave_join(&cfg, &mut ck).await;
+    check_joins_and_leaves(&cfg, &mut ck).await;
     let groups = concurrent_leave_join(&cfg).await;
     check(&sim, &groups, &ck.newest().await);
     cfg.end();
-    let joined = minimal_after_joins(&cfg, &mut ck).await;
-    minimal_after_leaves(&cfg, &mut ck, &joined).await;
+    let joined = check_minimal_transfers_after_joins(&cfg, &mut ck).await;
+    check_minimal_transfers_after_leaves(&cfg, &mut ck, &joined).await;
     same_config_on_servers(&cfg, &mut ck).await;
     cfg.cleanup();
 }
 
 /// Goal: several groups can join or leave in one change.
 /// Method: two groups join, and then a third. Two leave, and then the last.
-async fn leave_join(cfg: &Config, ck: &mut Client) {
+async fn check_joins_and_leaves(cfg: &Config, ck: &mut Client) {
     cfg.begin(cfg.sim().title());
     ck.newest().await;
     check(cfg.sim(), &[], &ck.newest().await);
-    ck.join(all([group(1, &["x", "y", "z"]), group(2, &["a", "b", "c"])])).await;
+    ck.join(merge_groups([group(1, &["x", "y", "z"]), group(2, &["a", "b", "c"])])).await;
     check(cfg.sim(), &[1, 2], &ck.newest().await);
     ck.newest().await;
     ck.join(group(3, &["j", "k", "l"])).await;
@@ -67,7 +67,7 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
             cfg.sim().scatter().await;
             let mut ck = cfg.make_client(&cfg.all());
             let three = [(gid, &["a", "b", "c"][..]), (gid + 1000, &["a"]), (gid + 2000, &["a"])];
-            ck.join(all(three.map(|(gid, endings)| numbered(gid, endings)))).await;
+            ck.join(merge_groups(three.map(|(gid, endings)| numbered(gid, endings)))).await;
             ck.leave(&[gid + 1000, gid + 2000]).await;
         })
     });
@@ -78,10 +78,10 @@ async fn concurrent_leave_join(cfg: &Config) -> Vec<Gid> {
 }
 
 /// Goal: no shard moves between groups that stay. Method: see `check_minimal_as_in_the_course`.
-async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
+async fn check_minimal_transfers_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     cfg.begin("Test: Minimal transfers after multijoins");
     let before = ck.newest().await;
-    ck.join(all((11..=15).map(|gid| numbered(gid, &["a", "b"])))).await;
+    ck.join(merge_groups((11..=15).map(|gid| numbered(gid, &["a", "b"])))).await;
     let after = ck.newest().await;
     check_minimal_as_in_the_course(
         cfg.sim(),
@@ -93,8 +93,8 @@ async fn minimal_after_joins(cfg: &Config, ck: &mut Client) -> ShardConfig {
     after
 }
 
-/// Like `minimal_after_joins`, but for groups that leave.
-async fn minimal_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfig) {
+/// Like `check_minimal_transfers_after_joins`, but for groups that leave.
+async fn check_minimal_transfers_after_leaves(cfg: &Config, ck: &mut Client, before: &ShardConfig) {
     cfg.begin("Test: Minimal transfers after multileaves");
     ck.leave(&[11, 12, 13, 14, 15]).await;
     let after = ck.newest().await;
@@ -124,6 +124,6 @@ async fn same_config_on_servers(cfg: &Config, ck: &mut Client) {
 }
 
 /// Merges several groups into the argument of one call.
-fn all(groups: impl IntoIterator<Item = Groups>) -> Groups {
+fn merge_groups(groups: impl IntoIterator<Item = Groups>) -> Groups {
     groups.into_iter().flatten().collect()
 }

@@ -24,7 +24,7 @@ async fn play_4a(sim: Sim) {
             for (due, call) in calls {
                 sim.comes(&due).await;
                 clients::client_submits(&name, &call);
-                let Some(made) = ask(&mut client, &call).await else {
+                let Some(made) = run_scheduled_call(&mut client, &call).await else {
                     sim.fail(format!(
                         "a client's call must look like `join 1`, `leave 1`, `move 3 1` or `query`, but it is `{call}`"
                     ));
@@ -39,7 +39,7 @@ async fn play_4a(sim: Sim) {
 
 /// Runs one call of a schedule, and returns the configuration that it created or read. Returns
 /// `None` if the call cannot be parsed.
-async fn ask(client: &mut Client, call: &str) -> Option<shardctrler::Config> {
+async fn run_scheduled_call(client: &mut Client, call: &str) -> Option<shardctrler::Config> {
     let words: Vec<&str> = call.split_whitespace().collect();
     let number = |place: usize| words.get(place)?.parse::<u64>().ok();
     match (words.first().copied()?, words.len()) {

@@ -6,7 +6,7 @@ pub(super) fn merge_status_lines(lines: Vec<String>) -> Vec<String> {
     if lines.len() > 1 && lines.iter().all(|line| line.ends_with(": dead")) {
         return vec![format!("all {} servers: dead", lines.len())];
     }
-    let parts: Option<Vec<_>> = lines.iter().map(|line| parts(line)).collect();
+    let parts: Option<Vec<_>> = lines.iter().map(|line| split_status_line(line)).collect();
     let Some(parts) = parts.filter(|parts| parts.len() > 1) else { return lines };
     let (_, _, state) = parts[0];
     if parts.iter().any(|(.., other)| *other != state) {
@@ -22,7 +22,7 @@ pub(super) fn merge_status_lines(lines: Vec<String>) -> Vec<String> {
 }
 
 /// Splits a line such as `server 1: leader term 3, …` into server, role and state.
-fn parts(line: &str) -> Option<(&str, &str, &str)> {
+fn split_status_line(line: &str) -> Option<(&str, &str, &str)> {
     let (server, status) = line.split_once(": ")?;
     let (role, state) = status.split_once(' ')?;
     matches!(role, "leader" | "follower" | "candidate").then_some((

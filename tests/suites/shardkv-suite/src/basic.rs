@@ -30,10 +30,14 @@ async fn static_shards(sim: Sim) {
     cfg.shutdown_group(1);
     // Snapshots are disabled in this test, so this check fails if a server has taken one.
     cfg.check_logs();
-    let completed = gets_until_quiet(&cfg, &values, CONTROLLER).await;
+    let completed = count_gets_that_complete(&cfg, &values, CONTROLLER).await;
     sim.check(
         completed == 5,
-        format!("expected 5 completions with one shard dead; got {completed}"),
+        format!(
+            "expected 5 completions with one shard dead; got {completed}\n\
+             one of the two groups is shut down, so exactly 5 of the 10 Gets should \
+             complete"
+        ),
     );
 
     cfg.start_group(1);
@@ -44,11 +48,15 @@ async fn static_shards(sim: Sim) {
 /// Reads all keys concurrently, each through its own client, which queries the controller with the
 /// name prefix `controller`. Returns how many reads complete before two seconds pass in which none
 /// does.
-pub(super) async fn gets_until_quiet(cfg: &Config, values: &Values, controller: &str) -> usize {
+pub(super) async fn count_gets_that_complete(
+    cfg: &Config,
+    values: &Values,
+    controller: &str,
+) -> usize {
     let (sender, mut reports) = mpsc::unbounded_channel();
     for (key, wanted) in values.0.clone().into_iter().enumerate() {
         let (mut client, sender, sim) =
-            (cfg.make_client_of(controller), sender.clone(), cfg.sim().clone());
+            (cfg.make_client_for_controller(controller), sender.clone(), cfg.sim().clone());
         tokio::spawn(async move {
             sim.scatter().await;
             let got = client.get(&key.to_string()).await;

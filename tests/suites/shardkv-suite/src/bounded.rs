@@ -76,7 +76,7 @@ async fn pass_through_4b(sim: Sim) {
 /// Ends the faults, and checks that everything that clients wrote is still there.
 async fn check_no_write_is_lost(sim: &Sim, cfg: &Config) {
     let late = sim.allow_faults(AllowedFaults::None);
-    repair(cfg);
+    end_all_faults(cfg);
     tokio::time::sleep(late).await;
     with_timeout(sim, cfg.make_client().logged().get("0")).await;
     cfg.log().must_be_linearizable(sim, sim.title());
@@ -92,7 +92,7 @@ async fn with_timeout<T>(sim: &Sim, call: impl Future<Output = T>) -> T {
     })
 }
 
-fn repair(cfg: &Config) {
+fn end_all_faults(cfg: &Config) {
     for group in cfg.all() {
         let cluster = &cfg.group(group).cluster;
         for i in 0..cluster.len() {

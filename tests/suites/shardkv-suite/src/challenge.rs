@@ -26,64 +26,72 @@ const SECOND: Duration = Duration::from_secs(1);
 /// server, plus a little overhead.
 async fn challenge_1_delete(sim: Sim) {
     const KEYS: usize = 30;
-    const LENGTH: usize = 1000;
+    const VALUE_LENGTH: usize = 1000;
     // A limit of 1 forces a snapshot after every entry.
     let cfg = Config::make_fast(&sim, false, Some(1)).begun();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    let values = Values::fill(&cfg, &mut ck, KEYS, LENGTH).await;
-    verify_three(&values, &mut ck).await;
+    let values = Values::fill(&cfg, &mut ck, KEYS, VALUE_LENGTH).await;
+    verify_first_three_keys(&values, &mut ck).await;
     for _ in 0..2 {
         cfg.join(&[1]).await;
         cfg.leave(&[0]).await;
         cfg.join(&[2]).await;
         sleep(3 * SECOND).await;
-        verify_three(&values, &mut ck).await;
+        verify_first_three_keys(&values, &mut ck).await;
         cfg.leave(&[1]).await;
         cfg.join(&[0]).await;
         cfg.leave(&[2]).await;
         sleep(3 * SECOND).await;
-        verify_three(&values, &mut ck).await;
+        verify_first_three_keys(&values, &mut ck).await;
     }
     cfg.join(&[1]).await;
     cfg.join(&[2]).await;
     for _ in 0..3 {
         sleep(SECOND).await;
-        verify_three(&values, &mut ck).await;
+        verify_first_three_keys(&values, &mut ck).await;
     }
     // Allow each key once per server, three keys a second time as replies kept for retries, and
     // some slack.
-    let expected = 3 * ((KEYS - 3) * LENGTH + 2 * 3 * LENGTH + 6000);
+    let expected = 3 * ((KEYS - 3) * VALUE_LENGTH + 2 * 3 * VALUE_LENGTH + 6000);
     let total = cfg.storage_size();
     sim.check(
         total <= expected,
-        format!("snapshot + persisted Raft state are too big: {total} > {expected}"),
+        format!(
+            "snapshot + persisted Raft state are too big: {total} > {expected}\n\
+             all servers together store {total} bytes, but the limit is {expected} bytes"
+        ),
     );
     values.verify(&mut ck).await;
     cfg.end();
 }
 
 /// Checks the values of the first three keys.
-async fn verify_three(values: &Values, ck: &mut Client) {
+async fn verify_first_three_keys(values: &Values, ck: &mut Client) {
     for key in 0..3 {
         values.verify_one(ck, key).await;
     }
 }
 
 /// Returns which shards a group owns.
-fn owned(config: &Configuration, gid: Gid) -> [bool; N_SHARDS] {
+fn shards_owned_by(config: &Configuration, gid: Gid) -> [bool; N_SHARDS] {
     config.shards.map(|owner| owner == gid)
 }
 
 /// Writes `value` under each of the keys `0` to `9`.
-async fn put_all(ck: &mut Client, value: &str) {
+async fn put_under_all_keys(ck: &mut Client, value: &str) {
     for key in 0..10 {
         ck.put(&key.to_string(), value).await;
     }
 }
 
 /// Checks that every key in these shards has its expected value and can be written.
-async fn use_owned(ck: &mut Client, owned: [bool; N_SHARDS], values: &[String], suffix: &str) {
+async fn read_and_write_owned_shards(
+    ck: &mut Client,
+    owned: [bool; N_SHARDS],
+    values: &[String],
+    suffix: &str,
+) {
     for (key, value) in values.iter().enumerate() {
         let key = key.to_string();
         if owned[key2shard(&key)] {
@@ -101,9 +109,9 @@ async fn challenge_2_unaffected(sim: Sim) {
     let cfg = Config::make_fast(&sim, true, Some(100)).begun();
     let mut ck = cfg.make_client();
     cfg.join(&[0]).await;
-    put_all(&mut ck, "100").await;
+    put_under_all_keys(&mut ck, "100").await;
     cfg.join(&[1]).await;
-    let owned = owned(&cfg.newest().await, 101);
+    let owned = shards_owned_by(&cfg.newest().await, 101);
     // Wait for migration to the new configuration to complete.
     sleep(SECOND).await;
     let mut values = vec!["100".to_owned(); 10];
@@ -120,7 +128,7 @@ async fn challenge_2_unaffected(sim: Sim) {
     // The group is down, so it can never transfer a shard.
     cfg.leave(&[0]).await;
     sleep(SECOND).await;
-    use_owned(&mut ck, owned, &values, "-1").await;
+    read_and_write_owned_shards(&mut ck, owned, &values, "-1").await;
     cfg.end();
 }
 
@@ -132,12 +140,12 @@ async fn challenge_2_partial(sim: Sim) {
     cfg.join(&[0, 1, 2]).await;
     // Give the implementation time to reconfigure.
     sleep(SECOND).await;
-    put_all(&mut ck, "100").await;
-    let owned = owned(&cfg.newest().await, 102);
+    put_under_all_keys(&mut ck, "100").await;
+    let owned = shards_owned_by(&cfg.newest().await, 102);
     cfg.shutdown_group(0);
     // Group 101 can get the shards of group 102, but not those of group 100, which is down.
     cfg.leave(&[0, 2]).await;
     sleep(SECOND).await;
-    use_owned(&mut ck, owned, &vec!["100".to_owned(); 10], "-2").await;
+    read_and_write_owned_shards(&mut ck, owned, &vec!["100".to_owned(); 10], "-2").await;
     cfg.end();
 }

@@ -17,18 +17,18 @@ pub struct Client {
 }
 
 /// Returns a client's name in the network, the trace and reports.
-pub(super) fn name_of(number: u64) -> String {
+pub(super) fn client_name(number: u64) -> String {
     format!("client {number}")
 }
 
 impl Config {
     /// Creates a client.
     pub fn make_client(&self) -> Client {
-        self.make_client_of(self.asked())
+        self.make_client_for_controller(self.controller_name_prefix())
     }
 
     /// Creates a client of the controller whose server names start with `controller`.
-    pub(super) fn make_client_of(&self, controller: &str) -> Client {
+    pub(super) fn make_client_for_controller(&self, controller: &str) -> Client {
         let (number, clerk) = self.next_clerk(controller);
         Client::new(self.clone(), number, clerk)
     }
@@ -36,7 +36,7 @@ impl Config {
 
 impl Client {
     pub(super) fn new(config: Config, number: u64, clerk: shardkv::Clerk) -> Self {
-        Client { config, number, clerk, caller: Caller::new(name_of(number)) }
+        Client { config, number, clerk, caller: Caller::new(client_name(number)) }
     }
 
     /// Returns this client's name in the network, for [`Config::disconnect_client`] and
@@ -82,7 +82,7 @@ impl Client {
         let (key, value) = (key.to_owned(), value.to_owned());
         async move {
             let _step = step;
-            self.config.shared.sight.written(op, &key, &value);
+            self.config.shared.sight.record_write(op, &key, &value);
             let answer = async {
                 match op {
                     Op::Get => return self.clerk.get(&key).await,

@@ -19,7 +19,7 @@ use simulator::{Lock, Sim};
 
 use super::{
     agreement::merge_status_lines,
-    group::{Ends, Group, SERVERS},
+    group::{EndpointFactory, Group, SERVERS},
     sight::ShardObserver,
 };
 
@@ -33,13 +33,13 @@ pub(super) const CONTROLLER: &str = "ctrler";
 /// The harness of one test. Clones share the same harness.
 #[derive(Clone)]
 pub struct Config {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<HarnessState>,
 }
 
-pub(super) struct Shared {
+pub(super) struct HarnessState {
     sim: Sim,
     net: Network,
-    pub(super) ends: Arc<Ends>,
+    pub(super) ends: Arc<EndpointFactory>,
     pub(super) controller: Cluster<ShardCtrlerServer>,
     /// The name prefix of the controller servers that all groups and clerks query.
     asked: &'static str,
@@ -63,14 +63,14 @@ impl Config {
     /// down. Without the latency, ours would make ten times as many calls.
     pub fn make(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
         let net = sim.network_always_with(Latency::Slow);
-        Self::on(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
     }
 
     /// Like `make`, but the network adds no latency on the real clock. This is for tests that do a
     /// fixed amount of work or that pause.
     pub fn make_fast(sim: &Sim, unreliable: bool, raft_state_bytes_max: Option<usize>) -> Config {
         let net = sim.network_with(Latency::Slow);
-        Self::on(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, CONTROLLER, GROUPS, unreliable, raft_state_bytes_max)
     }
 
     /// Like [`Config::make_fast`], but with this many groups instead of the course's three.
@@ -81,7 +81,7 @@ impl Config {
         raft_state_bytes_max: Option<usize>,
     ) -> Config {
         let net = sim.network_with(Latency::Slow);
-        Self::on(sim, net, CONTROLLER, groups, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, CONTROLLER, groups, unreliable, raft_state_bytes_max)
     }
 
     /// Like `with_groups`, but starts no controller. Servers and clerks query the servers whose
@@ -94,11 +94,11 @@ impl Config {
         raft_state_bytes_max: Option<usize>,
     ) -> Config {
         let net = sim.network_with(Latency::Slow);
-        Self::on(sim, net, asked, groups, unreliable, raft_state_bytes_max)
+        Self::start_on_network(sim, net, asked, groups, unreliable, raft_state_bytes_max)
     }
 
     /// Starts the servers on a reliable network, and then makes it unreliable if requested.
-    fn on(
+    fn start_on_network(
         sim: &Sim,
         net: Network,
         asked: &'static str,
@@ -106,15 +106,15 @@ impl Config {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> Config {
-        let ends = Ends::new(net.clone());
+        let ends = EndpointFactory::new(net.clone());
         let controller = match asked {
             CONTROLLER => start_controller(sim, &net, CONTROLLER),
             _ => Cluster::named(sim, net.clone(), CONTROLLER, 0),
         };
-        let clerk = shardctrler::Clerk::new(&ends.to_controller("tester", asked).1);
+        let clerk = shardctrler::Clerk::new(&ends.make_controller_endpoints("tester", asked).1);
         let gids = FIRST_GID..FIRST_GID + groups as Gid;
         let groups = gids.map(|gid| Group::new(sim, &ends, gid, raft_state_bytes_max)).collect();
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(HarnessState {
             sim: sim.clone(),
             net,
             ends,
@@ -138,14 +138,14 @@ impl Config {
         let config = Config { shared };
         let net = config.shared.net.clone();
         sim.count_by(move || format!("{} requests", net.total_count()));
-        config.all().into_iter().for_each(|group| config.revive_group(group));
+        config.all().into_iter().for_each(|group| config.register_restart_callback(group));
         config.all().into_iter().for_each(|group| config.start_group(group));
         config.shared.net.reliable(!unreliable);
         config
     }
 
     /// Registers the callback that restarts this group's servers after a schedule has crashed them.
-    fn revive_group(&self, group: usize) {
+    fn register_restart_callback(&self, group: usize) {
         let weak = Arc::downgrade(&self.shared);
         self.group(group).cluster.revive_by(move |i| {
             if let Some(shared) = weak.upgrade() {
@@ -216,7 +216,7 @@ impl Config {
             let _step = step;
             let mut clerk = config.shared.changes.lock().await;
             let answer = Clerk::join(&mut *clerk, servers).await;
-            config.made("Join", answer, &mut clerk).await
+            config.configuration_after_change("Join", answer, &mut clerk).await
         }
     }
 
@@ -230,7 +230,7 @@ impl Config {
             let _step = step;
             let mut clerk = config.shared.changes.lock().await;
             let answer = Clerk::leave(&mut *clerk, &gids).await;
-            config.made("Leave", answer, &mut clerk).await
+            config.configuration_after_change("Leave", answer, &mut clerk).await
         }
     }
 
@@ -241,7 +241,7 @@ impl Config {
 
     /// Returns the configuration that a change created, or the newest one if the reply does not
     /// contain it.
-    pub(super) async fn made(
+    pub(super) async fn configuration_after_change(
         &self,
         what: &str,
         answer: Answer,
@@ -252,23 +252,23 @@ impl Config {
             Ok(None) => clerk.query(NEWEST).await,
             Err(refusal) => self.sim().fail(format!("{what} refused: {refusal}")),
         };
-        self.shared.sight.configuration(&made);
+        self.shared.sight.record_configuration(&made);
         made
     }
 
     /// Disconnects the named client from all servers, including those that it has not contacted
     /// yet.
     pub fn disconnect_client(&self, name: &str) {
-        self.shared.ends.reach(name, false);
+        self.shared.ends.set_endpoints_enabled(name, false);
     }
 
     /// Reconnects the named client to all servers.
     pub fn connect_client(&self, name: &str) {
-        self.shared.ends.reach(name, true);
+        self.shared.ends.set_endpoints_enabled(name, true);
     }
 
     /// Returns the name prefix of the controller servers that all groups and clerks query.
-    pub(super) fn asked(&self) -> &'static str {
+    pub(super) fn controller_name_prefix(&self) -> &'static str {
         self.shared.asked
     }
 
@@ -276,10 +276,12 @@ impl Config {
     /// start with `controller`.
     pub(super) fn next_clerk(&self, controller: &str) -> (u64, shardkv::Clerk) {
         let number = self.shared.clients.fetch_add(1, Ordering::Relaxed);
-        let name = super::client::name_of(number);
+        let name = super::client::client_name(number);
         let ends = &self.shared.ends;
-        let clerk =
-            shardkv::Clerk::new(&ends.to_controller(&name, controller).1, ends.make_end(&name));
+        let clerk = shardkv::Clerk::new(
+            &ends.make_controller_endpoints(&name, controller).1,
+            ends.make_end(&name),
+        );
         (number, clerk)
     }
 
@@ -290,10 +292,14 @@ impl Config {
         for persister in self.persisters() {
             if let Some(max) = self.shared.raft_state_bytes_max {
                 let size = persister.raft_state_size();
-                let message = format!("persister.RaftStateSize() {size}, but maxraftstate {max}");
+                let message = format!(
+                    "persister.RaftStateSize() {size}, but maxraftstate {max}\n\
+                     a server's saved Raft state has {size} bytes, more than 8 times maxraftstate"
+                );
                 self.sim().check(size <= 8 * max, message);
             } else {
-                let message = "maxraftstate is -1, but snapshot is non-empty!";
+                let message = "maxraftstate is -1, but snapshot is non-empty!\n\
+                    snapshots are disabled in this test, but a server has saved one";
                 self.sim().check(persister.snapshot_size() == 0, message);
             }
         }
@@ -356,7 +362,7 @@ impl Config {
     }
 }
 
-impl Shared {
+impl HarnessState {
     /// Returns the status lines for a failure report: one per server, or one per group whose
     /// servers agree. Does not block.
     fn status(&self) -> Vec<String> {

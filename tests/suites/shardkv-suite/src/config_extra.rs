@@ -16,11 +16,12 @@ use super::{
 };
 
 /// The reason for skipping a test when servers do not report which shards they serve.
-const NEEDS_VIEWS: &str = "this test needs the optional method ShardKvServer::serves()";
+const MISSING_SERVES_SKIP_REASON: &str =
+    "this test needs the optional method ShardKvServer::serves()";
 
 /// The deadline for shard transfers. It allows for processing configurations one by one, ten per
 /// second, each with its own transfers.
-const ARRIVED_WITHIN: Duration = Duration::from_secs(30);
+const SHARD_TRANSFER_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// How often a test polls for a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -39,7 +40,7 @@ impl Config {
             let _step = step;
             let mut clerk = config.shared.changes.lock().await;
             let answer = Clerk::move_shard(&mut *clerk, shard, gid).await;
-            config.made("Move", answer, &mut clerk).await
+            config.configuration_after_change("Move", answer, &mut clerk).await
         }
     }
 
@@ -72,7 +73,7 @@ impl Config {
         } else {
             group.cluster.connect(i);
         }
-        group.reach_controller(i, !cut);
+        group.set_controller_reachable(i, !cut);
     }
 
     /// Returns the server of a group that believes it is the leader, if any.
@@ -87,11 +88,12 @@ impl Config {
     /// Returns the groups that serve a shard, according to each group's most advanced server. Skips
     /// the test if the solution does not report this.
     pub fn serving(&self, shard: usize) -> Vec<Gid> {
-        self.known_serving(shard).unwrap_or_else(|| self.sim().skip(NEEDS_VIEWS))
+        self.serving_groups_if_reported(shard)
+            .unwrap_or_else(|| self.sim().skip(MISSING_SERVES_SKIP_REASON))
     }
 
     /// Like `serving`, but returns `None` if the solution does not report this.
-    pub(super) fn known_serving(&self, shard: usize) -> Option<Vec<Gid>> {
+    pub(super) fn serving_groups_if_reported(&self, shard: usize) -> Option<Vec<Gid>> {
         let mut serving = Vec::new();
         for (index, group) in self.shared.groups.iter().enumerate() {
             if let Some(server) = self.most_advanced_server(index)
@@ -106,7 +108,7 @@ impl Config {
     /// Describes which client asked for a key, and which groups serve it.
     pub(super) fn describe_key(&self, client: &str, key: &str) -> String {
         let shard = shardkv::key2shard(key);
-        let serving = self.known_serving(shard);
+        let serving = self.serving_groups_if_reported(shard);
         let serving =
             serving.map_or_else(String::new, |gids| format!(", which groups {gids:?} serve now"));
         format!("asked by {client}; the key is in shard {shard}{serving}")
@@ -138,9 +140,20 @@ impl Config {
             if all.any(|server| views::has_settled(&server, newest.num).is_none()) {
                 return tokio::time::sleep(usually).await;
             }
-            let open =
-                || groups.iter().filter_map(|&group| config.unsettled(group, &newest)).collect();
-            config.within(ARRIVED_WITHIN, "all shards have arrived", at, open).await;
+            let open = || {
+                groups
+                    .iter()
+                    .filter_map(|&group| config.describe_unsettled_group(group, &newest))
+                    .collect()
+            };
+            config
+                .wait_until_conditions_hold(
+                    SHARD_TRANSFER_TIMEOUT,
+                    "all shards have arrived",
+                    at,
+                    open,
+                )
+                .await;
         }
     }
 
@@ -156,14 +169,25 @@ impl Config {
         let (config, newest, shards) = (self.clone(), newest.clone(), shards.to_vec());
         let at = Location::caller();
         async move {
-            let open =
-                || shards.iter().filter_map(|&shard| config.misplaced(shard, &newest)).collect();
-            config.within(limit, "all shards are served by their groups", at, open).await;
+            let open = || {
+                shards
+                    .iter()
+                    .filter_map(|&shard| config.describe_misplaced_shard(shard, &newest))
+                    .collect()
+            };
+            config
+                .wait_until_conditions_hold(
+                    limit,
+                    "all shards are served by their groups",
+                    at,
+                    open,
+                )
+                .await;
         }
     }
 
     /// Polls `open` until it lists no unmet conditions, and fails if some remain after `limit`.
-    async fn within(
+    async fn wait_until_conditions_hold(
         &self,
         limit: Duration,
         what: &str,
@@ -189,31 +213,31 @@ impl Config {
     }
 
     /// Describes why a group has not settled in this configuration, or returns `None` if it has.
-    fn unsettled(&self, group: usize, newest: &Configuration) -> Option<String> {
+    fn describe_unsettled_group(&self, group: usize, newest: &Configuration) -> Option<String> {
         let is_behind =
             |server: &&ShardKvServer| views::has_settled(server, newest.num) == Some(false);
         let behind = self.replicas(group).iter().filter(is_behind).count();
         let (gid, num) = (self.group(group).gid, newest.num);
         (behind > 0).then(|| {
             format!(
-                "group {gid}: has_settled({num}) is false on {behind} servers: they are behind, or a transfer is unfinished (a shard without an owner does not count)"
+                "group {gid}: has_settled({num}) is false on {behind} servers: these servers have not reached configuration {num}, or a shard transfer is unfinished. A shard without an owner does not count as an unfinished transfer"
             )
         })
     }
 
     /// Describes which groups serve a shard. Returns `None` if it is served by its owner in
     /// `newest` and by no other group.
-    fn misplaced(&self, shard: usize, newest: &Configuration) -> Option<String> {
+    fn describe_misplaced_shard(&self, shard: usize, newest: &Configuration) -> Option<String> {
         let (serving, owner) = (self.serving(shard), newest.shards[shard]);
         (serving != [owner]).then(|| {
             let num = newest.num;
-            format!("shard {shard} should be served by group {owner} in configuration {num}, but is served by {serving:?}")
+            format!("shard {shard} should be served by group {owner} in configuration {num}, but is served by the groups {serving:?}")
         })
     }
 
     /// Restarts all groups from storage, so that they query the controller whose server names start
     /// with `controller`.
-    pub(super) fn start_groups_under(&self, controller: &str) {
+    pub(super) fn restart_groups_with_controller(&self, controller: &str) {
         for (index, group) in self.shared.groups.iter().enumerate() {
             self.shutdown_group(index);
             (0..SERVERS).for_each(|i| group.start_server(i, controller));
@@ -222,6 +246,6 @@ impl Config {
 
     /// Returns a clerk of the controller whose server names start with `prefix`.
     pub(super) fn controller_clerk(&self, prefix: &str) -> shardctrler::Clerk {
-        shardctrler::Clerk::new(&self.shared.ends.to_controller("tester", prefix).1)
+        shardctrler::Clerk::new(&self.shared.ends.make_controller_endpoints("tester", prefix).1)
     }
 }

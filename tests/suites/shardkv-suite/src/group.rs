@@ -26,19 +26,19 @@ pub struct Group {
     pub gid: Gid,
     /// Its servers, and the links between them.
     pub cluster: Cluster<ShardKvServer>,
-    ends: Arc<Ends>,
+    ends: Arc<EndpointFactory>,
     raft_state_bytes_max: Option<usize>,
     /// The names of each running server's endpoints to the controller.
     controller_ends: Lock<Vec<Vec<String>>>,
 }
 
 /// Creates enabled endpoints with unique names.
-pub(super) struct Ends {
+pub(super) struct EndpointFactory {
     net: Network,
     count: AtomicU64,
     /// The endpoints of each owner. This is an ordered map because creating one more hash map would
     /// change the seeds of the hash maps in the code under test.
-    owners: Lock<BTreeMap<String, Owner>>,
+    owners: Lock<BTreeMap<String, EndpointOwner>>,
     /// The endpoints from a group's server to another group, each with the sender's group.
     between_groups: Lock<Vec<(Gid, String)>>,
     /// The group whose requests to other groups the network holds back for later delivery, if any.
@@ -47,20 +47,20 @@ pub(super) struct Ends {
 
 /// A server or client that owns network endpoints.
 #[derive(Default)]
-struct Owner {
+struct EndpointOwner {
     ends: Vec<String>,
     is_cut_off: bool,
 }
 
-impl Ends {
-    pub(super) fn new(net: Network) -> Arc<Ends> {
+impl EndpointFactory {
+    pub(super) fn new(net: Network) -> Arc<EndpointFactory> {
         let (owners, between_groups, delayed) = Default::default();
-        Arc::new(Ends { net, count: AtomicU64::new(0), owners, between_groups, delayed })
+        Arc::new(EndpointFactory { net, count: AtomicU64::new(0), owners, between_groups, delayed })
     }
 
     /// Creates an endpoint from `owner` to `server`, which is enabled unless the owner is cut off.
     /// Returns the endpoint's name and the endpoint.
-    fn named(&self, owner: &str, server: &str) -> (String, End) {
+    fn make_named_endpoint(&self, owner: &str, server: &str) -> (String, End) {
         let name = format!("end {} to {server}", self.count.fetch_add(1, Ordering::Relaxed));
         let end = self.net.make_end(&name);
         self.net.connect(&name, server);
@@ -79,7 +79,7 @@ impl Ends {
     }
 
     /// Makes the network hold back this group's requests to other groups, and no other group's. The
-    /// calls fail, and [`Ends::deliver_delayed`] delivers the requests later.
+    /// calls fail, and [`EndpointFactory::deliver_delayed`] delivers the requests later.
     pub(super) fn delay_requests_of(&self, delayed: Option<Gid>) {
         *self.delayed.lock() = delayed;
         for (gid, end) in self.between_groups.lock().iter() {
@@ -100,7 +100,7 @@ impl Ends {
     }
 
     /// Enables or disables all of an owner's endpoints, including those that it creates later.
-    pub(super) fn reach(&self, owner: &str, enabled: bool) {
+    pub(super) fn set_endpoints_enabled(&self, owner: &str, enabled: bool) {
         let mut owners = self.owners.lock();
         let owner = owners.entry(owner.to_owned()).or_default();
         owner.is_cut_off = !enabled;
@@ -111,20 +111,24 @@ impl Ends {
     /// that leads to that server.
     pub(super) fn make_end(self: &Arc<Self>, owner: &str) -> MakeEnd {
         let (ends, owner) = (self.clone(), owner.to_owned());
-        Arc::new(move |server| ends.named(&owner, server).1)
+        Arc::new(move |server| ends.make_named_endpoint(&owner, server).1)
     }
 
     /// Creates endpoints from `owner` to a controller's servers, in order. Returns their names and
     /// the endpoints.
-    pub(super) fn to_controller(&self, owner: &str, prefix: &str) -> (Vec<String>, Vec<End>) {
-        (0..SERVERS).map(|j| self.named(owner, &format!("{prefix}{j}"))).unzip()
+    pub(super) fn make_controller_endpoints(
+        &self,
+        owner: &str,
+        prefix: &str,
+    ) -> (Vec<String>, Vec<End>) {
+        (0..SERVERS).map(|j| self.make_named_endpoint(owner, &format!("{prefix}{j}"))).unzip()
     }
 }
 
 impl Group {
     pub(super) fn new(
         sim: &Sim,
-        ends: &Arc<Ends>,
+        ends: &Arc<EndpointFactory>,
         gid: Gid,
         raft_state_bytes_max: Option<usize>,
     ) -> Group {
@@ -146,7 +150,7 @@ impl Group {
         }
         let peers = self.cluster.fresh_ends(i).iter().map(End::client).collect();
         let me = self.cluster.name(i);
-        let (names, controller) = self.ends.to_controller(&me, controller);
+        let (names, controller) = self.ends.make_controller_endpoints(&me, controller);
         self.controller_ends.lock()[i] = names;
         let place = Place {
             peers,
@@ -165,12 +169,12 @@ impl Group {
 
     /// Crashes server `i`, whether or not it is running. Its ends to other groups stay as they are.
     pub(super) fn shutdown_server(&self, i: usize) {
-        self.reach_controller(i, false);
+        self.set_controller_reachable(i, false);
         self.cluster.crash(i);
     }
 
     /// Connects server `i` to the controller, or disconnects it.
-    pub(super) fn reach_controller(&self, i: usize, enabled: bool) {
+    pub(super) fn set_controller_reachable(&self, i: usize, enabled: bool) {
         self.controller_ends.lock()[i].iter().for_each(|name| self.ends.net.enable(name, enabled));
     }
 }

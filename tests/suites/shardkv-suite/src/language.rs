@@ -11,14 +11,14 @@ use simulator::Sim;
 use super::group::SERVERS;
 
 /// The name of the service that a controller's clerk calls.
-const SERVICE: &str = "Rsm";
+const CONTROLLER_SERVICE_NAME: &str = "Rsm";
 
 /// Returns a service that answers every Query by calling `config`.
 pub(super) fn query_service(
     _: &Sim,
     config: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {
-    Service::new(SERVICE, move |_context, request: Request<Command>| {
+    Service::new(CONTROLLER_SERVICE_NAME, move |_context, request: Request<Command>| {
         let Command::Query { num } = request.command else {
             panic!(
                 "a scripted controller does not accept {:?}: write the change into the script",
@@ -33,11 +33,11 @@ pub(super) fn query_service(
 /// A controller that does what the real one never does: it moves shards in both directions between
 /// two groups in one configuration. A Join deals the shards out to the groups in turn. A Move
 /// ignores its arguments and passes every shard to the next group.
-struct Swapper {
+struct ShardSwappingController {
     configs: Vec<Configuration>,
 }
 
-impl StateMachine for Swapper {
+impl StateMachine for ShardSwappingController {
     type Command = Command;
     type Output = Result<Configuration, Refusal>;
 
@@ -74,7 +74,7 @@ impl StateMachine for Swapper {
 
 /// Starts a controller that has both groups swap their shards at every Move. Its servers' names
 /// begin with `prefix`.
-pub(super) fn start_swapper(
+pub(super) fn start_shard_swapping_controller(
     sim: &Sim,
     net: &Network,
     prefix: &str,
@@ -82,7 +82,7 @@ pub(super) fn start_swapper(
     let cluster = Cluster::named(sim, net.clone(), prefix, SERVERS);
     for i in 0..SERVERS {
         let ends = cluster.fresh_ends(i).iter().map(End::client).collect();
-        let machine = Swapper { configs: vec![Configuration::default()] };
+        let machine = ShardSwappingController { configs: vec![Configuration::default()] };
         let persister = cluster.next_persister(i);
         let server =
             cluster.on_behalf_of(i, || Server::start_with(ends, i, persister, None, machine));

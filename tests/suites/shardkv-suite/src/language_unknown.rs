@@ -7,15 +7,19 @@ use shardctrler::{Config as Configuration, ConfigNum, ShardCtrlerServer};
 use simulator::Sim;
 
 /// The reason that is reported when these tests are skipped.
-const UNKNOWN: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller, such as your own; leave out SHARDCTRLER=… to run it";
+const OTHER_CONTROLLER_SKIP_REASON: &str = "this test imitates the reference controller's protocol, so it cannot run with another controller, such as your own; leave out SHARDCTRLER=… to run it";
 
 pub(super) fn query_service(
     sim: &Sim,
     _: impl Fn(ConfigNum) -> Configuration + Send + Sync + 'static,
 ) -> Service {
-    sim.skip(UNKNOWN)
+    sim.skip(OTHER_CONTROLLER_SKIP_REASON)
 }
 
-pub(super) fn start_swapper(sim: &Sim, _: &Network, _: &str) -> Cluster<ShardCtrlerServer> {
-    sim.skip(UNKNOWN)
+pub(super) fn start_shard_swapping_controller(
+    sim: &Sim,
+    _: &Network,
+    _: &str,
+) -> Cluster<ShardCtrlerServer> {
+    sim.skip(OTHER_CONTROLLER_SKIP_REASON)
 }

@@ -23,14 +23,14 @@ async fn play_4b(sim: Sim) {
         tokio::spawn(async move {
             for (due, text) in calls {
                 cfg.sim().comes(&due).await;
-                if change(&cfg, &text).await {
+                if run_if_join_or_leave(&cfg, &text).await {
                     continue;
                 }
                 let call = Call::read(&text).unwrap_or_else(|why| {
-                    cfg.sim().fail(format!("{why}; or `join 100`, `leave 100`"))
+                    cfg.sim().fail(format!("{why}; a call may also be `join 100` or `leave 100`"))
                 });
                 unanswered.begins(number, &call);
-                ask(&mut client, &call).await;
+                run_scheduled_call(&mut client, &call).await;
                 unanswered.is_answered(number);
             }
         });
@@ -42,7 +42,7 @@ async fn play_4b(sim: Sim) {
 }
 
 /// Runs `text` if it is a join or a leave, and returns whether it was.
-async fn change(cfg: &Config, text: &str) -> bool {
+async fn run_if_join_or_leave(cfg: &Config, text: &str) -> bool {
     let Some((what, gid)) = text.split_once(' ') else { return false };
     let meant = cfg.all().into_iter().find(|&group| cfg.group(group).gid.to_string() == gid.trim());
     let Some(group) = meant.filter(|_| matches!(what, "join" | "leave")) else { return false };
@@ -52,7 +52,7 @@ async fn change(cfg: &Config, text: &str) -> bool {
     true
 }
 
-async fn ask(client: &mut Client, Call { op, key, value }: &Call) {
+async fn run_scheduled_call(client: &mut Client, Call { op, key, value }: &Call) {
     match op {
         Op::Get => drop(client.get(key).await),
         Op::Put => client.put(key, value).await,

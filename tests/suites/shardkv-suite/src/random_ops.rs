@@ -19,7 +19,9 @@ impl RandomOps {
     /// Starts the clients, which record their operations in the harness's log.
     pub fn start(cfg: &Config) -> RandomOps {
         let done = Arc::new(AtomicBool::new(false));
-        let clients = (0..10).map(|_| tokio::spawn(work(cfg.clone(), done.clone()))).collect();
+        let clients = (0..10)
+            .map(|_| tokio::spawn(run_random_operations(cfg.clone(), done.clone())))
+            .collect();
         RandomOps { done, clients }
     }
 
@@ -39,7 +41,7 @@ impl RandomOps {
 
 /// Runs one client. Half of its operations are appends, one in twenty is a put, and the rest are
 /// gets.
-async fn work(cfg: Config, done: Arc<AtomicBool>) {
+async fn run_random_operations(cfg: Config, done: Arc<AtomicBool>) {
     cfg.sim().scatter().await;
     let mut client = cfg.make_client().logged();
     while !done.load(Ordering::Acquire) {

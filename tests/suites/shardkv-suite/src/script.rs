@@ -19,7 +19,7 @@ use super::{
 };
 
 /// The name prefix of the servers that answer from the list.
-const SCRIPT: &str = "script";
+const SCRIPTED_CONTROLLER_PREFIX: &str = "script";
 
 /// An append-only list of configurations.
 #[derive(Clone)]
@@ -45,18 +45,28 @@ impl Script {
         unreliable: bool,
         raft_state_bytes_max: Option<usize>,
     ) -> (Config, Script) {
-        let cfg = Config::without_controller(sim, SCRIPT, groups, unreliable, raft_state_bytes_max);
+        let cfg = Config::without_controller(
+            sim,
+            SCRIPTED_CONTROLLER_PREFIX,
+            groups,
+            unreliable,
+            raft_state_bytes_max,
+        );
         let script = Script { list: Arc::new(Lock::new(vec![Configuration::default()])) };
         for i in 0..SERVERS {
             let list = script.clone();
-            let service = language::query_service(sim, move |num| list.answer(num));
-            cfg.net().add_server(format!("{SCRIPT}{i}"), Server::new().with(service));
+            let service =
+                language::query_service(sim, move |num| list.configuration_or_newest(num));
+            cfg.net().add_server(
+                format!("{SCRIPTED_CONTROLLER_PREFIX}{i}"),
+                Server::new().with(service),
+            );
         }
         (cfg.begun(), script)
     }
 
     /// Returns configuration `num`, or the newest one if `num` is too large.
-    fn answer(&self, num: ConfigNum) -> Configuration {
+    fn configuration_or_newest(&self, num: ConfigNum) -> Configuration {
         let list = self.list.lock();
         let newest = list.last().expect("configuration 0 is always there");
         usize::try_from(num).ok().and_then(|num| list.get(num)).unwrap_or(newest).clone()
@@ -67,7 +77,7 @@ impl Script {
         let mut list = self.list.lock();
         let next = parse(cfg, list.len(), shards).unwrap_or_else(|reason| cfg.sim().fail(reason));
         list.push(next.clone());
-        cfg.shared.sight.configuration(&next);
+        cfg.shared.sight.record_configuration(&next);
         next
     }
 }

@@ -18,10 +18,10 @@ use simulator::{Lock, Payload, Sim};
 use trace::gid_of;
 
 /// How many leading characters of a value are used to recognise it.
-const MARKER_LENGTH: usize = 32;
+const VALUE_PREFIX_LENGTH: usize = 32;
 
 /// The maximum number of controller replies that are kept until their configuration is known.
-const UNREAD_MAX: usize = 100;
+const PENDING_CONTROLLER_REPLIES_MAX: usize = 100;
 
 /// The observations so far. Clones share them.
 #[derive(Clone, Default)]
@@ -47,14 +47,14 @@ impl ShardObserver {
     /// Starts inspecting the messages of this network, if the run is recorded.
     pub(super) fn watch(&self, sim: &Sim, net: &Network) {
         let (sight, sim) = (self.clone(), sim.clone());
-        net.read_by(move |message| sight.0.lock().read(&sim, message));
+        net.read_by(move |message| sight.0.lock().inspect_message(&sim, message));
     }
 
     /// Records a new configuration.
-    pub(super) fn configuration(&self, config: &Configuration) {
+    pub(super) fn record_configuration(&self, config: &Configuration) {
         let Configuration { num, shards, .. } = config;
         let mut seen = self.0.lock();
-        if *num == 0 || !is_recorded() || seen.configurations.contains_key(num) {
+        if *num == 0 || !is_run_recorded() || seen.configurations.contains_key(num) {
             return;
         }
         tracing::trace!(target: "tests", topic = "SHARD", num, ?shards, "configuration");
@@ -66,12 +66,12 @@ impl ShardObserver {
     }
 
     /// Records that a client writes a key.
-    pub(super) fn written(&self, op: Op, key: &str, value: &str) {
-        if op == Op::Get || !is_recorded() {
+    pub(super) fn record_write(&self, op: Op, key: &str, value: &str) {
+        if op == Op::Get || !is_run_recorded() {
             return;
         }
         let mut seen = self.0.lock();
-        let begin: String = value.chars().take(MARKER_LENGTH).collect();
+        let begin: String = value.chars().take(VALUE_PREFIX_LENGTH).collect();
         let last =
             seen.keys.entry(key.to_owned()).or_insert_with(|| [begin.clone(), begin.clone()]);
         if op == Op::Put {
@@ -83,14 +83,14 @@ impl ShardObserver {
 }
 
 /// Returns whether the run is recorded. Otherwise nothing would read the events.
-fn is_recorded() -> bool {
+fn is_run_recorded() -> bool {
     tracing::event_enabled!(target: "labrpc", tracing::Level::TRACE)
 }
 
 impl Observations {
     /// Inspects one network message for a shard transfer or for a configuration from the
     /// controller.
-    fn read(&mut self, sim: &Sim, message: Message<'_>) {
+    fn inspect_message(&mut self, sim: &Sim, message: Message<'_>) {
         let Message { from, to, bytes, is_reply } = message;
         match (gid_of(from), gid_of(to)) {
             (Some(source), Some(destination)) if source != destination => {
@@ -100,7 +100,7 @@ impl Observations {
             (None, Some(_))
                 if is_reply
                     && !self.observe_controller_reply(to, bytes)
-                    && self.unread.len() < UNREAD_MAX =>
+                    && self.unread.len() < PENDING_CONTROLLER_REPLIES_MAX =>
             {
                 self.unread.push((to.to_owned(), bytes.to_owned()));
             }

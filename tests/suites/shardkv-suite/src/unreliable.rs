@@ -38,7 +38,7 @@ async fn unreliable_1(sim: Sim) {
 }
 
 /// Makes the configuration changes of `TestUnreliable2` and `TestUnreliable3`.
-async fn changes(cfg: &Config) {
+async fn join_and_leave_groups(cfg: &Config) {
     sleep(ms(150)).await;
     cfg.join(&[1]).await;
     sleep(ms(500)).await;
@@ -58,7 +58,7 @@ async fn unreliable_2(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(100)).begun();
     let (mut ck, values) = ten_keys(&cfg).await;
     let appenders = Appending { length: 5, pause: None, made_by_main: false }.start(&cfg, values);
-    changes(&cfg).await;
+    join_and_leave_groups(&cfg).await;
     appenders.stop();
     cfg.net().reliable(true);
     appenders.values().await.verify(&mut ck).await;
@@ -72,7 +72,7 @@ async fn unreliable_3(sim: Sim) {
     cfg.join(&[0]).await;
     Values::fill(&cfg, &mut ck, 10, 5).await;
     let clients = RandomOps::start(&cfg);
-    changes(&cfg).await;
+    join_and_leave_groups(&cfg).await;
     clients.stop();
     cfg.net().reliable(true);
     clients.join().await;

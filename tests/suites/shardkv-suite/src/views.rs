@@ -15,7 +15,7 @@ use shardkv::ShardKvServer;
 
 /// The fallbacks for a solution without these methods.
 #[allow(dead_code, reason = "a solution's own methods take precedence over these fallbacks")]
-trait Absent {
+trait InspectionFallbacks {
     fn serves(&self, _shard: usize) -> Option<bool> {
         None
     }
@@ -33,7 +33,7 @@ trait Absent {
     }
 }
 
-impl Absent for ShardKvServer {}
+impl InspectionFallbacks for ShardKvServer {}
 
 /// `fn serves(&self, shard: usize) -> bool`: whether the group serves this shard, according to the
 /// entries that this server has applied.

@@ -11,7 +11,7 @@ use tokio::{sync::oneshot, time::timeout};
 
 use crate::{
     harness::{Harness, KEYS, RELIABLE, SECOND, Setup, UNRELIABLE},
-    part_5b_5c::compete,
+    part_5b_5c::run_competing_controllers,
 };
 
 pub(crate) const CASES: &[Case] = cases! {
@@ -23,23 +23,27 @@ pub(crate) const CASES: &[Case] = cases! {
 
 /// A request that a controller has sent.
 #[derive(Clone)]
-struct Sent {
+struct SentRequest {
     server: String,
     method: String,
     bytes: Vec<u8>,
 }
 
 /// Forwards a controller's requests to one server, and keeps a copy of each.
-struct Tap {
+struct RequestRecorder {
     server: String,
     end: End,
-    sent: Arc<Lock<Vec<Sent>>>,
+    sent: Arc<Lock<Vec<SentRequest>>>,
 }
 
-impl Carrier for Tap {
+impl Carrier for RequestRecorder {
     fn call(&self, _: u64, method: &str, bytes: Vec<u8>) -> oneshot::Receiver<Vec<u8>> {
         let reply = self.end.forward(method, bytes.clone());
-        self.sent.lock().push(Sent { server: self.server.clone(), method: method.into(), bytes });
+        self.sent.lock().push(SentRequest {
+            server: self.server.clone(),
+            method: method.into(),
+            bytes,
+        });
         let (sender, receiver) = oneshot::channel();
         tokio::spawn(async move { reply.await.map(|reply| sender.send(reply)) });
         receiver
@@ -51,20 +55,24 @@ impl Carrier for Tap {
 }
 
 /// Returns a `MakeEnd` whose endpoints add a copy of every request to `sent`.
-fn tapped(endpoints: &Endpoints, sent: &Arc<Lock<Vec<Sent>>>) -> MakeEnd {
+fn recording_make_end(endpoints: &Endpoints, sent: &Arc<Lock<Vec<SentRequest>>>) -> MakeEnd {
     let (endpoints, sent) = (endpoints.clone(), sent.clone());
     Arc::new(move |server| {
-        let tap = Tap { server: server.into(), end: endpoints.end(server), sent: sent.clone() };
+        let tap = RequestRecorder {
+            server: server.into(),
+            end: endpoints.end(server),
+            sent: sent.clone(),
+        };
         End::carried(Arc::new(tap), 0)
     })
 }
 
 /// Sends the requests again, in order. A request to a group goes to all its servers, because the
 /// leader may have changed.
-async fn send_again(harness: &Harness, requests: Vec<Sent>) {
+async fn send_again(harness: &Harness, requests: Vec<SentRequest>) {
     let endpoints = harness.tester.endpoints("late controller");
     let groups = [1, 2].map(|gid| harness.group(gid).names());
-    for Sent { server, method, bytes } in requests {
+    for SentRequest { server, method, bytes } in requests {
         let group = groups.iter().find(|names| names.contains(&server));
         for name in group.cloned().unwrap_or_else(|| vec![server]) {
             timeout(SECOND, endpoints.end(&name).forward(&method, bytes.clone())).await.ok();
@@ -73,14 +81,15 @@ async fn send_again(harness: &Harness, requests: Vec<Sent>) {
 }
 
 /// Writes every key, which must have version `round`, and returns when the writes have succeeded.
-async fn write_round(client: &mut Client<Clerk>, round: u64) {
+async fn write_all_keys_for_round(client: &mut Client<Clerk>, round: u64) {
     for key in numbered_keys(KEYS) {
         client.put_at_least_once(&key, &format!("round {round}"), round).await;
     }
 }
 
-/// Checks that every key has the value and version that [`write_round`] gave it in `round`.
-async fn check_round(client: &mut Client<Clerk>, round: u64) {
+/// Checks that every key has the value and version that [`write_all_keys_for_round`] gave it in
+/// `round`.
+async fn check_all_keys_for_round(client: &mut Client<Clerk>, round: u64) {
     for key in numbered_keys(KEYS) {
         client.check_get(&key, &format!("round {round}"), round + 1).await;
     }
@@ -95,9 +104,9 @@ async fn late_controller_requests_5c(sim: Sim) {
     let setup = Setup { maxraftstate: Some(1000), ..RELIABLE };
     let (harness, _) = Harness::start(&sim, setup).await;
     let sent = Arc::default();
-    let mut controller = harness.controller_with(|endpoints| tapped(endpoints, &sent));
+    let mut controller = harness.controller_with(|endpoints| recording_make_end(endpoints, &sent));
     let (mut writer, mut reader) = (harness.client(), harness.client());
-    write_round(&mut writer, 0).await;
+    write_all_keys_for_round(&mut writer, 0).await;
     harness.create_group(2).await;
 
     for round in 1..=4 {
@@ -106,7 +115,7 @@ async fn late_controller_requests_5c(sim: Sim) {
         } else {
             controller.leave(2).await;
         }
-        write_round(&mut writer, round).await;
+        write_all_keys_for_round(&mut writer, round).await;
         for gid in [1, 2] {
             harness.group(gid).shutdown();
             harness.start_group(gid).await;
@@ -119,13 +128,13 @@ async fn late_controller_requests_5c(sim: Sim) {
         let requests = sent.lock().clone();
         send_again(&harness, requests).await;
         // This client may still have the previous configuration, and then asks the old group first.
-        let reads = timeout(10 * SECOND, check_round(&mut reader, round)).await;
+        let reads = timeout(10 * SECOND, check_all_keys_for_round(&mut reader, round)).await;
         sim.check(
             reads.is_ok(),
             "a shard is no longer served after old requests have arrived again",
         );
         let (num, expected) = (controller.query().await.num, round + 1);
-        sim.check(num == expected, format_args!("wrong num {num} expected {expected}"));
+        sim.check(num == expected, format_args!("the current configuration has the number {num}, but should have the number {expected}"));
     }
     harness.tester.end();
 }
@@ -134,10 +143,10 @@ async fn late_controller_requests_5c(sim: Sim) {
 ///
 /// Group 2 is down while it joins. Clients write to all keys in the meantime, and group 1 restarts.
 async fn frozen_shard_5a(sim: Sim) {
-    let setup = Setup { maxraftstate: Some(1000), ..RELIABLE.for_busy_clients() };
+    let setup = Setup { maxraftstate: Some(1000), ..RELIABLE.with_latency_for_busy_clients() };
     let (harness, mut controller) = Harness::start(&sim, setup).await;
     let mut writer = harness.client();
-    write_round(&mut writer, 0).await;
+    write_all_keys_for_round(&mut writer, 0).await;
     harness.create_group(2).await;
     harness.group(2).shutdown();
     let join = harness.tester.spawn(async move { controller.join(2).await });
@@ -162,10 +171,10 @@ async fn frozen_shard_5a(sim: Sim) {
 /// The history must be linearizable while competing controllers move the shards that clients use.
 /// The official tests of part 5C use one key, whose shard hardly ever moves.
 async fn clerks_and_controllers_5c(sim: Sim) {
-    let setup = Setup { maxraftstate: Some(1000), ..UNRELIABLE.for_busy_clients() };
+    let setup = Setup { maxraftstate: Some(1000), ..UNRELIABLE.with_latency_for_busy_clients() };
     let (harness, _) = Harness::start(&sim, setup).await;
     let puts = harness.race_puts(10, KEYS / 5, 15 * SECOND);
-    compete(&harness, 10 * SECOND).await;
+    run_competing_controllers(&harness, 10 * SECOND).await;
     puts.await;
     harness.tester.check_linearizable();
     harness.tester.end();
@@ -175,7 +184,7 @@ async fn clerks_and_controllers_5c(sim: Sim) {
 /// controller queried the configuration.
 async fn outdated_proposal_5c(sim: Sim) {
     let (harness, mut winner) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     let mut loser = harness.controller();
     harness.create_group(3).await;
     let outdated = loser.query().await.join(3, harness.group(3).names());

@@ -36,7 +36,7 @@ const GROUP_SIZE: usize = 3;
 
 /// How long it takes to start a server, which is a process in the course. Without this delay, a
 /// test that starts groups in a loop would start far more of them.
-const START_TIME: Duration = Duration::from_millis(100);
+const SERVER_START_DURATION: Duration = Duration::from_millis(100);
 
 /// The pause after a group has joined or left.
 const PAUSE_AFTER_CHANGE: Duration = Duration::from_millis(200);
@@ -75,7 +75,7 @@ pub(crate) const UNRELIABLE: Setup = Setup { reliability: Reliability::Unreliabl
 impl Setup {
     /// Slows the network down for clients that never pause, so that they make about as many calls
     /// as in the course.
-    pub(crate) fn for_busy_clients(self) -> Setup {
+    pub(crate) fn with_latency_for_busy_clients(self) -> Setup {
         Setup { latency: Latency::Slow, ..self }
     }
 }
@@ -147,7 +147,7 @@ impl Harness {
     pub(crate) async fn start_group(&self, gid: Gid) {
         let group = self.group(gid);
         for i in group.servers() {
-            sleep(START_TIME).await;
+            sleep(SERVER_START_DURATION).await;
             group.start_server(i);
         }
         group.connect_all();
@@ -187,12 +187,12 @@ impl Harness {
     }
 
     /// Writes values of 20 characters to [`KEYS`] keys, and reads them back.
-    pub(crate) async fn fill(&self) -> Data {
-        self.fill_with(20).await
+    pub(crate) async fn write_test_keys(&self) -> WrittenKeys {
+        self.write_test_keys_with_value_length(20).await
     }
 
     /// Writes values of this length to [`KEYS`] keys, and reads them back.
-    pub(crate) async fn fill_with(&self, length: usize) -> Data {
+    pub(crate) async fn write_test_keys_with_value_length(&self, length: usize) -> WrittenKeys {
         let entry = |key| (key, self.tester.random_letters(length));
         let entries: Vec<_> = numbered_keys(KEYS).into_iter().map(entry).collect();
         let mut client = self.client();
@@ -200,7 +200,7 @@ impl Harness {
             // The Gets below check the result, which may be `ErrMaybe`.
             client.put(key, value, 0).await.ok();
         }
-        let mut data = Data { client, entries };
+        let mut data = WrittenKeys { client, entries };
         data.check().await;
         data
     }
@@ -233,7 +233,11 @@ impl Harness {
                 completed += 1;
             }
             if completed >= KEYS {
-                fail(format!("expected less than {KEYS} completions with shard {gid} down"));
+                fail(format!(
+                    "expected less than {KEYS} completions with shard {gid} down\n\
+                     group {gid} is shut down, so Gets of its keys should wait, but all {KEYS} \
+                     Gets completed"
+                ));
             }
             self.start_group(gid).await;
         }
@@ -246,19 +250,19 @@ fn make_end(endpoints: &Endpoints) -> MakeEnd {
 }
 
 /// The keys that a test has written once, their values, and the client that has written them.
-pub(crate) struct Data {
+pub(crate) struct WrittenKeys {
     pub(crate) client: Client<Clerk>,
     pub(crate) entries: Vec<(String, String)>,
 }
 
-impl Data {
+impl WrittenKeys {
     /// Checks that every key has its value and version 1.
     pub(crate) async fn check(&mut self) {
-        self.check_where(|_| true).await;
+        self.check_chosen_keys(|_| true).await;
     }
 
     /// Checks the keys that `is_chosen` accepts, and returns how many there were.
-    pub(crate) async fn check_where(&mut self, is_chosen: impl Fn(&str) -> bool) -> usize {
+    pub(crate) async fn check_chosen_keys(&mut self, is_chosen: impl Fn(&str) -> bool) -> usize {
         let mut count = 0;
         for (key, value) in &self.entries {
             if is_chosen(key) {

@@ -33,19 +33,31 @@ async fn init_query_5a(sim: Sim) {
     controller.inner.init_config(first).await;
     let config = controller.query().await;
     let is_right = config.num == 1 && config.shards == [1; SHARDS] && config.groups.keys().eq([&1]);
-    sim.check(is_right, format_args!("Static wrong {}", config.to_json()));
+    sim.check(
+        is_right,
+        format_args!(
+            "Static wrong {}\n\
+             Query returned this configuration, but should return configuration 1, in \
+             which group 1 is the only group and owns all shards",
+            config.to_json()
+        ),
+    );
     harness.tester.end();
 }
 
 async fn static_one_shard_group_5a(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     data.check().await;
     let group = harness.group(1);
     match data.client.clerk.leader(1) {
         Some(leader) if group.servers().contains(&leader) => group.shutdown_server(leader),
         Some(leader) => sim.fail(format!("shutdownLeader: group 1 has no server {leader}")),
-        None => sim.fail("shutdownLeader: no shardgrp clerk for 1"),
+        None => sim.fail(
+            "shutdownLeader: no shardgrp clerk for 1\n\
+             the test asked the clerk for the leader of group 1 in order to crash it, but \
+             the clerk reported no leader for that group",
+        ),
     }
     data.check().await;
     harness.tester.end();
@@ -53,7 +65,7 @@ async fn static_one_shard_group_5a(sim: Sim) {
 
 async fn join_basic_5a(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     let expected = controller.query().await.num + 1;
     sim.check(controller.join_groups([2]).await, "TestJoinBasic5A: joinGroups failed");
     let config = controller.query().await;
@@ -82,7 +94,7 @@ async fn delete_basic_5a(sim: Sim) {
     const ROUNDS_MAX: usize = 50;
     let setup = Setup { maxraftstate: Some(10_000), ..RELIABLE };
     let (harness, mut controller) = Harness::start(&sim, setup).await;
-    let mut data = harness.fill_with(1000).await;
+    let mut data = harness.write_test_keys_with_value_length(1000).await;
     let before = harness.group(1).snapshot_size();
     sim.check(controller.join_groups([2]).await, "TestDeleteBasic5A: joinGroups failed");
 
@@ -99,7 +111,10 @@ async fn delete_basic_5a(sim: Sim) {
     sim.check(
         is_small([one, two]),
         format_args!(
-            "TestDeleteBasic5A: gid1 {one} + gid2 {two} = {sum} use too much space {before}"
+            "TestDeleteBasic5A: gid1 {one} + gid2 {two} = {sum} use too much space {before}\n\
+             after shards moved to group 2, the snapshots of groups 1 and 2 have {sum} \
+             bytes together, compared with {before} bytes before the move; group 1 must \
+             delete the shards that it has handed over"
         ),
     );
     harness.tester.end();
@@ -107,13 +122,17 @@ async fn delete_basic_5a(sim: Sim) {
 
 async fn join_leave_basic_5a(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups([2]).await, "TestJoinLeaveBasic5A: joinGroups failed");
     harness.check_group_is_needed(1, &data.entries).await;
     data.check().await;
 
     controller.leave(1).await;
-    sim.check(!controller.is_member(1).await, "1 is a member after leave");
+    sim.check(
+        !controller.is_member(1).await,
+        "1 is a member after leave\n\
+         group 1 has left, but it is still in the configuration",
+    );
     harness.group(1).shutdown();
     data.check().await;
 
@@ -134,7 +153,7 @@ async fn many_join_leave_unreliable_5a(sim: Sim) {
 
 async fn many_join_leave(sim: Sim, setup: Setup) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups(2..=9).await, "joinGroups failed");
     harness.check_group_is_needed(2, &data.entries).await;
     data.check().await;
@@ -145,7 +164,7 @@ async fn many_join_leave(sim: Sim, setup: Setup) {
 
 async fn shutdown_5a(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups(2..=3).await, "joinGroups failed");
     harness.check_group_is_needed(2, &data.entries).await;
     data.check().await;
@@ -160,11 +179,11 @@ async fn shutdown_5a(sim: Sim) {
 /// Groups keep serving their shards while other groups are down.
 async fn progress_shutdown_5a(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     sim.check(controller.join_groups(2..=5).await, "joinGroups failed");
     (2..=3).for_each(|gid| harness.group(gid).shutdown());
     let config = controller.query().await;
-    let gets = data.check_where(|key| matches!(config.shards[key_to_shard(key)], 4 | 5));
+    let gets = data.check_chosen_keys(|key| matches!(config.shards[key_to_shard(key)], 4 | 5));
     sim.check(timeout(2 * SECOND, gets).await.is_ok(), "Gets didn't finish");
     harness.tester.end();
 }
@@ -174,7 +193,7 @@ async fn progress_join_5a(sim: Sim) {
     const GID: u64 = 7;
     const GETS_MIN: usize = 100;
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     controller.join_groups(2..=5).await;
 
     let joined = controller.query().await.join(GID, vec!["xxx".into()]);
@@ -198,7 +217,7 @@ async fn progress_join_5a(sim: Sim) {
         let (start, mut count) = (Instant::now(), 0);
         let passes = async {
             while start.elapsed() < 4 * SECOND {
-                let checked = data.check_where(is_watched).await;
+                let checked = data.check_chosen_keys(is_watched).await;
                 sim.check(checked > 0, "joinGroups failed");
                 count += checked;
             }
@@ -206,7 +225,11 @@ async fn progress_join_5a(sim: Sim) {
         sim.check(timeout(8 * SECOND, passes).await.is_ok(), "Gets didn't finish");
         sim.check(
             count >= GETS_MIN,
-            format_args!("Two few gets finished {count}; expected more than {GETS_MIN}"),
+            format_args!(
+                "Two few gets finished {count}; expected more than {GETS_MIN}\n\
+                 only {count} Gets finished while other groups joined and left; shards that \
+                 do not move must stay available"
+            ),
         );
         is_done.store(true, Ordering::Relaxed);
     };
@@ -233,7 +256,8 @@ async fn many_concurrent_clerk_unreliable_5a(sim: Sim) {
 /// Clients write while eight groups join and leave. As in the course, they all use the key `k0`,
 /// whose shard moves three times.
 async fn concurrent_clerks(sim: Sim, clients: usize, setup: Setup) {
-    let (harness, mut controller) = Harness::start(&sim, setup.for_busy_clients()).await;
+    let (harness, mut controller) =
+        Harness::start(&sim, setup.with_latency_for_busy_clients()).await;
     let puts = harness.race_puts(clients, 1, 20 * SECOND);
     sim.check(controller.join_groups(2..=9).await, "concurrentClerk: joinGroups failed");
     sim.check(controller.leave_groups(2..=9).await, "concurrentClerk: leaveGroups failed");

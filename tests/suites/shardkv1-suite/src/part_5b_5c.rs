@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use crate::harness::{Controller, Data, Harness, RELIABLE, SECOND, Setup, UNRELIABLE};
+use crate::harness::{Controller, Harness, RELIABLE, SECOND, Setup, UNRELIABLE, WrittenKeys};
 
 pub(crate) const CASES: &[Case] = cases! {
     "shardkv1" Official "TestJoinLeave5B" join_leave_5b "Test (5B): Join/leave while a shardgrp is down...";
@@ -27,7 +27,7 @@ pub(crate) const CASES: &[Case] = cases! {
 /// A change waits while a group that it needs is down, and completes soon after the group is back.
 async fn join_leave_5b(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     let expected = controller.query().await.num + 1;
 
     harness.group(1).shutdown();
@@ -37,7 +37,11 @@ async fn join_leave_5b(sim: Sim) {
     }));
     // The course waits two nanoseconds here, but means seconds.
     if let Ok((_, has_joined)) = timeout(2 * SECOND, &mut join).await {
-        sim.fail(format!("Join finished {has_joined}"));
+        sim.fail(format!(
+            "Join finished {has_joined}\n\
+             group 1 is down and cannot hand over its shards, so the join of group 2 \
+             should still be waiting"
+        ));
     }
     harness.start_group(1).await;
     let Ok((mut controller, has_joined)) = timeout(2 * SECOND, join).await else {
@@ -45,7 +49,14 @@ async fn join_leave_5b(sim: Sim) {
     };
     sim.check(has_joined, "TestJoinLeave5B: Join returned false");
     let num = controller.query().await.num;
-    sim.check(num == expected, format_args!("wrong num {num} expected {expected}"));
+    sim.check(
+        num == expected,
+        format_args!(
+            "wrong num {num} expected {expected}\n\
+             the current configuration has the number {num}, but should have the number \
+             {expected}"
+        ),
+    );
 
     harness.group(2).shutdown();
     let mut leave = pin!(harness.tester.spawn(async move { controller.leave_groups([1]).await }));
@@ -61,10 +72,15 @@ async fn join_leave_5b(sim: Sim) {
 
 async fn recover_ctrler_5b(sim: Sim) {
     let (harness, mut controller) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     for _ in 0..5 {
-        replace_controller(&harness, &mut controller, OldController::StaysAway, Some(&mut data))
-            .await;
+        replace_controller(
+            &harness,
+            &mut controller,
+            ReplacedControllerFate::StaysAway,
+            Some(&mut data),
+        )
+        .await;
     }
     harness.tester.end();
 }
@@ -79,14 +95,14 @@ async fn acquire_lock_concurrent_unreliable_5c(sim: Sim) {
 
 async fn concurrent_controllers(sim: Sim, setup: Setup) {
     let (harness, _) = Harness::start(&sim, setup).await;
-    let mut data = harness.fill().await;
-    compete(&harness, 2 * SECOND).await;
+    let mut data = harness.write_test_keys().await;
+    run_competing_controllers(&harness, 2 * SECOND).await;
     data.check().await;
     harness.tester.end();
 }
 
 /// Four tasks keep creating controllers, each of which tries to add a new group and remove it.
-pub(crate) async fn compete(harness: &Harness, duration: Duration) {
+pub(crate) async fn run_competing_controllers(harness: &Harness, duration: Duration) {
     let deadline = Instant::now() + duration;
     let keep_changing = |harness: Harness| async move {
         while Instant::now() < deadline {
@@ -104,7 +120,7 @@ pub(crate) async fn compete(harness: &Harness, duration: Duration) {
 /// A controller whose change has been completed by another one must return, and do no harm.
 async fn partition_controller_join_5c(sim: Sim) {
     let (harness, _) = Harness::start(&sim, RELIABLE).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     let mut old = harness.controller();
     old.init().await;
     let (old_endpoints, background) = (old.endpoints.clone(), harness.clone());
@@ -120,7 +136,11 @@ async fn partition_controller_join_5c(sim: Sim) {
     harness.start_group(2).await;
     let mut new = harness.controller();
     new.init().await;
-    sim.check(new.is_member(2).await, "Didn't recover gid 2");
+    sim.check(
+        new.is_member(2).await,
+        "Didn't recover gid 2\n\
+         a new controller should have completed the interrupted join of group 2",
+    );
 
     old_endpoints.connect_all();
     join.await;
@@ -147,19 +167,25 @@ async fn partition_recovery_unreliable_clerks_5c(sim: Sim) {
 
 async fn recovery_without_clients(sim: Sim, setup: Setup, rounds: usize) {
     let (harness, mut controller) = Harness::start(&sim, setup).await;
-    let mut data = harness.fill().await;
+    let mut data = harness.write_test_keys().await;
     for _ in 0..rounds {
-        replace_controller(&harness, &mut controller, OldController::Returns, Some(&mut data))
-            .await;
+        replace_controller(
+            &harness,
+            &mut controller,
+            ReplacedControllerFate::Returns,
+            Some(&mut data),
+        )
+        .await;
     }
     harness.tester.end();
 }
 
 async fn recovery_with_clients(sim: Sim, setup: Setup, rounds: usize) {
-    let (harness, mut controller) = Harness::start(&sim, setup.for_busy_clients()).await;
+    let (harness, mut controller) =
+        Harness::start(&sim, setup.with_latency_for_busy_clients()).await;
     let puts = harness.race_puts(5, 1, 60 * SECOND);
     for _ in 0..rounds {
-        replace_controller(&harness, &mut controller, OldController::Returns, None).await;
+        replace_controller(&harness, &mut controller, ReplacedControllerFate::Returns, None).await;
     }
     puts.await;
     harness.tester.check_linearizable();
@@ -168,14 +194,14 @@ async fn recovery_with_clients(sim: Sim, setup: Setup, rounds: usize) {
 
 /// What happens to a controller after it has been replaced.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum OldController {
+enum ReplacedControllerFate {
     StaysAway,
     Returns,
 }
 
 /// The change that a controller is working on.
 #[derive(Clone, Copy)]
-struct Change {
+struct PendingConfigChange {
     gid: Gid,
     is_join: bool,
 }
@@ -184,16 +210,16 @@ struct Change {
 async fn replace_controller(
     harness: &Harness,
     observer: &mut Controller,
-    fate: OldController,
-    data: Option<&mut Data>,
+    fate: ReplacedControllerFate,
+    data: Option<&mut WrittenKeys>,
 ) {
     let (tester, sim) = (&harness.tester, harness.tester.sim());
     let mut old = harness.controller();
     old.init().await;
     let num_before = observer.query().await.num;
     let old_endpoints = old.endpoints.clone();
-    let (sender, change) = watch::channel(Change { gid: 0, is_join: true });
-    tokio::spawn(keep_changing(harness.clone(), old, sender));
+    let (sender, change) = watch::channel(PendingConfigChange { gid: 0, is_join: true });
+    tokio::spawn(keep_joining_and_leaving_groups(harness.clone(), old, sender));
 
     // Every change needs group 1, so the controller gets stuck.
     sleep(SECOND + Duration::from_millis(tester.random_below(400) as u64)).await;
@@ -201,11 +227,11 @@ async fn replace_controller(
     let calls_to_group = old_endpoints.watch_calls_to(&harness.group(1).names());
     sleep(SECOND).await;
     if tester.reliability() == Reliability::Unreliable {
-        wait_until_stuck(&calls_to_group).await;
+        wait_until_controller_calls_stopped_group(&calls_to_group).await;
     }
     old_endpoints.disconnect_all();
     sim.scene(format_args!("{} is cut off", old_endpoints.name()));
-    if fate == OldController::Returns {
+    if fate == ReplacedControllerFate::Returns {
         sleep(SECOND).await;
     }
     harness.start_group(1).await;
@@ -213,21 +239,30 @@ async fn replace_controller(
     let mut new = harness.controller();
     new.init().await;
     let config = new.query().await;
-    let Change { gid, is_join } = *change.borrow();
+    let PendingConfigChange { gid, is_join } = *change.borrow();
     sim.check(
         config.num > num_before,
-        format_args!("didn't recover; expected {num_before} > {}", config.num),
+        format_args!(
+            "didn't recover; expected {num_before} > {}\n\
+             a new controller should have completed the interrupted change, so the \
+             configuration number should be greater than {num_before}",
+            config.num
+        ),
     );
     let phase = if is_join { "join" } else { "leave" };
     sim.check(
         config.is_member(gid) == is_join,
-        format_args!("didn't recover {gid} correctly after {phase}"),
+        format_args!(
+            "didn't recover {gid} correctly after {phase}\n\
+             a new controller should have completed the interrupted {phase} of group \
+             {gid}"
+        ),
     );
     if is_join {
         new.leave_groups([gid]).await;
     }
 
-    if fate == OldController::Returns {
+    if fate == ReplacedControllerFate::Returns {
         old_endpoints.connect_all();
         sim.scene(format_args!("{} is connected again", old_endpoints.name()));
         sleep(Duration::from_millis(100)).await;
@@ -247,7 +282,7 @@ async fn replace_controller(
 /// Lost messages can delay a correct controller so much that it has not even stored its next change
 /// yet. Its successor could not complete that change, and would be blamed for it. Only in that case
 /// does the test wait, for up to two seconds.
-async fn wait_until_stuck(calls_to_group: &CallWatch) {
+async fn wait_until_controller_calls_stopped_group(calls_to_group: &CallWatch) {
     let deadline = Instant::now() + 2 * SECOND;
     while !calls_to_group.has_seen_a_call() && Instant::now() < deadline {
         sleep(Duration::from_millis(10)).await;
@@ -255,19 +290,19 @@ async fn wait_until_stuck(calls_to_group: &CallWatch) {
 }
 
 /// Lets new groups join and leave until a join fails, and announces each change.
-async fn keep_changing(
+async fn keep_joining_and_leaving_groups(
     harness: Harness,
     mut controller: Controller,
-    change: watch::Sender<Change>,
+    change: watch::Sender<PendingConfigChange>,
 ) {
     loop {
         let gid = harness.new_gid();
-        change.send_replace(Change { gid, is_join: true });
+        change.send_replace(PendingConfigChange { gid, is_join: true });
         controller.join_groups([gid]).await;
         if !controller.is_member(gid).await {
             return;
         }
-        change.send_replace(Change { gid, is_join: false });
+        change.send_replace(PendingConfigChange { gid, is_join: false });
         controller.leave_groups([gid]).await;
     }
 }

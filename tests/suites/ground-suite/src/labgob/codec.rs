@@ -46,20 +46,20 @@ enum Any {
 }
 
 /// Returns the example of [`T1`] that the test encodes.
-fn t1() -> T1 {
+fn example_t1() -> T1 {
     T1 { int0: 0, int1: 1, string0: String::new(), string1: "6.824".into() }
 }
 
 /// Returns the example of [`T2`] that the test encodes.
-fn t2() -> T2 {
-    let second = T1 { int0: 2, int1: -3, ..t1() };
-    let map = [(99, Box::new(T1 { int0: 4, ..t1() }))].into();
-    T2 { slice: vec![t1(), second], map, any: Any::T3(T3 { int999: 999 }), nothing: None }
+fn example_t2() -> T2 {
+    let second = T1 { int0: 2, int1: -3, ..example_t1() };
+    let map = [(99, Box::new(T1 { int0: 4, ..example_t1() }))].into();
+    T2 { slice: vec![example_t1(), second], map, any: Any::T3(T3 { int999: 999 }), nothing: None }
 }
 
-/// Encodes 0, 1, `t1()` and `t2()` in one stream.
+/// Encodes 0, 1, `example_t1()` and `example_t2()` in one stream.
 fn encode_all() -> Result<Vec<u8>, EncodeError> {
-    Ok(Encoder::new().put(&0_i64)?.put(&1_i64)?.put(&t1())?.put(&t2())?.finish())
+    Ok(Encoder::new().put(&0_i64)?.put(&1_i64)?.put(&example_t1())?.put(&example_t2())?.finish())
 }
 
 /// Decodes what [`encode_all`] wrote, and checks that no bytes are left.
@@ -80,26 +80,32 @@ async fn gob(sim: Sim) {
         decode_all(&bytes).unwrap_or_else(|e| sim.fail(format!("decoding failed: {e}")));
     sim.check(x0 == 0, format!("the first integer is {x0}, not 0"));
     sim.check(x1 == 1, format!("the second integer is {x1}, not 1"));
-    sim.check(first == t1(), format!("wrong struct {first:?}"));
+    sim.check(first == example_t1(), format!("wrong struct {first:?}"));
     sim.check(
         second.slice.len() == 2,
         format!("the slice has {} items, not 2", second.slice.len()),
     );
-    sim.check(second.slice[1] == t2().slice[1], format!("wrong second item {:?}", second.slice[1]));
+    sim.check(
+        second.slice[1] == example_t2().slice[1],
+        format!("wrong second item {:?}", second.slice[1]),
+    );
     sim.check(second.map.len() == 1, format!("the map has {} items, not 1", second.map.len()));
     sim.check(
-        second.map.get(&99) == t2().map.get(&99),
+        second.map.get(&99) == example_t2().map.get(&99),
         format!("wrong item in the map {:?}", second.map),
     );
     sim.check(
         second.any == Any::T3(T3 { int999: 999 }),
         format!("the field `any` was decoded as {:?}, expected a T3 with 999", second.any),
     );
-    sim.check(second == t2(), format!("wrong struct {second:?}"));
+    sim.check(second == example_t2(), format!("wrong struct {second:?}"));
     for any in [Any::Nothing, Any::T3(T3 { int999: -999 }), Any::Text("999".into())] {
         sim.check(labgob::check_round_trip(&any), format!("{any:?} changes in a round trip"));
     }
-    sim.check(labgob::warnings() == warnings, "there were warnings, but nothing was wrong");
+    sim.check(
+        labgob::warnings() == warnings,
+        "labgob printed warnings although the values are valid",
+    );
 }
 
 /// A struct with a field that is not encoded. In Go the cause is a lower-case name, and here it is
@@ -120,7 +126,12 @@ async fn capital(sim: Sim) {
     let value = vec![BTreeMap::from([(Box::new(T4 { yes: 87, no: 99 }), 1_i64)])];
     for attempt in ["first", "second"] {
         let is_intact = labgob::check_round_trip(&value);
-        sim.check(!is_intact, format!("a lost field was not detected the {attempt} time"));
+        sim.check(
+            !is_intact,
+            format!(
+                "the {attempt} round-trip check did not detect that a field is lost in encoding"
+            ),
+        );
     }
     let new_warnings = labgob::warnings() - warnings;
     sim.check(
@@ -154,5 +165,8 @@ async fn default(sim: Sim) {
             format!("a field of the previous reply remains in {reply:?}"),
         );
     }
-    sim.check(labgob::warnings() == warnings, "there were warnings, but nothing was wrong");
+    sim.check(
+        labgob::warnings() == warnings,
+        "labgob printed warnings although the values are valid",
+    );
 }

@@ -18,10 +18,10 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// The number of calls that `TestCounts` makes, and that `TestBytes` makes in each direction.
-const ROUNDS: i64 = 17;
+const CALLS_PER_TEST: i64 = 17;
 
 /// Calls handler 1 with `text`, and checks that the reply is the number `expected`.
-async fn handler1(sim: &Sim, client: &Client, text: &str, expected: i64) {
+async fn call_handler1_and_check_reply(sim: &Sim, client: &Client, text: &str, expected: i64) {
     let _step = sim.step(format!("handler1({text})"));
     let reply = client.handler1(context::current(), text.into()).await.ok();
     sim.check(
@@ -36,7 +36,7 @@ async fn basic(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");
     handler2(&sim, &client, 111).await;
-    handler1(&sim, &client, "9099", 9099).await;
+    call_handler1_and_check_reply(&sim, &client, "9099", 9099).await;
     setup.net.cleanup();
 }
 
@@ -70,7 +70,7 @@ async fn disconnect(sim: Sim) {
     let in_time = took <= Duration::from_millis(99 + 1) || sim.clock() == Clock::Real;
     sim.check(in_time, format!("a call to a disconnected server failed only after {took:?}"));
     setup.net.enable("end1-99", true);
-    handler1(&sim, &client, "9099", 9099).await;
+    call_handler1_and_check_reply(&sim, &client, "9099", 9099).await;
     setup.net.cleanup();
 }
 
@@ -79,11 +79,11 @@ async fn disconnect(sim: Sim) {
 async fn counts(sim: Sim) {
     let setup = Setup::make(&sim, 99);
     let client = setup.client("end1-99");
-    for number in 0..ROUNDS {
+    for number in 0..CALLS_PER_TEST {
         handler2(&sim, &client, number).await;
     }
     let count = setup.count();
-    sim.check(count == 17, format!("wrong count {count}, expected 17"));
+    sim.check(count == 17, format!("the server counted {count} requests, expected 17"));
     setup.net.cleanup();
 }
 
@@ -93,7 +93,7 @@ async fn bytes(sim: Sim) {
     let setup = Setup::make(&sim, 99);
     let client = setup.client("end1-99");
     let text = "1234".repeat(71);
-    for _ in 0..ROUNDS {
+    for _ in 0..CALLS_PER_TEST {
         let reply = client.handler6(context::current(), text.clone()).await.ok();
         sim.check(reply == Some(284), format!("wrong reply {reply:?} from handler6, expected 284"));
     }
@@ -102,7 +102,7 @@ async fn bytes(sim: Sim) {
         (4828..=6000).contains(&request_bytes),
         format!("wrong byte count {request_bytes}, expected 4828 to 6000"),
     );
-    for _ in 0..ROUNDS {
+    for _ in 0..CALLS_PER_TEST {
         let reply = client.handler7(context::current(), 107).await.ok();
         let length = reply.as_ref().map(String::len);
         sim.check(

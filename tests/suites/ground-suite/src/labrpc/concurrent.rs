@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::junk::{Client, Setup, check_reply2, handler2};
+use super::junk::{Client, Setup, check_handler2_reply, handler2};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestConcurrentMany" concurrent_many "";
@@ -23,7 +23,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// Spawns a task that first yields a random number of times, so that tasks do not always start in
 /// the order in which they were spawned.
-fn spawn_racing<T: Send + 'static>(
+fn spawn_after_random_yields<T: Send + 'static>(
     sim: &Sim,
     work: impl Future<Output = T> + Send + 'static,
 ) -> JoinHandle<T> {
@@ -35,7 +35,7 @@ fn spawn_racing<T: Send + 'static>(
 }
 
 /// Sums the tasks' results. A task that failed has already failed the run, and counts as zero.
-async fn sum(tasks: Vec<JoinHandle<u64>>) -> u64 {
+async fn sum_task_results(tasks: Vec<JoinHandle<u64>>) -> u64 {
     join_all(tasks).await.into_iter().map(Result::unwrap_or_default).sum()
 }
 
@@ -45,17 +45,17 @@ async fn concurrent_many(sim: Sim) {
     let setup = Setup::make(&sim, 1000);
     let tasks = (0..20).map(|i| {
         let (task_sim, client) = (sim.clone(), setup.client(i));
-        spawn_racing(&sim, async move {
+        spawn_after_random_yields(&sim, async move {
             for j in 0..10 {
                 handler2(&task_sim, &client, i * 100 + j).await;
             }
             10
         })
     });
-    let total = sum(tasks.collect()).await;
+    let total = sum_task_results(tasks.collect()).await;
     sim.check(total == 200, format!("wrong number of RPCs completed, got {total}, expected 200"));
     let count = setup.count();
-    sim.check(count == 200, format!("wrong count {count}, expected 200"));
+    sim.check(count == 200, format!("the server counted {count} requests, expected 200"));
     setup.net.cleanup();
 }
 
@@ -66,15 +66,15 @@ async fn unreliable(sim: Sim) {
     setup.net.reliable(false);
     let tasks = (0..300).map(|i| {
         let (task_sim, client) = (sim.clone(), setup.client(i));
-        spawn_racing(&sim, async move {
+        spawn_after_random_yields(&sim, async move {
             let reply = client.handler2(context::current(), i * 100).await.ok();
             if reply.is_some() {
-                check_reply2(&task_sim, i * 100, reply.as_deref());
+                check_handler2_reply(&task_sim, i * 100, reply.as_deref());
             }
             u64::from(reply.is_some())
         })
     });
-    let total = sum(tasks.collect()).await;
+    let total = sum_task_results(tasks.collect()).await;
     sim.check(total != 300, "all RPCs succeeded despite unreliability");
     sim.check(total != 0, "no RPC succeeded");
     setup.net.cleanup();
@@ -84,7 +84,9 @@ async fn unreliable(sim: Sim) {
 fn start_twenty_calls(sim: &Sim, client: &Client) -> Vec<JoinHandle<Option<String>>> {
     let call = |i: i64| {
         let client = client.clone();
-        spawn_racing(sim, async move { client.handler2(context::current(), 100 + i).await.ok() })
+        spawn_after_random_yields(sim, async move {
+            client.handler2(context::current(), 100 + i).await.ok()
+        })
     };
     (0..20).map(call).collect()
 }
@@ -96,14 +98,14 @@ async fn concurrent_one(sim: Sim) {
     let client = setup.client("c");
     let replies = join_all(start_twenty_calls(&sim, &client)).await;
     for (number, reply) in (100..).zip(&replies) {
-        check_reply2(&sim, number, reply.as_ref().ok().and_then(Option::as_deref));
+        check_handler2_reply(&sim, number, reply.as_ref().ok().and_then(Option::as_deref));
     }
     let total = replies.len();
     sim.check(total == 20, format!("wrong number of RPCs completed, got {total}, expected 20"));
     let numbers = setup.junk.handler2_calls().await;
     sim.check(numbers == 20, format!("wrong number of RPCs delivered, got {numbers}, expected 20"));
     let count = setup.count();
-    sim.check(count == 20, format!("wrong count {count}, expected 20"));
+    sim.check(count == 20, format!("the server counted {count} requests, expected 20"));
     setup.net.cleanup();
 }
 
@@ -124,19 +126,19 @@ async fn regression1(sim: Sim) {
     let took = start.elapsed();
     sim.check(
         took <= Duration::from_millis(30),
-        format!("RPC took too long ({took:?}) after enable"),
+        format!("RPC took too long ({took:?}) after its endpoint was enabled"),
     );
     for reply in join_all(early).await {
         let reply = reply.ok().flatten();
         sim.check(
             reply.is_none(),
-            format!("reply {reply:?} to a call made while the end was disabled"),
+            format!("a call that was made while its endpoint was disabled got the reply {reply:?}"),
         );
     }
     let numbers = setup.junk.handler2_calls().await;
     sim.check(numbers == 1, format!("wrong number of RPCs delivered, got {numbers}, expected 1"));
     let count = setup.count();
-    sim.check(count == 1, format!("wrong count {count}, expected 1"));
+    sim.check(count == 1, format!("the server counted {count} requests, expected 1"));
     setup.net.cleanup();
 }
 

@@ -166,7 +166,7 @@ async fn start_call_and_wait_140_ms(sim: &Sim, millis: u64) -> (Setup, JoinHandl
 }
 
 /// Returns whether the call was answered, and how long after the start of its handler it ended.
-async fn outcome(call: JoinHandle<Ended>, start: Instant) -> (bool, Duration) {
+async fn await_outcome_and_duration(call: JoinHandle<Ended>, start: Instant) -> (bool, Duration) {
     let end = ends([call]).await.remove(0);
     (end.answered, end.at - start)
 }
@@ -176,7 +176,10 @@ async fn outcome(call: JoinHandle<Ended>, start: Instant) -> (bool, Duration) {
 #[track_caller]
 fn check_failed_at(sim: &Sim, outcome: (bool, Duration), expected: Duration) {
     let (answered, at) = outcome;
-    sim.check(!answered, "a call succeeded although its end or its server was gone");
+    sim.check(
+        !answered,
+        "a call succeeded although its endpoint was disabled or its server was gone",
+    );
     let in_time = match sim.clock() {
         Clock::Virtual => at == expected,
         Clock::Real => (expected..expected + ms(100)).contains(&at),
@@ -192,8 +195,8 @@ async fn a_disconnection_between_checks_is_harmless(sim: &Sim) {
     setup.net.enable("end", false);
     sleep_until(start + ms(160)).await;
     setup.net.enable("end", true);
-    let (answered, _) = outcome(call, start).await;
-    sim.check(answered, "a disconnection between two checks made the call fail");
+    let (answered, _) = await_outcome_and_duration(call, start).await;
+    sim.check(answered, "a call failed because of a disconnection that began and ended between two of the network's periodic checks");
 }
 
 /// If the endpoint is disabled at one of the checks that the network makes every 100 ms, the call
@@ -204,7 +207,7 @@ async fn a_disconnection_is_noticed_at_the_next_check(sim: &Sim) {
     setup.net.enable("end", false);
     sleep_until(start + ms(260)).await;
     setup.net.enable("end", true);
-    check_failed_at(sim, outcome(call, start).await, ms(200));
+    check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(200));
 }
 
 /// A call fails if its server is replaced by a new server with the same name while the handler
@@ -213,7 +216,7 @@ async fn replacing_the_server_fails_the_call(sim: &Sim) {
     let _step = sim.step("replacing the server fails the call");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.add_server("server", ProbeServer::new(1).server());
-    check_failed_at(sim, outcome(call, start).await, ms(200));
+    check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(200));
     let count = setup.net.count("server");
     sim.check(count == 0, format!("the new server handled {count} requests, expected 0"));
 }
@@ -223,7 +226,7 @@ async fn a_handler_outlives_its_server(sim: &Sim) {
     let _step = sim.step("a handler outlives its server");
     let (setup, call, start) = start_call_and_wait_140_ms(sim, 350).await;
     setup.net.delete_server("server");
-    check_failed_at(sim, outcome(call, start).await, ms(200));
+    check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(200));
     sim.check(setup.probe.ended(0).is_none(), "a 350 ms handler finished within 300 ms");
     sleep_until(start + ms(450)).await;
     let ended = setup.probe.ended(0).map(|at| at - start);
@@ -245,6 +248,6 @@ async fn a_crashed_server_cannot_acknowledge(sim: &Sim) {
         } else {
             setup.net.delete_server("server");
         }
-        check_failed_at(sim, outcome(call, start).await, ms(170));
+        check_failed_at(sim, await_outcome_and_duration(call, start).await, ms(170));
     }
 }

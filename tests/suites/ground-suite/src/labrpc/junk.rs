@@ -37,13 +37,13 @@ pub(super) type Client = JunkClient<ClientEnd<JunkRequest, JunkResponse>>;
 /// The server object. Clones share the same server.
 #[derive(Clone, Default)]
 pub(super) struct JunkServer {
-    records: Arc<Mutex<Records>>,
+    records: Arc<Mutex<ReceivedArguments>>,
 }
 
 /// The arguments that the server has received. One lock guards both lists, and handler 3 sleeps
 /// while holding it.
 #[derive(Default)]
-struct Records {
+struct ReceivedArguments {
     texts: Vec<String>,
     numbers: Vec<i64>,
 }
@@ -130,12 +130,12 @@ impl Setup {
 pub(super) async fn handler2(sim: &Sim, client: &Client, number: i64) {
     let _step = sim.step(format!("handler2({number})"));
     let reply = client.handler2(context::current(), number).await.ok();
-    check_reply2(sim, number, reply.as_deref());
+    check_handler2_reply(sim, number, reply.as_deref());
 }
 
 /// Checks a reply from handler 2. As in the original, a missing reply counts as wrong, because it
 /// has no text.
-pub(super) fn check_reply2(sim: &Sim, number: i64, reply: Option<&str>) {
+pub(super) fn check_handler2_reply(sim: &Sim, number: i64, reply: Option<&str>) {
     let expected = format!("handler2-{number}");
     sim.check(
         reply == Some(expected.as_str()),

@@ -39,7 +39,7 @@ async fn wait_until_held(sim: &Sim, setup: &Setup, count: usize) {
 }
 
 /// Returns the IDs below `calls` whose requests have been delivered.
-fn delivered(setup: &Setup, calls: usize) -> Vec<usize> {
+fn delivered_request_ids(setup: &Setup, calls: usize) -> Vec<usize> {
     (0..calls).filter(|&id| setup.probe.started(id).is_some()).collect()
 }
 
@@ -58,14 +58,17 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
         answered == [true, true, false, false, false, false],
         format!("answered: {answered:?}"),
     );
-    sim.check(delivered(&setup, 6) == [0, 1], format!("delivered: {:?}", delivered(&setup, 6)));
+    sim.check(
+        delivered_request_ids(&setup, 6) == [0, 1],
+        format!("delivered: {:?}", delivered_request_ids(&setup, 6)),
+    );
     // Deliver the oldest three of four. The fourth stays held even after the network stops holding
     // new requests.
     setup.net.deliver_kept("end", 3);
     sleep(DELIVERY_TIMEOUT).await;
     sim.check(
-        delivered(&setup, 6) == [0, 1, 2, 3, 4],
-        format!("delivered: {:?}", delivered(&setup, 6)),
+        delivered_request_ids(&setup, 6) == [0, 1, 2, 3, 4],
+        format!("delivered: {:?}", delivered_request_ids(&setup, 6)),
     );
     setup.net.keep_no_requests("end");
     let passed = ends([setup.mark(6)]).await[0].answered;
@@ -74,7 +77,10 @@ async fn requests_past_the_limit_are_held(sim: &Sim) {
     sim.check(kept == 1, format!("{kept} requests are held, expected 1"));
     setup.net.deliver_kept("end", usize::MAX);
     sleep(DELIVERY_TIMEOUT).await;
-    sim.check(delivered(&setup, 7).len() == 7, format!("delivered: {:?}", delivered(&setup, 7)));
+    sim.check(
+        delivered_request_ids(&setup, 7).len() == 7,
+        format!("delivered: {:?}", delivered_request_ids(&setup, 7)),
+    );
 }
 
 /// A request on a disabled endpoint is lost, and is not held back for later delivery.
@@ -87,7 +93,7 @@ async fn a_disabled_end_holds_no_requests(sim: &Sim) {
     let kept = setup.net.kept("end");
     sim.check(
         !answered && kept == 0,
-        format!("a request on a disabled end was answered or held ({kept} held)"),
+        format!("a request on a disabled endpoint should be lost, but it was answered or held back; {kept} requests are held back"),
     );
 }
 

@@ -142,19 +142,19 @@ impl Setup {
     /// Starts a call whose handler returns at once.
     pub fn mark(&self, id: usize) -> JoinHandle<Ended> {
         let client = self.client.clone();
-        start(async move { client.mark(context::current(), id).await })
+        spawn_timed_call(async move { client.mark(context::current(), id).await })
     }
 
     /// Starts a call whose handler takes `millis` milliseconds.
     pub fn work(&self, id: usize, millis: u64) -> JoinHandle<Ended> {
         let client = self.client.clone();
-        start(async move { client.work(context::current(), id, millis).await })
+        spawn_timed_call(async move { client.work(context::current(), id, millis).await })
     }
 
     /// Starts a call whose handler waits to be released.
     pub fn wait(&self, id: usize) -> JoinHandle<Ended> {
         let client = self.client.clone();
-        start(async move { client.wait(context::current(), id).await })
+        spawn_timed_call(async move { client.wait(context::current(), id).await })
     }
 
     /// Waits until the handler of call `id` has started, and returns the time at which it started.
@@ -179,7 +179,9 @@ impl Setup {
 }
 
 /// Runs `call` in a new task, which returns whether the call was answered and when it ended.
-fn start(call: impl Future<Output = Result<(), RpcError>> + Send + 'static) -> JoinHandle<Ended> {
+fn spawn_timed_call(
+    call: impl Future<Output = Result<(), RpcError>> + Send + 'static,
+) -> JoinHandle<Ended> {
     tokio::spawn(async move {
         let answered = call.await.is_ok();
         Ended { answered, at: Instant::now() }

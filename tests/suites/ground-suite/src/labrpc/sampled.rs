@@ -66,7 +66,7 @@ const SAMPLES: usize = 100_000;
 const CALLS_PER_CLIENT: usize = 5;
 
 /// The timing and outcome of one call.
-struct Sample {
+struct CallTiming {
     id: usize,
     called: Instant,
     ended: Instant,
@@ -75,7 +75,7 @@ struct Sample {
     started: Option<Instant>,
 }
 
-impl Sample {
+impl CallTiming {
     /// Milliseconds from the call to its completion.
     fn total_ms(&self) -> u64 {
         millis(self.ended - self.called)
@@ -100,7 +100,7 @@ fn millis(duration: Duration) -> u64 {
 /// Method: each mode of the network is sampled with at least 100,000 calls, and rates and means
 /// must be within 1 % of the expected values.
 async fn sampled_modes(sim: Sim) {
-    check_healthy(&sim).await;
+    check_reliable_network(&sim).await;
     check_unreliable(&sim).await;
     check_undeliverable(&sim, "dead delay", false, 0..=99).await;
     check_undeliverable(&sim, "long dead delay", true, 0..=6999).await;
@@ -109,26 +109,26 @@ async fn sampled_modes(sim: Sim) {
 }
 
 /// Returns the setup's only client, whose endpoint is connected and enabled.
-fn healthy_end(setup: &Setup) -> Vec<Client> {
+fn connected_clients(setup: &Setup) -> Vec<Client> {
     vec![setup.client.clone()]
 }
 
 /// Checks that a reliable network on the virtual clock delivers every message, each in 0 or 1 ms.
-async fn check_healthy(sim: &Sim) {
-    let samples = sample(sim, "healthy", Latency::Jitter, SAMPLES, healthy_end).await;
+async fn check_reliable_network(sim: &Sim) {
+    let samples = measure_calls(sim, "healthy", Latency::Jitter, SAMPLES, connected_clients).await;
     sim.check(samples.iter().all(|s| s.answered), "a reliable network lost a message");
-    check_range(sim, "request latency", samples.iter().filter_map(Sample::request_ms), 0..=1);
-    check_range(sim, "reply latency", samples.iter().filter_map(Sample::reply_ms), 0..=1);
-    check_range(sim, "healthy round trip", samples.iter().map(Sample::total_ms), 0..=2);
+    check_range(sim, "request latency", samples.iter().filter_map(CallTiming::request_ms), 0..=1);
+    check_range(sim, "reply latency", samples.iter().filter_map(CallTiming::reply_ms), 0..=1);
+    check_range(sim, "healthy round trip", samples.iter().map(CallTiming::total_ms), 0..=2);
 }
 
 /// Checks the delays and loss rates of an unreliable network.
 async fn check_unreliable(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.reliable(false);
-        healthy_end(setup)
+        connected_clients(setup)
     };
-    let samples = sample(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
+    let samples = measure_calls(sim, "unreliable", Latency::None, SAMPLES, set_up).await;
     // If a request is lost, its call fails after the request's delay, so the duration of the call
     // is that delay.
     let waits = || samples.iter().map(|s| s.request_ms().unwrap_or(s.total_ms()));
@@ -141,12 +141,12 @@ async fn check_unreliable(sim: &Sim) {
     check_rate(sim, "round trips kept", answered, SAMPLES, 0.81);
     // An unreliable network does not delay replies. Even if a reply is lost, the call ends as soon
     // as the handler returns, so this time is always 0.
-    check_range(sim, "reply delay", samples.iter().filter_map(Sample::reply_ms), 0..=0);
+    check_range(sim, "reply delay", samples.iter().filter_map(CallTiming::reply_ms), 0..=0);
 }
 
 /// Returns three endpoints that reach no server: one is disabled, one is not connected, and one is
 /// connected to a server that does not exist.
-fn unreachable_ends(setup: &Setup) -> Vec<Client> {
+fn clients_that_reach_no_server(setup: &Setup) -> Vec<Client> {
     let net = &setup.net;
     net.enable("end", false);
     let unbound = net.make_end("unbound");
@@ -165,9 +165,9 @@ async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInc
     let mean = *range.end() as f64 / 2.0;
     let set_up = move |setup: &Setup| {
         setup.net.long_delays(long);
-        unreachable_ends(setup)
+        clients_that_reach_no_server(setup)
     };
-    let samples = sample(sim, label, Latency::None, SAMPLES, set_up).await;
+    let samples = measure_calls(sim, label, Latency::None, SAMPLES, set_up).await;
     sim.check(
         samples.iter().all(|s| s.started.is_none()),
         format!("{label}: an undeliverable request was delivered"),
@@ -176,8 +176,8 @@ async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInc
         samples.iter().all(|s| !s.answered),
         format!("{label}: an undeliverable request was answered"),
     );
-    check_range(sim, label, samples.iter().map(Sample::total_ms), range);
-    check_mean(sim, label, samples.iter().map(Sample::total_ms), mean);
+    check_range(sim, label, samples.iter().map(CallTiming::total_ms), range);
+    check_mean(sim, label, samples.iter().map(CallTiming::total_ms), mean);
 }
 
 /// Checks that the `long_reordering` mode delays replies, even on a reliable network, and does not
@@ -185,18 +185,18 @@ async fn check_undeliverable(sim: &Sim, label: &str, long: bool, range: RangeInc
 async fn check_reordering(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.long_reordering(true);
-        healthy_end(setup)
+        connected_clients(setup)
     };
-    let samples = sample(sim, "reordering", Latency::None, 2 * SAMPLES, set_up).await;
+    let samples = measure_calls(sim, "reordering", Latency::None, 2 * SAMPLES, set_up).await;
     sim.check(samples.iter().all(|s| s.answered), "a reply that was held back never came");
     check_range(
         sim,
         "reordering: request delay",
-        samples.iter().filter_map(Sample::request_ms),
+        samples.iter().filter_map(CallTiming::request_ms),
         0..=0,
     );
     let (held, prompt): (Vec<u64>, Vec<u64>) =
-        samples.iter().filter_map(Sample::reply_ms).partition(|&ms| ms > 0);
+        samples.iter().filter_map(CallTiming::reply_ms).partition(|&ms| ms > 0);
     check_range(sim, "reordering: prompt replies", prompt.iter().copied(), 0..=0);
     check_rate(sim, "replies held back", held.len(), samples.len(), 2.0 / 3.0);
     let (min, max) = min_max(held.iter().copied()).unwrap_or_default();
@@ -217,12 +217,12 @@ async fn check_late_requests(sim: &Sim) {
     let set_up = |setup: &Setup| {
         setup.net.reliable(false);
         setup.net.late_requests(true);
-        healthy_end(setup)
+        connected_clients(setup)
     };
-    let samples = sample(sim, "late requests", Latency::None, SAMPLES, set_up).await;
+    let samples = measure_calls(sim, "late requests", Latency::None, SAMPLES, set_up).await;
     sim.check(samples.iter().all(|s| s.started.is_some()), "a late request never arrived");
-    check_range(sim, "late requests: whole call", samples.iter().map(Sample::total_ms), 0..=26);
-    let late: Vec<&Sample> = samples.iter().filter(|s| s.started > Some(s.ended)).collect();
+    check_range(sim, "late requests: whole call", samples.iter().map(CallTiming::total_ms), 0..=26);
+    let late: Vec<&CallTiming> = samples.iter().filter(|s| s.started > Some(s.ended)).collect();
     check_rate(sim, "requests not late", SAMPLES - late.len(), SAMPLES, 0.9);
     sim.check(late.iter().all(|s| !s.answered), "a request that arrived too late was answered");
     // The exact minimum and maximum each occur ten times per run on average, so each is missing
@@ -254,7 +254,9 @@ fn check_range(
     let bounds = min_max(values);
     sim.check(
         bounds == Some((*range.start(), *range.end())),
-        format!("{label}: {bounds:?} ms, expected {range:?}"),
+        format!(
+            "{label}: the minimum and maximum are {bounds:?} ms, expected the bounds of {range:?}"
+        ),
     );
 }
 
@@ -276,13 +278,13 @@ fn check_near(sim: &Sim, label: &str, found: f64, expected: f64) {
 /// Makes calls through a separate network. It always uses the virtual clock, because only there can
 /// delays be measured exactly. `set_up` sets the modes and returns the endpoints, which are used in
 /// turn.
-async fn sample(
+async fn measure_calls(
     sim: &Sim,
     mode: &str,
     latency: Latency,
     calls: usize,
     set_up: impl Fn(&Setup) -> Vec<Client> + Send + 'static,
-) -> Vec<Sample> {
+) -> Vec<CallTiming> {
     let _step = sim.step(format!("sampling: {mode}"));
     let seed = sim.seed(mode);
     let work = async move {
@@ -304,14 +306,14 @@ async fn on_virtual_clock<T: Send + 'static>(work: impl Future<Output = T> + Sen
     tokio::task::spawn_blocking(run).await.expect("sampling does not panic")
 }
 
-async fn run_clients(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<Sample> {
+async fn run_clients(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<CallTiming> {
     let clients = (0..calls / CALLS_PER_CLIENT).map(|i| {
         let ids = i * CALLS_PER_CLIENT..(i + 1) * CALLS_PER_CLIENT;
         tokio::spawn(run_client(ends[i % ends.len()].clone(), ids))
     });
     let samples =
         join_all(clients).await.into_iter().flat_map(|done| done.expect("no client panics"));
-    let mut samples: Vec<Sample> = samples.collect();
+    let mut samples: Vec<CallTiming> = samples.collect();
     // A request may arrive long after its caller has seen it fail.
     sleep(Duration::from_millis(1000)).await;
     for sample in &mut samples {
@@ -320,12 +322,12 @@ async fn run_clients(probe: &ProbeServer, ends: &[Client], calls: usize) -> Vec<
     samples
 }
 
-async fn run_client(client: Client, ids: Range<usize>) -> Vec<Sample> {
+async fn run_client(client: Client, ids: Range<usize>) -> Vec<CallTiming> {
     let mut samples = Vec::with_capacity(ids.len());
     for id in ids {
         let called = Instant::now();
         let answered = client.mark(context::current(), id).await.is_ok();
-        samples.push(Sample { id, called, ended: Instant::now(), answered, started: None });
+        samples.push(CallTiming { id, called, ended: Instant::now(), answered, started: None });
     }
     samples
 }

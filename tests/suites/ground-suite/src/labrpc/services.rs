@@ -49,14 +49,14 @@ impl Multiplier for Calculator {
 }
 
 /// Returns a server that offers both the `Adder` and the `Multiplier` service.
-fn calculator() -> Server {
+fn calculator_server() -> Server {
     let add = |ctx, request| Adder::serve(Calculator).serve(ctx, request);
     let multiply = |ctx, request| Multiplier::serve(Calculator).serve(ctx, request);
     Server::new().with(Service::new("Adder", add)).with(Service::new("Multiplier", multiply))
 }
 
 /// Calls both services at once, through the same endpoint.
-async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
+async fn check_sum_and_product_calls(sim: Sim, end: Arc<End>, a: u64) {
     sim.scatter().await;
     let adder = AdderClient::from(end.client::<AdderRequest, AdderResponse>());
     let multiplier = MultiplierClient::from(end.client::<MultiplierRequest, MultiplierResponse>());
@@ -73,15 +73,16 @@ async fn sum_and_product(sim: Sim, end: Arc<End>, a: u64) {
 /// include both.
 async fn several_services(sim: Sim) {
     let net = sim.network();
-    net.add_server("server", calculator());
+    net.add_server("server", calculator_server());
     let end = Arc::new(net.make_end("end"));
     net.connect("end", "server");
     net.enable("end", true);
-    let tasks = (0..50).map(|a| tokio::spawn(sum_and_product(sim.clone(), end.clone(), a)));
+    let tasks =
+        (0..50).map(|a| tokio::spawn(check_sum_and_product_calls(sim.clone(), end.clone(), a)));
     let done = join_all(tasks).await.iter().filter(|task| task.is_ok()).count();
     sim.check(done == 50, format!("{done} clients have finished, expected 50"));
     let count = net.count("server");
-    sim.check(count == 100, format!("wrong count {count}, expected 100"));
+    sim.check(count == 100, format!("the server counted {count} requests, expected 100"));
     net.cleanup();
 }
 
@@ -112,18 +113,21 @@ async fn counts_of_lost_calls(sim: Sim) {
 
     let (count, total) = (setup.net.count("server"), setup.net.total_count());
     let started = setup.probe.started_len();
-    sim.check(count == started as u64, format!("wrong count {count}, expected {started}"));
-    sim.check(total == 321, format!("wrong total count {total}, expected 321"));
+    sim.check(
+        count == started as u64,
+        format!("the server counted {count} requests, expected {started}"),
+    );
+    sim.check(total == 321, format!("the network counted {total} requests in total, expected 321"));
     let marks = (0..300).chain(repeat_n(0, 20)).map(|id| ProbeRequest::Mark { id });
     let requests: u64 =
-        marks.chain([ProbeRequest::Wait { id: 300 }]).map(|request| bytes_of(&request)).sum();
-    let expected = requests + answered as u64 * bytes_of(&ProbeResponse::Mark(()));
+        marks.chain([ProbeRequest::Wait { id: 300 }]).map(|request| encoded_size(&request)).sum();
+    let expected = requests + answered as u64 * encoded_size(&ProbeResponse::Mark(()));
     let bytes = setup.net.total_bytes();
     sim.check(bytes == expected, format!("wrong byte count {bytes}, expected {expected}"));
     setup.net.cleanup();
 }
 
-fn bytes_of<T: Serialize>(message: &T) -> u64 {
+fn encoded_size<T: Serialize>(message: &T) -> u64 {
     labgob::encoded_len(message).expect("a message can be encoded") as u64
 }
 
@@ -182,6 +186,6 @@ async fn calls_fail_at_once(sim: &Sim, setup: &Setup, ids: Range<usize>) {
     let now = (net.total_count(), net.count("server"));
     sim.check(
         now == counted,
-        format!("calls after the clean-up were counted: {counted:?} became {now:?}"),
+        format!("calls after the clean-up were counted: the network's counters changed from {counted:?} to {now:?}"),
     );
 }

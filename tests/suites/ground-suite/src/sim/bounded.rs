@@ -151,7 +151,7 @@ async fn five_servers(sim: Sim) {
 }
 
 /// Returns a test with its own schedule, as `lab play` saves it.
-pub(super) fn saved() -> Case {
+pub(super) fn case_with_saved_schedule() -> Case {
     const SCHEDULE: &str = "servers: 5\nadd 1 from client to counter: takes 9 ms\nreply to add 1 from client to counter: lost\n";
     case!("sim", Fixture, "", five_servers, "Test (sim): a group of a certain size")
         .played("TestFixtureSaved", SCHEDULE)

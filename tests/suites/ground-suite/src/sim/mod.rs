@@ -10,5 +10,5 @@ use simulator::Case;
 /// Returns fixtures that fail on purpose, and short scenarios for `lab explore` that fail under
 /// certain faults.
 pub(crate) fn cases() -> Vec<Case> {
-    [fixtures::CASES, bounded::CASES, &[bounded::saved()]].concat()
+    [fixtures::CASES, bounded::CASES, &[bounded::case_with_saved_schedule()]].concat()
 }

@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 
 use crate::{
     config::Config,
-    quiet::{HEALED_WITHIN, cut_off_leader},
+    quiet::{RECOVERY_TIMEOUT, cut_off_leader},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -37,12 +37,14 @@ async fn healed_get_3a(sim: Sim) {
     sim.check(!get.is_finished(), "Get in minority completed");
     cfg.connect_all();
     cfg.connect_client(number, &cfg.all());
-    let value = tokio::time::timeout(HEALED_WITHIN, &mut get).await;
+    let value = tokio::time::timeout(RECOVERY_TIMEOUT, &mut get).await;
     sim.check(value.is_ok(), "Get did not complete");
     let value = value.map(|value| value.expect("the clerk does not panic"));
     sim.check(
         value.as_deref() == Ok("14"),
-        format!("after the partition healed, Get returned {value:?} instead of 14"),
+        format!(
+            "after the partition healed, Get returned {value:?} instead of the stored value 14"
+        ),
     );
     cfg.finish();
 }
@@ -57,9 +59,10 @@ async fn silent_leader_3a(sim: Sim) {
     let mut clerk = cfg.make_client(&cfg.all());
     for round in 0..10 {
         cut_off_leader(&cfg, &mut clerk).await;
-        let served = tokio::time::timeout(HEALED_WITHIN, clerk.put("k", &round.to_string())).await;
+        let served =
+            tokio::time::timeout(RECOVERY_TIMEOUT, clerk.put("k", &round.to_string())).await;
         let message = format!(
-            "round {round}: a Put is not done within {HEALED_WITHIN:?}, although three of the five servers are connected to each other"
+            "round {round}: a Put is not done within {RECOVERY_TIMEOUT:?}, although three of the five servers are connected to each other"
         );
         sim.check(served.is_ok(), message);
         cfg.connect_all();

@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// How often a test polls for a condition.
 const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// After this time, a late request has either been executed or never will be.
-const EXECUTED_WITHIN: Duration = Duration::from_millis(200);
+const LATE_REQUEST_EXECUTION_TIME_MAX: Duration = Duration::from_millis(200);
 
 /// Runs a call while holding back its first attempt on `end`.
 async fn hold_first_attempt<T>(cfg: &Config, end: &str, call: impl Future<Output = T>) -> T {
@@ -43,7 +43,7 @@ async fn hold_first_attempt<T>(cfg: &Config, end: &str, call: impl Future<Output
 async fn deliver_held_requests(cfg: &Config, end: &str) {
     while cfg.net().kept(end) > 0 {
         cfg.net().deliver_kept_all_the_same(end, 1);
-        sleep(EXECUTED_WITHIN).await;
+        sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
     }
 }
 
@@ -84,8 +84,8 @@ async fn late_requests_3a(sim: Sim) {
 /// Error: the data is restored from a snapshot, but the session table is not.
 async fn late_after_snapshot_3b(sim: Sim) {
     /// The labs' `maxraftstate` in this test.
-    const BYTES_MAX: usize = 1000;
-    let cfg = Config::make_fast(&sim, 3, false, Some(BYTES_MAX)).begun();
+    const RAFT_STATE_BYTES_MAX: usize = 1000;
+    let cfg = Config::make_fast(&sim, 3, false, Some(RAFT_STATE_BYTES_MAX)).begun();
     let mut client = cfg.make_client(&cfg.all());
     client.put("k", "").await;
     let mut value = String::new();
@@ -107,12 +107,12 @@ async fn late_after_snapshot_3b(sim: Sim) {
         cfg.disconnect_client(number, &cfg.all());
         let mut majority = cfg.make_client(&others);
         for i in 0..20 {
-            majority.put(&(i % 5).to_string(), &"x".repeat(BYTES_MAX / 4)).await;
+            majority.put(&(i % 5).to_string(), &"x".repeat(RAFT_STATE_BYTES_MAX / 4)).await;
         }
         cfg.connect_all();
         make_leader(&cfg, lagging).await;
         cfg.net().deliver_kept_all_the_same(&end, 1);
-        sleep(EXECUTED_WITHIN).await;
+        sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
         client.check("k", &value).await;
         cfg.connect_all();
     }
@@ -121,18 +121,18 @@ async fn late_after_snapshot_3b(sim: Sim) {
 
 /// If a given server of three has not led within this time, about twenty elections, it is assumed
 /// never to lead. Some servers may always be slower than others.
-const LEADS_WITHIN: Duration = Duration::from_secs(60);
+const BECOME_LEADER_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Cuts off each leader in turn until `wanted` leads and has applied as much as the others. Skips
 /// the test if that does not happen.
 async fn make_leader(cfg: &Config, wanted: usize) {
     let mut client = cfg.make_client(&cfg.all());
     let start = Instant::now();
-    while start.elapsed() < LEADS_WITHIN {
+    while start.elapsed() < BECOME_LEADER_TIMEOUT {
         cfg.connect_all();
         client.put("probe", "").await;
         // Give old leaders time to learn of the new one.
-        sleep(EXECUTED_WITHIN).await;
+        sleep(LATE_REQUEST_EXECUTION_TIME_MAX).await;
         let Some(leader) = cfg.leader() else { continue };
         if leader == wanted {
             return;
@@ -141,5 +141,5 @@ async fn make_leader(cfg: &Config, wanted: usize) {
         cfg.partition(&others, &[leader]);
         cfg.make_client(&others).put("probe", "not the last").await;
     }
-    cfg.sim().skip(format!("the test needs server {wanted} as the leader, but it has not won an election for {LEADS_WITHIN:?}"))
+    cfg.sim().skip(format!("the test needs server {wanted} as the leader, but it has not won an election for {BECOME_LEADER_TIMEOUT:?}"))
 }

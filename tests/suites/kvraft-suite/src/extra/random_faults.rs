@@ -24,15 +24,18 @@ pub(super) const CASES: &[Case] = cases! {
 /// Method: clients use random keys while one server at a time crashes and restarts. Every second
 /// crash hits the leader.
 async fn single_crashes_3a(sim: Sim) {
-    run(sim, FaultMix { servers: 5, network: None, rounds: Rounds::Crashes(20), ..ALL_FAULTS })
-        .await;
+    run_with_faults(
+        sim,
+        FaultMix { servers: 5, network: None, rounds: ServerFaultPlan::Crashes(20), ..ALL_FAULTS },
+    )
+    .await;
 }
 
 /// Goal: every request is executed once, however often and however late it arrives (§8).
 /// Method: five clients use five keys under random faults, and the history must be linearizable.
 /// Error: duplicates are not identified by client and serial number, or an old request is executed.
 async fn random_faults_3a(sim: Sim) {
-    run(sim, ALL_FAULTS).await;
+    run_with_faults(sim, ALL_FAULTS).await;
 }
 
 /// Goal: every request is executed once with snapshots too, which contain the session table and the
@@ -42,7 +45,7 @@ async fn random_faults_3a(sim: Sim) {
 /// Error: the session table and the data are not saved together, or a restored server loses or
 /// repeats an operation.
 async fn random_faults_3b(sim: Sim) {
-    run(sim, FaultMix { raft_state_bytes_max: Some(1000), ..ALL_FAULTS }).await;
+    run_with_faults(sim, FaultMix { raft_state_bytes_max: Some(1000), ..ALL_FAULTS }).await;
 }
 
 /// The settings of a test with every kind of fault and without snapshots.
@@ -51,7 +54,12 @@ const ALL_FAULTS: FaultMix = FaultMix {
     clients: 5,
     raft_state_bytes_max: None,
     network: Some(Faults { lost: 5, doubled: 25, late: 7, late_up_to: Duration::from_millis(900) }),
-    rounds: Rounds::OneOf(&[Fault::Crash, Fault::CrashBetweenSaves, Fault::CutOff, Fault::Nothing]),
+    rounds: ServerFaultPlan::OneOf(&[
+        Fault::Crash,
+        Fault::CrashBetweenSaves,
+        Fault::CutOff,
+        Fault::Nothing,
+    ]),
 };
 
 /// The servers, clients and faults of one test.
@@ -63,11 +71,11 @@ struct FaultMix {
     /// The percentages of lost, duplicated and delayed messages. `None` selects the unreliable
     /// network of the official tests.
     network: Option<Faults>,
-    rounds: Rounds,
+    rounds: ServerFaultPlan,
 }
 
 /// The server faults. In each round, one server fails and is then repaired.
-enum Rounds {
+enum ServerFaultPlan {
     /// The given number of crashes. Every second crash hits the leader.
     Crashes(usize),
     /// Faults chosen at random from this list, each at a random server, for twenty seconds.
@@ -85,16 +93,17 @@ enum Fault {
 const KEYS: u64 = 5;
 const FAULT_DURATION: Duration = Duration::from_secs(20);
 
-async fn run(sim: Sim, mix: FaultMix) {
+async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let cfg =
         Config::make(&sim, mix.servers, mix.network.is_none(), mix.raft_state_bytes_max).begun();
     cfg.net().faults(mix.network);
     let stop = Arc::new(AtomicBool::new(false));
-    let clients: Vec<_> =
-        (0..mix.clients).map(|me| tokio::spawn(client(cfg.clone(), me, stop.clone()))).collect();
+    let clients: Vec<_> = (0..mix.clients)
+        .map(|me| tokio::spawn(run_client_until_stopped(cfg.clone(), me, stop.clone())))
+        .collect();
     match mix.rounds {
-        Rounds::Crashes(rounds) => crash_and_restart_servers(&cfg, rounds).await,
-        Rounds::OneOf(faults) => inject_faults_from(&cfg, faults).await,
+        ServerFaultPlan::Crashes(rounds) => crash_and_restart_servers(&cfg, rounds).await,
+        ServerFaultPlan::OneOf(faults) => inject_faults_from(&cfg, faults).await,
     }
     cfg.net().faults(None);
     stop.store(true, Ordering::Release);
@@ -114,7 +123,7 @@ async fn run(sim: Sim, mix: FaultMix) {
 }
 
 /// Runs one client, which makes Puts, Appends and Gets until `stop` is set.
-async fn client(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
+async fn run_client_until_stopped(cfg: Config, me: usize, stop: Arc<AtomicBool>) {
     cfg.sim().scatter().await;
     let mut clerk = cfg.make_client(&cfg.all()).logged(cfg.log(), me);
     let mut made = 0;
@@ -158,12 +167,12 @@ async fn inject_faults_from(cfg: &Config, faults: &[Fault]) {
             Fault::Nothing => {}
         }
         sleep(Duration::from_millis(cfg.random_fault(300))).await;
-        repair(cfg);
+        restart_and_reconnect_servers(cfg);
         // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
     cfg.crash_no_more();
-    repair(cfg);
+    restart_and_reconnect_servers(cfg);
 }
 
 fn random_index(cfg: &Config, count: usize) -> usize {
@@ -171,7 +180,7 @@ fn random_index(cfg: &Config, count: usize) -> usize {
 }
 
 /// Restarts all crashed servers and reconnects all servers.
-fn repair(cfg: &Config) {
+fn restart_and_reconnect_servers(cfg: &Config) {
     cfg.all().into_iter().filter(|&i| !cfg.is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();
 }

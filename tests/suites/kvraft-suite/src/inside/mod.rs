@@ -14,10 +14,10 @@ mod waiting;
 use simulator::{Case, cases};
 
 #[cfg(feature = "redis")]
-pub(super) use self::redis::CASES as REDIS;
+pub(super) use self::redis::CASES as REDIS_CLIENT_CASES;
 /// Tests with Redis clients, if the servers support them.
 #[cfg(not(feature = "redis"))]
-pub(super) const REDIS: &[Case] = &[];
+pub(super) const REDIS_CLIENT_CASES: &[Case] = &[];
 
 #[cfg(feature = "inside")]
 use self::{

@@ -29,7 +29,7 @@ pub(crate) const CASES: &[Case] = cases! {
 const CLIENTS: usize = 5;
 const FAULT_DURATION: Duration = Duration::from_secs(10);
 /// The buffer size of one client's connection, for commands and replies in flight.
-const WIRE_BYTES: usize = 1 << 16;
+const CONNECTION_BUFFER_BYTES: usize = 1 << 16;
 
 /// Goal: a Redis client gets correct replies, and each of its commands is executed at most once,
 /// whichever server leads and whichever it contacts.
@@ -53,7 +53,7 @@ async fn redis_3b(sim: Sim) {
 type RunningFrontEnd = (KvDoor, JoinSet<io::Result<()>>);
 
 /// All servers, as their clients see them.
-struct FrontEnds {
+struct RedisFrontEnds {
     cfg: Config,
     open: Lock<Vec<Option<RunningFrontEnd>>>,
     is_over: AtomicBool,
@@ -67,20 +67,21 @@ struct FrontEnds {
 /// linearizable.
 async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     let cfg = Config::make(&sim, 3, false, raft_state_bytes_max).begun();
-    let doors = Arc::new(FrontEnds {
+    let doors = Arc::new(RedisFrontEnds {
         open: Lock::new(cfg.all().iter().map(|_| None).collect()),
         cfg: cfg.clone(),
         is_over: AtomicBool::new(false),
         answered: AtomicUsize::new(0),
         next: AtomicUsize::new(CLIENTS),
     });
-    cfg.all().into_iter().for_each(|i| doors.open(i));
-    let clients: Vec<_> = (0..CLIENTS).map(|me| tokio::spawn(client(doors.clone(), me))).collect();
+    cfg.all().into_iter().for_each(|i| doors.start_front_end(i));
+    let clients: Vec<_> =
+        (0..CLIENTS).map(|me| tokio::spawn(run_redis_client(doors.clone(), me))).collect();
     let start = Instant::now();
     while start.elapsed() < FAULT_DURATION {
-        doors.fault();
+        doors.crash_or_disconnect_random_server();
         sleep(Duration::from_millis(cfg.random_fault(1500))).await;
-        doors.repair();
+        doors.restart_and_reconnect_servers();
         // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
@@ -97,16 +98,16 @@ async fn run_scenario(sim: Sim, raft_state_bytes_max: Option<usize>) {
     cfg.finish();
 }
 
-impl FrontEnds {
+impl RedisFrontEnds {
     /// Starts the Redis front end of server `i`.
-    fn open(&self, i: usize) {
+    fn start_front_end(&self, i: usize) {
         let (server, (_, group)) = (self.cfg.server(i), self.cfg.next_clerk(&self.cfg.all()));
         let store = KvStore::new(server.raft().clone(), &Arc::new(server.services()), group);
         self.open.lock()[i] = Some((KvDoor::new(store, self.cfg.persister(i)), JoinSet::new()));
     }
 
     /// Crashes a random server, or cuts it off from the other servers.
-    fn fault(&self) {
+    fn crash_or_disconnect_random_server(&self) {
         let victim = self.cfg.random_fault(self.cfg.servers() as u64 - 1) as usize;
         if self.cfg.random_fault(1) == 0 {
             self.cfg.shutdown_server(victim);
@@ -119,13 +120,13 @@ impl FrontEnds {
     }
 
     /// Restarts crashed servers and their front ends, and reconnects all servers.
-    fn repair(&self) {
+    fn restart_and_reconnect_servers(&self) {
         for i in self.cfg.all() {
             if !self.cfg.is_alive(i) {
                 self.cfg.start_server(i);
             }
             if self.open.lock()[i].is_none() {
-                self.open(i);
+                self.start_front_end(i);
             }
         }
         self.cfg.connect_all();
@@ -136,14 +137,14 @@ impl FrontEnds {
         let server = self.cfg.random(self.cfg.servers() as u64 - 1) as usize;
         let mut open = self.open.lock();
         let (door, connections) = open[server].as_mut()?;
-        let (near, far) = duplex(WIRE_BYTES);
+        let (near, far) = duplex(CONNECTION_BUFFER_BYTES);
         connections.spawn(door.clone().converse(Box::new(far)));
         Some(BufReader::new(near))
     }
 }
 
 /// Runs one Redis client, which makes Puts, Appends and Gets on five keys.
-async fn client(doors: Arc<FrontEnds>, mut me: usize) {
+async fn run_redis_client(doors: Arc<RedisFrontEnds>, mut me: usize) {
     let (cfg, log) = (&doors.cfg, doors.cfg.log());
     cfg.sim().scatter().await;
     let mut connection = None;
@@ -163,13 +164,13 @@ async fn client(doors: Arc<FrontEnds>, mut me: usize) {
         };
         let input = Input { op, key: cfg.random(4).to_string(), value };
         let call = log.stamp();
-        match ask(wire, &input).await {
-            Answer::Done(output) => {
+        match send_and_classify_reply(wire, &input).await {
+            CommandOutcome::Done(output) => {
                 doors.answered.fetch_add(1, Ordering::Relaxed);
                 log.write_down(me, call, input, output);
             }
-            Answer::Refused => {}
-            Answer::Unknown { is_connected } => {
+            CommandOutcome::Refused => {}
+            CommandOutcome::Unknown { is_connected } => {
                 if op != Op::Get {
                     log.give_up(me, call, input, String::new());
                     me = doors.next.fetch_add(1, Ordering::Relaxed);
@@ -182,7 +183,7 @@ async fn client(doors: Arc<FrontEnds>, mut me: usize) {
 }
 
 /// The outcome of a command, as far as the client knows.
-enum Answer {
+enum CommandOutcome {
     /// The value that was read, or an empty string for a write.
     Done(String),
     /// The command was not executed.
@@ -193,20 +194,23 @@ enum Answer {
 }
 
 /// Sends a command, and classifies the server's reply.
-async fn ask(wire: &mut BufReader<DuplexStream>, input: &Input) -> Answer {
-    match answer(wire, input).await {
-        Ok(Ok(output)) => Answer::Done(output),
+async fn send_and_classify_reply(
+    wire: &mut BufReader<DuplexStream>,
+    input: &Input,
+) -> CommandOutcome {
+    match send_and_read_reply(wire, input).await {
+        Ok(Ok(output)) => CommandOutcome::Done(output),
         Ok(Err(refusal)) if refusal.starts_with("UNCERTAIN ") => {
-            Answer::Unknown { is_connected: true }
+            CommandOutcome::Unknown { is_connected: true }
         }
-        Ok(Err(refusal)) if refusal.starts_with("CLUSTERDOWN ") => Answer::Refused,
+        Ok(Err(refusal)) if refusal.starts_with("CLUSTERDOWN ") => CommandOutcome::Refused,
         Ok(Err(refusal)) => panic!("a client got an unexpected error reply: {refusal}"),
-        Err(_) => Answer::Unknown { is_connected: false },
+        Err(_) => CommandOutcome::Unknown { is_connected: false },
     }
 }
 
 /// Sends a command, and returns the server's reply or error message.
-async fn answer(
+async fn send_and_read_reply(
     wire: &mut BufReader<DuplexStream>,
     input: &Input,
 ) -> io::Result<Result<String, String>> {

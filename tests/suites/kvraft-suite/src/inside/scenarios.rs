@@ -17,15 +17,15 @@ use kvraft::{
 use simulator::Sim;
 use tokio::time::timeout;
 
-use super::waiting::must_be_refused;
+use super::waiting::check_reply_is_not_leader;
 use crate::{
     client::Client,
     config::Config,
-    quiet::{HEALED_WITHIN, cut_off_leader, until},
+    quiet::{RECOVERY_TIMEOUT, cut_off_leader, wait_for_raft_status},
 };
 
 /// How long a group may take to elect a leader and carry a request out.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(5);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Goal: a duplicate goes into the log like the original, and is detected when it is applied (the
 /// paper's §8).
@@ -38,19 +38,19 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
     let mut clerk = cfg.make_client(&cfg.all());
     clerk.put("k", "").await;
     let mut client = Identity::new();
-    both_on_one_leader(&cfg, client.request(append("x"))).await;
+    submit_request_twice_to_one_leader(&cfg, client.request(append_command("x"))).await;
     clerk.check("k", "x").await;
     sim.scene(
         "the value is \"x\": the log has two entries for the request, but it was executed once",
     );
 
     let (old, majority) = cut_off_leader(&cfg, &mut clerk).await;
-    let request = client.request(append("y"));
+    let request = client.request(append_command("y"));
     let original = tokio::spawn(submit(cfg.clone(), "original", old, request.clone()));
     sim.scene(format!(
         "server {old} leads and is cut off; a request is put into its log, and waits there"
     ));
-    let (leader, answer) = ask(&cfg, &majority, &request).await;
+    let (leader, answer) = submit_until_a_server_replies(&cfg, &majority, &request).await;
     sim.check(
         answer.as_deref() == Some(""),
         format!("the duplicate should succeed with an empty reply, but was answered {answer:?}"),
@@ -60,7 +60,7 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
         "server {leader} receives the duplicate and executes it, although the original is still waiting"
     ));
     cfg.connect_all();
-    must_be_refused(&sim, original, "the original").await;
+    check_reply_is_not_leader(&sim, original, "the original").await;
     clerk.check("k", "y").await;
     sim.scene(
         "the partition heals: the original is never executed, and its caller gets an error. The value is \"y\", so the append happened once",
@@ -70,13 +70,18 @@ pub(super) async fn duplicate_in_flight(sim: Sim) {
 
 /// Puts the original and the duplicate into the leader's log before either is committed. Both must
 /// get the same reply.
-async fn both_on_one_leader(cfg: &Config, request: Request<Command>) {
-    let (leader, _) = ask(cfg, &cfg.all(), &Identity::new().request(append(""))).await;
-    until(cfg, leader, |status| status.last_applied == status.last_index).await;
+async fn submit_request_twice_to_one_leader(cfg: &Config, request: Request<Command>) {
+    let (leader, _) = submit_until_a_server_replies(
+        cfg,
+        &cfg.all(),
+        &Identity::new().request(append_command("")),
+    )
+    .await;
+    wait_for_raft_status(cfg, leader, |status| status.last_applied == status.last_index).await;
     let before = cfg.raft_status(leader).last_index;
     let original = submit(cfg.clone(), "original", leader, request.clone());
     let duplicate = submit(cfg.clone(), "duplicate", leader, request);
-    let answers = timeout(ANSWERED_WITHIN, join(original, duplicate)).await;
+    let answers = timeout(REPLY_TIMEOUT, join(original, duplicate)).await;
     let after = cfg.raft_status(leader).last_index;
     let sim = cfg.sim();
     let carried_out = || Ok(Some(String::new()));
@@ -103,30 +108,31 @@ pub(super) async fn forget_requests(sim: Sim) {
     let cfg = Config::make_fast(&sim, 3, false, Some(1000)).begun();
     let mut clerk = cfg.make_client(&cfg.all());
     let mut client = Identity::new();
-    let (first, second) = (client.request(append("a")), client.request(append("b")));
+    let (first, second) =
+        (client.request(append_command("a")), client.request(append_command("b")));
     for request in [&first, &second] {
-        let (_, answer) = ask(&cfg, &cfg.all(), request).await;
+        let (_, answer) = submit_until_a_server_replies(&cfg, &cfg.all(), request).await;
         sim.check(answer.is_some(), "a new request was refused as if it were an old duplicate");
     }
     sim.scene(
         "one client appends \"a\", then \"b\": its second call shows that it has received the answer to the first",
     );
-    late_copies(&cfg, &first, &second).await;
+    check_late_copies_are_not_executed(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
     sim.scene(
         "late copies of both calls arrive: the first is refused as old, and the second gets its answer again; the value stays \"ab\"",
     );
 
-    until_snapshot(&cfg, &mut clerk).await;
+    write_until_all_servers_have_snapshots(&cfg, &mut clerk).await;
     cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
     cfg.all().into_iter().for_each(|i| cfg.start_server(i));
     cfg.connect_all();
     sim.scene("a snapshot replaces the start of the log, and all servers crash and restart");
-    late_copies(&cfg, &first, &second).await;
+    check_late_copies_are_not_executed(&cfg, &first, &second).await;
     clerk.check("k", "ab").await;
     sim.scene("the late copies arrive again: the session table was restored from the snapshot, so the value stays \"ab\"");
 
-    let forgetful = without_sessions(&cfg, first);
+    let forgetful = value_after_replay_without_sessions(&cfg, first);
     sim.check(
         forgetful == "aba",
         format!("a state machine without a session table should have produced the value \"aba\", not {forgetful:?}"),
@@ -139,9 +145,13 @@ pub(super) async fn forget_requests(sim: Sim) {
 
 /// Resends both requests. The server has discarded the older one's reply, but must remember that it
 /// was executed.
-async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Command>) {
-    let (server, old) = ask(cfg, &cfg.all(), first).await;
-    let (_, last) = ask(cfg, &cfg.all(), second).await;
+async fn check_late_copies_are_not_executed(
+    cfg: &Config,
+    first: &Request<Command>,
+    second: &Request<Command>,
+) {
+    let (server, old) = submit_until_a_server_replies(cfg, &cfg.all(), first).await;
+    let (_, last) = submit_until_a_server_replies(cfg, &cfg.all(), second).await;
     let describe = |answer: &Option<String>| {
         answer.as_ref().map_or("refused as old".into(), |it| format!("answered {it:?}"))
     };
@@ -166,7 +176,7 @@ async fn late_copies(cfg: &Config, first: &Request<Command>, second: &Request<Co
 }
 
 /// Writes until every server has a snapshot.
-async fn until_snapshot(cfg: &Config, clerk: &mut Client) {
+async fn write_until_all_servers_have_snapshots(cfg: &Config, clerk: &mut Client) {
     cfg.needs_status();
     let trimmed =
         |&i: &usize| status(cfg.server(i).raft()).is_some_and(|status| status.first_index > 1);
@@ -180,7 +190,7 @@ async fn until_snapshot(cfg: &Config, clerk: &mut Client) {
 
 /// Returns the key's value after applying a late copy to a state machine that has the same data but
 /// no sessions.
-fn without_sessions(cfg: &Config, late: Request<Command>) -> String {
+fn value_after_replay_without_sessions(cfg: &Config, late: Request<Command>) -> String {
     let data: Kv = cfg.server(0).rsm().inspect(|machine| machine.machine().clone());
     let mut forgetful = ExactlyOnce::new(data);
     forgetful.apply(late);
@@ -188,7 +198,7 @@ fn without_sessions(cfg: &Config, late: Request<Command>) -> String {
     forgetful.apply(read).unwrap_or_default()
 }
 
-fn append(value: &str) -> Command {
+fn append_command(value: &str) -> Command {
     Command::Append { key: "k".into(), value: value.into() }
 }
 
@@ -208,7 +218,7 @@ async fn submit(
 
 /// Tries these servers until one executes the request or recognises it as a duplicate. Returns that
 /// server and its reply.
-async fn ask(
+async fn submit_until_a_server_replies(
     cfg: &Config,
     servers: &[usize],
     request: &Request<Command>,
@@ -223,6 +233,6 @@ async fn ask(
             tokio::time::sleep(ROUND_PAUSE).await;
         }
     };
-    let asked = timeout(ANSWERED_WITHIN + HEALED_WITHIN, asking).await;
+    let asked = timeout(REPLY_TIMEOUT + RECOVERY_TIMEOUT, asking).await;
     asked.unwrap_or_else(|_| cfg.sim().fail(format!("no server of {servers:?} answers")))
 }

@@ -10,12 +10,12 @@ use crate::config::Config;
 pub(super) async fn many_sessions_3b(sim: Sim) {
     const CLIENTS: usize = 10_000;
     /// The number of clients that run at the same time.
-    const BATCH: usize = 500;
+    const CONCURRENT_CLIENTS: usize = 500;
     /// The maximum size of one record, which holds a client ID, a serial number and an empty reply.
     const SESSION_BYTES_MAX: usize = 16;
     let cfg = Config::make(&sim, 3, false, Some(100_000)).begun();
-    for _ in 0..CLIENTS / BATCH {
-        let clients = (0..BATCH).map(|me| {
+    for _ in 0..CLIENTS / CONCURRENT_CLIENTS {
+        let clients = (0..CONCURRENT_CLIENTS).map(|me| {
             let cfg = cfg.clone();
             tokio::spawn(async move {
                 let mut clerk = cfg.make_client(&cfg.all());
@@ -28,7 +28,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
             client.expect("the client does not panic");
         }
     }
-    let sessions = sessions(&cfg);
+    let sessions = session_counts_per_server(&cfg);
     sim.check(sessions.contains(&CLIENTS), format!("sessions remembered per server: {sessions:?}"));
     sim.check(
         sessions.iter().all(|&count| count <= CLIENTS),
@@ -43,7 +43,7 @@ pub(super) async fn many_sessions_3b(sim: Sim) {
 }
 
 /// Returns how many clients each running server remembers.
-fn sessions(cfg: &Config) -> Vec<usize> {
+fn session_counts_per_server(cfg: &Config) -> Vec<usize> {
     let living = cfg.all().into_iter().filter(|&i| cfg.is_alive(i));
     living.map(|i| cfg.server(i).rsm().inspect(|machine| machine.sessions().len())).collect()
 }

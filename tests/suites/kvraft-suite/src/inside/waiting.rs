@@ -12,7 +12,7 @@ use tokio::{task::JoinHandle, time::timeout};
 
 use crate::{
     config::Config,
-    quiet::{HEALED_WITHIN, cut_off_leader, until},
+    quiet::{RECOVERY_TIMEOUT, cut_off_leader, wait_for_raft_status},
 };
 
 /// How long three servers may take to elect a leader and to agree on one entry, including the time
@@ -21,7 +21,7 @@ const ELECTED_WITHIN: Duration = Duration::from_secs(5);
 
 /// A server's reply to a request. It is `Ok(None)` if the server refuses the request as an outdated
 /// duplicate.
-type Answer = Result<Option<String>, NotLeader>;
+type SubmitResult = Result<Option<String>, NotLeader>;
 
 /// Goal: a handler that waits for an index does not report success when a different command is
 /// applied there.
@@ -46,7 +46,7 @@ pub(super) async fn another_at_index_3a(sim: Sim) {
         }
         cfg.connect_all();
         for task in waiting {
-            must_be_refused(&sim, task, &format!("round {round}")).await;
+            check_reply_is_not_leader(&sim, task, &format!("round {round}")).await;
         }
         clerk.check("k", &last.to_string()).await;
     }
@@ -64,9 +64,9 @@ pub(super) async fn deposed_leader_3a(sim: Sim) {
         let (leader, majority) = cut_off_leader(&cfg, &mut clerk).await;
         let (term, _) = cfg.server(leader).raft().get_state();
         let waiting = submit_append(&cfg, leader);
-        leader_after(&cfg, &majority, term).await;
+        wait_for_leader_of_later_term(&cfg, &majority, term).await;
         cfg.connect_all();
-        must_be_refused(&sim, waiting, &format!("round {round}")).await;
+        check_reply_is_not_leader(&sim, waiting, &format!("round {round}")).await;
     }
     cfg.finish();
 }
@@ -92,15 +92,17 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
             .map_or(0, |status| status.last_index)
             + 1;
         let waiting = submit_append(&cfg, leader);
-        until(&cfg, follower, |status| status.last_index >= index).await;
+        wait_for_raft_status(&cfg, follower, |status| status.last_index >= index).await;
         cfg.all().into_iter().for_each(|i| cfg.shutdown_server(i));
-        must_be_refused(&sim, waiting, &format!("round {round}, after the crash")).await;
+        check_reply_is_not_leader(&sim, waiting, &format!("round {round}, after the crash")).await;
 
         let awake = [leader, follower, majority[cfg.random_fault(2) as usize]];
         awake.into_iter().for_each(|i| cfg.start_server(i));
         cfg.partition(&awake, &[]);
         let applied =
-            join_all(awake.map(|i| until(&cfg, i, move |status| status.last_applied >= index)));
+            join_all(awake.map(|i| {
+                wait_for_raft_status(&cfg, i, move |status| status.last_applied >= index)
+            }));
         let applied = timeout(ELECTED_WITHIN, applied).await;
         sim.check(
             applied.is_ok(),
@@ -119,7 +121,7 @@ pub(super) async fn inherited_entry_3a(sim: Sim) {
 }
 
 /// Submits an append directly on server `i`, as a new client.
-fn submit_append(cfg: &Config, i: usize) -> JoinHandle<Answer> {
+fn submit_append(cfg: &Config, i: usize) -> JoinHandle<SubmitResult> {
     let server = cfg.server(i);
     let append = Command::Append { key: "k".into(), value: "lost".into() };
     let request = Identity::new().request(append);
@@ -128,8 +130,12 @@ fn submit_append(cfg: &Config, i: usize) -> JoinHandle<Answer> {
 
 /// Checks that the reply arrives in time and is `NotLeader`, because the server cannot know the
 /// outcome.
-pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &str) {
-    match timeout(HEALED_WITHIN, task).await {
+pub(super) async fn check_reply_is_not_leader(
+    sim: &Sim,
+    task: JoinHandle<SubmitResult>,
+    when: &str,
+) {
+    match timeout(RECOVERY_TIMEOUT, task).await {
         Ok(answer) => {
             let answer = answer.expect("the task does not panic");
             sim.check(
@@ -138,14 +144,14 @@ pub(super) async fn must_be_refused(sim: &Sim, task: JoinHandle<Answer>, when: &
             );
         }
         Err(_) => sim.fail(format!(
-            "{when}: a handler that waits for a command at a leader that was cut off is not answered within {HEALED_WITHIN:?}\n\
+            "{when}: a handler that waits for a command at a leader that was cut off is not answered within {RECOVERY_TIMEOUT:?}\n\
              the leadership is lost, and the command may never be committed: the handler must reply `NotLeader`"
         )),
     }
 }
 
 /// Waits until one of these servers leads a term after `term`.
-async fn leader_after(cfg: &Config, among: &[usize], term: Term) {
+async fn wait_for_leader_of_later_term(cfg: &Config, among: &[usize], term: Term) {
     let is_elected =
         |&i: &usize| matches!(cfg.server(i).raft().get_state(), (now, true) if now > term);
     while !among.iter().any(is_elected) {

@@ -11,7 +11,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// The longest time that the service takes for one command, in milliseconds.
-const BUSY_MS: u64 = 600;
+const SERVICE_DELAY_MAX_MS: u64 = 600;
 /// The number of commands per round.
 const COMMANDS: u64 = 3;
 
@@ -22,7 +22,7 @@ const COMMANDS: u64 = 3;
 /// while it was sending.
 async fn commit_while_busy_2b(sim: Sim) {
     let never_a_snapshot =
-        |_| Pace { interval: Index::MAX, before_message: BUSY_MS, ..Pace::OFFICIAL };
+        |_| Pace { interval: Index::MAX, before_message: SERVICE_DELAY_MAX_MS, ..Pace::OFFICIAL };
     let cfg = Config::paced(&sim, 3, true, never_a_snapshot).begun();
     for _ in 0..3 {
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
@@ -32,7 +32,7 @@ async fn commit_while_busy_2b(sim: Sim) {
             cfg.sleep_ms(120).await;
         }
         // Allow for one more entry (a no-op), and one second for agreement.
-        cfg.sleep_ms((COMMANDS + 1) * BUSY_MS + 1000).await;
+        cfg.sleep_ms((COMMANDS + 1) * SERVICE_DELAY_MAX_MS + 1000).await;
         let has_lasted = cfg.alive(leader).get_state() == (term, true);
         if has_lasted && cfg.n_committed(last).0 < 3 {
             let whereabouts = cfg.logs().whereabouts(last);

@@ -5,7 +5,7 @@ use simulator::{Case, Sim, cases};
 use crate::{
     applier::Pace,
     config::Config,
-    snapshot_stage::{LARGE, ballast},
+    snapshot_stage::{LARGE_PAYLOAD_BYTES, large_command},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// A snapshot interval so large that the service never takes a snapshot by itself.
-const NEVER: u64 = 1 << 40;
+const UNREACHABLE_SNAPSHOT_INTERVAL: u64 = 1 << 40;
 
 /// Goal: a late snapshot removes nothing. It is older than its receiver's state, and later entries
 /// that the receiver has acknowledged may be committed (§7, Figure 13).
@@ -28,25 +28,29 @@ const NEVER: u64 = 1 << 40;
 /// Error: every snapshot is installed, or a snapshot from an earlier leader makes the current
 /// leader step down.
 async fn late_snapshot_2d(sim: Sim) {
-    let pace = |i| Pace { interval: if i == 0 { 5 } else { NEVER }, ..Pace::OFFICIAL };
-    let cfg = Config::paced(&sim, 3, true, pace).begun().quick();
-    cfg.one(ballast(LARGE), 3, true).await;
+    let pace = |i| Pace {
+        interval: if i == 0 { 5 } else { UNREACHABLE_SNAPSHOT_INTERVAL },
+        ..Pace::OFFICIAL
+    };
+    let cfg = Config::paced(&sim, 3, true, pace).begun().without_long_delays();
+    cfg.one(large_command(LARGE_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
-        cfg.lead(0).await;
+        cfg.force_elections_until_leader(0).await;
         let (follower, other) = if round % 2 == 0 { (1, 2) } else { (2, 1) };
-        played +=
-            usize::from(late_snapshot_scene(&cfg, follower, other, round % 3).await.is_some());
+        played += usize::from(
+            try_delivering_snapshot_late(&cfg, follower, other, round % 3).await.is_some(),
+        );
         cfg.heal();
         cfg.one(cfg.big(), 3, true).await;
     }
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Makes one attempt at the steps of `late_snapshot_2d`. Returns `None` if the situation that the
 /// test needs did not arise.
-async fn late_snapshot_scene(
+async fn try_delivering_snapshot_late(
     cfg: &Config,
     follower: usize,
     other: usize,
@@ -54,11 +58,11 @@ async fn late_snapshot_scene(
 ) -> Option<()> {
     let (leader, net) = (0, cfg.net());
     let end = cfg.end_of(leader, follower);
-    net.keep_requests_from(&end, LARGE);
+    net.keep_requests_from(&end, LARGE_PAYLOAD_BYTES);
     net.hold_replies(&end);
-    let some = cfg.start_some(leader, 12)?;
+    let some = cfg.submit_command_batch(leader, 12)?;
     cfg.wait(some.last()?.0, 2, None).await;
-    let is_kept = cfg.comes_about(|| net.kept(&end) > 1).await;
+    let is_kept = cfg.wait_briefly_for_condition(|| net.kept(&end) > 1).await;
     // The leader learns that the follower has every entry, and the group runs normally for a while.
     net.release(&end);
     net.keep_no_requests(&end);
@@ -86,7 +90,7 @@ async fn late_snapshot_scene(
     }
     cfg.connect(other);
     cfg.one(cfg.big(), 2, true).await;
-    cfg.still_there(&committed, 3, "two servers");
+    cfg.check_committed_commands_survive(&committed, 3, "two servers");
     // No message from an old leader may make the leader of a newer term step down.
     let before = cfg.alive(follower).get_state();
     net.deliver_kept_all_the_same(&end, usize::MAX);
@@ -105,8 +109,9 @@ async fn late_snapshot_scene(
 /// Error: the leader assumes that the follower has the newer snapshot, and never sends the entries
 /// between the two snapshots.
 async fn late_snapshot_reply_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
     let mut played = 0;
     for _ in 0..5 {
         cfg.one(cfg.big(), 3, true).await;
@@ -119,29 +124,29 @@ async fn late_snapshot_reply_2d(sim: Sim) {
         cfg.connect(follower);
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         if leader != follower {
-            played += usize::from(late_snapshot_reply_scene(&cfg, leader, follower).await);
+            played += usize::from(try_delivering_snapshot_reply_late(&cfg, leader, follower).await);
         }
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Makes one attempt at the steps of `late_snapshot_reply_2d`. Returns whether the follower
 /// received a snapshot while the network held back its replies.
-async fn late_snapshot_reply_scene(cfg: &Config, leader: usize, follower: usize) -> bool {
+async fn try_delivering_snapshot_reply_late(cfg: &Config, leader: usize, follower: usize) -> bool {
     let (end, other) = (cfg.end_of(leader, follower), 3 - leader - follower);
     // While the network holds back its replies, the follower is sent entries that it already has,
     // and snapshots that it does not need.
     cfg.net().hold_replies(&end);
     let snapshots = || cfg.stored_snapshot(follower).len();
     let before = snapshots();
-    let has_come = cfg.comes_about(|| snapshots() > before).await;
+    let has_come = cfg.wait_briefly_for_condition(|| snapshots() > before).await;
     // The leader's log grows, but the follower receives nothing.
     cfg.net().keep_requests(&end, 0);
     for _ in 0..12 {
-        if cfg.start_some(leader, 1).is_none() {
+        if cfg.submit_command_batch(leader, 1).is_none() {
             break;
         }
         cfg.sleep_ms(10).await;
@@ -163,16 +168,19 @@ async fn late_snapshot_reply_scene(cfg: &Config, leader: usize, follower: usize)
 /// n must survive.
 /// Error: the whole log is discarded when a snapshot arrives.
 async fn entries_behind_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 5, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL })
-        .begun()
-        .quick();
+    let cfg = Config::paced(&sim, 5, true, |_| Pace {
+        interval: UNREACHABLE_SNAPSHOT_INTERVAL,
+        ..Pace::OFFICIAL
+    })
+    .begun()
+    .without_long_delays();
     let mut played = 0;
     for _ in 0..8 {
         cfg.one(cfg.big(), 5, true).await;
         // Wait until the leader has announced its last commit to all followers.
         cfg.sleep_ms(150).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
-        played += usize::from(entries_behind_scene(&cfg, leader).await.is_some());
+        played += usize::from(attempt_entries_behind_snapshot_test(&cfg, leader).await.is_some());
         for i in 1..5 {
             cfg.net().release(cfg.end_of(leader, (leader + i) % 5));
             cfg.net().keep_no_requests(cfg.end_of(leader, (leader + i) % 5));
@@ -180,23 +188,23 @@ async fn entries_behind_snapshot_2d(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.big(), 5, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Makes one attempt at the steps of `entries_behind_snapshot_2d`. Returns `None` if the situation
 /// that the test needs did not arise.
-async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
+async fn attempt_entries_behind_snapshot_test(cfg: &Config, leader: usize) -> Option<()> {
     let [a, b, f, g] = [1, 2, 3, 4].map(|k| (leader + k) % 5);
     let [to_a, to_b, to_f] = [a, b, f].map(|i| cfg.end_of(leader, i));
     let net = cfg.net();
     cfg.disconnect(g);
     [&to_a, &to_b, &to_f].into_iter().for_each(|end| net.hold_replies(end));
-    let first = cfg.start_some(leader, 2)?;
+    let first = cfg.submit_command_batch(leader, 2)?;
     cfg.sleep_ms(5).await;
     // B has received those two entries, and receives nothing more.
     net.keep_requests(&to_b, 0);
-    let more = cfg.start_some(leader, 3)?;
+    let more = cfg.submit_command_batch(leader, 3)?;
     let (middle, last) = (first.last()?.0, more.last()?.0);
     // Leave time for heartbeats or other requests to bring the remaining entries to A and F. No
     // server starts an election this soon.
@@ -205,14 +213,14 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
     net.keep_requests(&to_f, 0);
     net.release(&to_b);
     net.release(&to_a);
-    if !cfg.comes_about(|| cfg.n_committed(middle).0 > 0).await {
+    if !cfg.wait_briefly_for_condition(|| cfg.n_committed(middle).0 > 0).await {
         return None;
     }
     cfg.alive(leader).snapshot(middle, cfg.snapshot_of(leader, middle));
     let kept = net.kept(&to_f);
-    cfg.comes_about(|| net.kept(&to_f) > kept).await;
+    cfg.wait_briefly_for_condition(|| net.kept(&to_f) > kept).await;
     net.release(&to_f);
-    if !cfg.comes_about(|| cfg.n_committed(last).0 > 0).await {
+    if !cfg.wait_briefly_for_condition(|| cfg.n_committed(last).0 > 0).await {
         return None;
     }
     // If a snapshot was sent, it is the last of the requests that the network has held back.
@@ -222,7 +230,7 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
     cfg.connect(g);
     cfg.one(cfg.big(), 3, true).await;
     // The four servers are L, which committed the entries, and the three that are still connected.
-    cfg.still_there(&more, 4, "the leader");
+    cfg.check_committed_commands_survive(&more, 4, "the leader");
     Some(())
 }
 
@@ -235,26 +243,31 @@ async fn entries_behind_scene(cfg: &Config, leader: usize) -> Option<()> {
 /// Error: such a request is refused, so that leader and follower never find a matching entry, or it
 /// is accepted but not stored.
 async fn entries_below_snapshot_2d(sim: Sim) {
-    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: NEVER, ..Pace::OFFICIAL })
-        .begun()
-        .quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace {
+        interval: UNREACHABLE_SNAPSHOT_INTERVAL,
+        ..Pace::OFFICIAL
+    })
+    .begun()
+    .without_long_delays();
     let mut played = 0;
     for round in 0..8 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
-        let scene = entries_below_scene(&cfg, leader, follower, other, round % 2 == 1).await;
+        let scene =
+            attempt_entries_below_snapshot_test(&cfg, leader, follower, other, round % 2 == 1)
+                .await;
         played += usize::from(scene.is_some());
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Makes one attempt at the steps of `entries_below_snapshot_2d`. Returns `None` if the situation
 /// that the test needs did not arise.
-async fn entries_below_scene(
+async fn attempt_entries_below_snapshot_test(
     cfg: &Config,
     leader: usize,
     follower: usize,
@@ -263,9 +276,9 @@ async fn entries_below_scene(
 ) -> Option<()> {
     let (end, net) = (cfg.end_of(leader, follower), cfg.net());
     net.hold_replies(&end);
-    let some = cfg.start_some(leader, 8)?;
+    let some = cfg.submit_command_batch(leader, 8)?;
     let (middle, last) = (some[4].0, some.last()?.0);
-    let is_there = cfg.comes_about(|| cfg.n_committed(last).0 == 3).await;
+    let is_there = cfg.wait_briefly_for_condition(|| cfg.n_committed(last).0 == 3).await;
     if is_there {
         cfg.alive(follower).snapshot(middle, cfg.snapshot_of(follower, middle));
     }
@@ -273,10 +286,10 @@ async fn entries_below_scene(
         cfg.restart(follower);
     }
     cfg.disconnect(other);
-    let more = cfg.start_some(leader, 4)?;
+    let more = cfg.submit_command_batch(leader, 4)?;
     net.lose_held(&end);
     let after = more.last()?.0;
-    if !cfg.comes_about(|| cfg.n_committed(after).0 == 2).await {
+    if !cfg.wait_briefly_for_condition(|| cfg.n_committed(after).0 == 2).await {
         // A server has started an election. The commands may be lost, but the group must still
         // work.
         cfg.one(cfg.big(), 2, true).await;
@@ -285,6 +298,6 @@ async fn entries_below_scene(
     cfg.disconnect(leader);
     cfg.connect(other);
     cfg.one(cfg.big(), 2, true).await;
-    cfg.still_there(&more, 3, "leader and follower");
+    cfg.check_committed_commands_survive(&more, 3, "leader and follower");
     is_there.then_some(())
 }

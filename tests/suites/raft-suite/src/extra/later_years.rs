@@ -34,7 +34,7 @@ pub(crate) async fn follower_failure_2b(sim: Sim) {
         ),
     );
     sim.check(index == 4, format!("expected index 4, got {index}"));
-    nothing_is_committed(&cfg, index).await;
+    check_index_is_not_committed(&cfg, index).await;
     cfg.end("");
 }
 
@@ -52,15 +52,22 @@ pub(crate) async fn leader_failure_2b(sim: Sim) {
     for server in 0..servers {
         cfg.start_on(server, 104);
     }
-    nothing_is_committed(&cfg, 4).await;
+    check_index_is_not_committed(&cfg, 4).await;
     cfg.end("");
 }
 
-async fn nothing_is_committed(cfg: &Config, index: u64) {
+async fn check_index_is_not_committed(cfg: &Config, index: u64) {
     tokio::time::sleep(2 * ELECTION_TIMEOUT).await;
     let (count, _) = cfg.n_committed(index);
     let details = cfg.logs().whereabouts(index);
-    cfg.sim().check(count == 0, format!("{count} committed but no majority\n{details}"));
+    cfg.sim().check(
+        count == 0,
+        format!(
+            "{count} committed but no majority\n{details}\n\
+             a majority of the servers is disconnected, so no server may deliver index \
+             {index}"
+        ),
+    );
 }
 
 /// Goal: a server that restarts from a snapshot knows where its log begins, even after a second

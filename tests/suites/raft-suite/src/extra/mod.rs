@@ -18,7 +18,7 @@ mod timers;
 
 use simulator::Case;
 
-pub(super) use self::random_faults::all_agree;
+pub(super) use self::random_faults::check_all_servers_agree;
 
 pub(super) fn cases() -> Vec<Case> {
     [

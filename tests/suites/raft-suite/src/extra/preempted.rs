@@ -16,7 +16,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// The maximum number of unlocks per call at which preemption is tried.
 const UNLOCKS_MAX: usize = 8;
-const ALL: [usize; 3] = [0, 1, 2];
+const ALL_SERVERS: [usize; 3] = [0, 1, 2];
 
 /// Goal: Start() checks the role, chooses the index and appends in one atomic step.
 /// Method: the caller is paused after each unlock in turn, once while another command is started
@@ -24,22 +24,22 @@ const ALL: [usize; 3] = [0, 1, 2];
 /// Error: Start() checks the role or reads the index in one critical section, and appends in the
 /// next.
 async fn preempted_start_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.big(), 3, true).await;
-        let (leader, _) = cfg.require_leader(&ALL).await;
+        let (leader, _) = cfg.require_leader(&ALL_SERVERS).await;
         let preemption = preemption(&cfg, leader);
-        if !start_during_start(&cfg, &preemption, leader, nth).await {
+        if !check_start_preempted_by_second_start(&cfg, &preemption, leader, nth).await {
             break;
         }
-        deposed_during_start(&cfg, &preemption, leader, nth).await;
+        check_start_preempted_by_election(&cfg, &preemption, leader, nth).await;
     }
     cfg.end("");
 }
 
 /// Pauses a call of Start() after its `nth` unlock, makes a second call meanwhile, and checks the
 /// indices that both return. Returns false if Start() unlocks fewer than `nth` times.
-async fn start_during_start(
+async fn check_start_preempted_by_second_start(
     cfg: &Config,
     preemption: &Preemption,
     leader: usize,
@@ -66,10 +66,15 @@ async fn start_during_start(
 
 /// Pauses a call of Start() after its `nth` unlock while the server is deposed, and checks that the
 /// call does not append its command afterwards.
-async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usize, nth: usize) {
+async fn check_start_preempted_by_election(
+    cfg: &Config,
+    preemption: &Preemption,
+    leader: usize,
+    nth: usize,
+) {
     let meanwhile = async {
         cfg.sim().scene(format!("Start() is preempted on server {leader}"));
-        depose(cfg, leader).await;
+        replace_leader(cfg, leader).await;
         // Advance the log past every index that the old leader could have returned.
         cfg.one(cfg.big(), 3, true).await;
         (cfg.one(cfg.big(), 3, true).await, cfg.alive(leader).get_state())
@@ -92,18 +97,20 @@ async fn deposed_during_start(cfg: &Config, preemption: &Preemption, leader: usi
 /// Error: it reads them in two critical sections, and so claims to lead a term that another server
 /// led.
 async fn preempted_get_state_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.big(), 3, true).await;
-        let before = cfg.require_leader(&ALL).await;
+        let before = cfg.require_leader(&ALL_SERVERS).await;
         let server = (before.0 + 1) % 3;
         let preemption = preemption(&cfg, server);
-        let elected = preemption.run(nth, get_state(&cfg, server), elect(&cfg, server)).await;
+        let elected =
+            preemption.run(nth, get_state(&cfg, server), make_server_leader(&cfg, server)).await;
         if elected.meanwhile.is_none() {
             break;
         }
         check_no_false_leadership_claim(&cfg, server, elected.output, before);
-        let deposed = preemption.run(nth, get_state(&cfg, server), depose(&cfg, server)).await;
+        let deposed =
+            preemption.run(nth, get_state(&cfg, server), replace_leader(&cfg, server)).await;
         if let Some(after) = deposed.meanwhile {
             check_no_false_leadership_claim(&cfg, server, deposed.output, after);
         }
@@ -146,7 +153,7 @@ fn get_state(cfg: &Config, server: usize) -> impl Future<Output = (Term, bool)> 
 
 /// Makes `server` the leader. Its ID must follow that of the current leader. The third server
 /// cannot win because it lacks an entry (§5.4.1).
-async fn elect(cfg: &Config, server: usize) {
+async fn make_server_leader(cfg: &Config, server: usize) {
     let (third, leader) = (server + 1, server + 2);
     cfg.disconnect(third);
     cfg.one(cfg.big(), 2, true).await;
@@ -159,7 +166,7 @@ async fn elect(cfg: &Config, server: usize) {
 
 /// Makes the two other servers elect a leader, which `server` then follows. Returns that leader and
 /// its term.
-async fn depose(cfg: &Config, server: usize) -> (usize, Term) {
+async fn replace_leader(cfg: &Config, server: usize) -> (usize, Term) {
     cfg.disconnect(server);
     cfg.one(cfg.big(), 2, true).await;
     let successor = cfg.require_leader(&[server + 1, server + 2]).await;

@@ -47,14 +47,14 @@ struct FaultMix {
 }
 
 /// A network that loses, duplicates and delays many messages.
-const STORM: Faults =
+const HEAVY_NETWORK_FAULTS: Faults =
     Faults { lost: 8, doubled: 15, late: 15, late_up_to: Duration::from_millis(1200) };
 
 /// A mix with every kind of network fault, but no crashes.
-const NETWORK: FaultMix = FaultMix {
+const NETWORK_FAULTS_ONLY: FaultMix = FaultMix {
     servers: 5,
     pace: None,
-    network: STORM,
+    network: HEAVY_NETWORK_FAULTS,
     pause_ms: 300,
     crash: 0,
     cut: 30,
@@ -69,7 +69,7 @@ const NETWORK: FaultMix = FaultMix {
 /// disconnected, and links are cut in one direction.
 /// Error: a stale request or reply changes the server's state.
 async fn faulty_network_2b(sim: Sim) {
-    run(sim, NETWORK).await;
+    run_with_faults(sim, NETWORK_FAULTS_ONLY).await;
 }
 
 /// Goal: a server saves its state before it replies.
@@ -77,8 +77,8 @@ async fn faulty_network_2b(sim: Sim) {
 /// and restart soon.
 /// Error: a server replies before it has saved a change, or never saves the change.
 async fn faulty_crashes_2c(sim: Sim) {
-    let mix = FaultMix { crash: 50, pause_ms: 150, ..NETWORK };
-    run(sim, mix).await;
+    let mix = FaultMix { crash: 50, pause_ms: 150, ..NETWORK_FAULTS_ONLY };
+    run_with_faults(sim, mix).await;
 }
 
 /// Goal: entries that outlive their leader are handled safely, as in Figure 8 (§5.4.2) and in
@@ -87,11 +87,11 @@ async fn faulty_crashes_2c(sim: Sim) {
 /// Error: an entry of an older term is committed by counting replicas, or a later leader lacks a
 /// committed entry.
 async fn faulty_figure8_2c(sim: Sim) {
-    run(sim, FIGURE_8).await;
+    run_with_faults(sim, FIGURE_8_LEADER_CRASHES).await;
 }
 
 /// A mix in which leaders often crash soon after they accept a command, as in the paper's Figure 8.
-const FIGURE_8: FaultMix = FaultMix {
+const FIGURE_8_LEADER_CRASHES: FaultMix = FaultMix {
     network: Faults { lost: 25, doubled: 5, late: 5, late_up_to: Duration::from_millis(600) },
     pause_ms: 200,
     crash: 30,
@@ -99,7 +99,7 @@ const FIGURE_8: FaultMix = FaultMix {
     one_way: 20,
     usurped: 60,
     idle_ms: 250,
-    ..NETWORK
+    ..NETWORK_FAULTS_ONLY
 };
 
 /// Goal: snapshots change nothing that a service or a client can observe (§7).
@@ -114,9 +114,15 @@ async fn faulty_snapshots_2d(sim: Sim) {
         before_snapshot: 10 * i as u64,
         twice: 20,
     };
-    let mix =
-        FaultMix { servers: 3, pace: Some(pace), crash: 50, pause_ms: 150, idle_ms: 25, ..NETWORK };
-    run(sim, mix).await;
+    let mix = FaultMix {
+        servers: 3,
+        pace: Some(pace),
+        crash: 50,
+        pause_ms: 150,
+        idle_ms: 25,
+        ..NETWORK_FAULTS_ONLY
+    };
+    run_with_faults(sim, mix).await;
 }
 
 /// Goal: elections and Log Matching also work at the start of the log, where `last_included_index`
@@ -127,8 +133,8 @@ async fn faulty_snapshots_2d(sim: Sim) {
 async fn faulty_figure8_2d(sim: Sim) {
     let pace: Paces =
         |i| Pace { interval: 1 + i as u64 % 3, before_message: 0, before_snapshot: 4, twice: 0 };
-    let mix = FaultMix { pace: Some(pace), ..FIGURE_8 };
-    run(sim, mix).await;
+    let mix = FaultMix { pace: Some(pace), ..FIGURE_8_LEADER_CRASHES };
+    run_with_faults(sim, mix).await;
 }
 
 /// Goal: a server that lags far behind catches up, whatever happens to the snapshots that are sent
@@ -147,14 +153,14 @@ async fn faulty_lag_2d(sim: Sim) {
         cut: 60,
         pause_ms: 500,
         idle_ms: 30,
-        ..NETWORK
+        ..NETWORK_FAULTS_ONLY
     };
-    run(sim, mix).await;
+    run_with_faults(sim, mix).await;
 }
 
 /// Runs a period with faults, in which only safety is checked, and then a fault-free period, in
 /// which all servers must agree.
-async fn run(sim: Sim, mix: FaultMix) {
+async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let cfg = match mix.pace {
         Some(pace) => Config::paced(&sim, mix.servers, true, pace),
         None => Config::make(&sim, mix.servers, true, false),
@@ -163,7 +169,7 @@ async fn run(sim: Sim, mix: FaultMix) {
     let watch = cfg.watch_election_safety();
     cfg.net().long_delays(false);
     cfg.net().faults(Some(mix.network));
-    let clients = tokio::spawn(submit(cfg.clone(), mix.idle_ms, mix.usurped));
+    let clients = tokio::spawn(keep_submitting_to_leaders(cfg.clone(), mix.idle_ms, mix.usurped));
     let start = Instant::now();
     while start.elapsed() < mix.faults_for {
         inject_fault(&cfg, &mix).await;
@@ -177,14 +183,14 @@ async fn run(sim: Sim, mix: FaultMix) {
     cfg.one(cfg.big(), mix.servers, true).await;
     cfg.sleep_ms(mix.network.late_up_to.as_millis() as u64).await;
     let last = cfg.one(cfg.big(), mix.servers, true).await;
-    all_agree(&cfg, last);
+    check_all_servers_agree(&cfg, last);
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Submits a command to every server that believes it is the leader, at random intervals. Aborting
 /// the task cancels the crashes that it has scheduled.
-async fn submit(cfg: Config, idle_ms: u64, usurped: u64) {
+async fn keep_submitting_to_leaders(cfg: Config, idle_ms: u64, usurped: u64) {
     let mut crashes = JoinSet::new();
     loop {
         for i in 0..cfg.servers() {
@@ -233,13 +239,13 @@ async fn inject_fault(cfg: &Config, mix: &FaultMix) {
 }
 
 /// Checks that all servers have delivered the same command at every index up to `last`.
-pub(crate) fn all_agree(cfg: &Config, last: u64) {
+pub(crate) fn check_all_servers_agree(cfg: &Config, last: u64) {
     let servers = cfg.servers();
     for index in 1..=last {
         let (count, value) = cfg.n_committed(index);
         let found = value.as_ref().map(Value::to_string);
         let message = format!(
-            "{count} of {servers} servers have delivered index {index} ({found:?}), but all of them have delivered a later index"
+            "{count} of {servers} servers have delivered index {index}, whose command is {found:?}, but all servers have delivered a later index"
         );
         cfg.sim().check(count == servers, message);
     }

@@ -17,25 +17,27 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: the leader assumes that the follower has the snapshot and sends the entries after it,
 /// which the follower refuses forever.
 async fn refused_snapshot_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 5, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
     let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % 3);
-        played +=
-            usize::from(refused_snapshot_scene(&cfg, leader, follower, other).await.is_some());
+        played += usize::from(
+            attempt_refused_snapshot_test(&cfg, leader, follower, other).await.is_some(),
+        );
         cfg.net().release(cfg.end_of(leader, follower));
         cfg.heal();
     }
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Makes one attempt at the steps of `refused_snapshot_2d`. Returns `None` if the situation that
 /// the test needs did not arise.
-async fn refused_snapshot_scene(
+async fn attempt_refused_snapshot_test(
     cfg: &Config,
     leader: usize,
     follower: usize,
@@ -47,7 +49,7 @@ async fn refused_snapshot_scene(
     for _ in 0..12 {
         last = cfg.one(cfg.big(), 2, true).await;
     }
-    if !cfg.campaigns_beyond(follower, term(leader)).await {
+    if !cfg.wait_for_election_after_term(follower, term(leader)).await {
         return None;
     }
     // The follower receives the leader's requests, but the leader receives nothing from it.
@@ -55,7 +57,7 @@ async fn refused_snapshot_scene(
     cfg.net().hold_replies(&end);
     let before = cfg.rpc_count(follower);
     cfg.link(leader, follower, true);
-    if !cfg.comes_about(|| cfg.rpc_count(follower) > before).await {
+    if !cfg.wait_briefly_for_condition(|| cfg.rpc_count(follower) > before).await {
         return None;
     }
     // Give the follower time to reply.
@@ -64,7 +66,7 @@ async fn refused_snapshot_scene(
     cfg.crash(follower);
     // The third server's election deposes the leader, which is then elected again.
     cfg.disconnect(other);
-    if !cfg.campaigns_beyond(other, refused_in).await {
+    if !cfg.wait_for_election_after_term(other, refused_in).await {
         return None;
     }
     cfg.connect(other);

@@ -86,7 +86,7 @@ async fn late_votes_2a(sim: Sim) {
     let cfg = Config::make(&sim, 5, true, false).begun();
     for _ in 0..20 {
         cfg.check_one_leader().await;
-        late_votes_round(&cfg).await;
+        run_election_with_delayed_votes(&cfg).await;
     }
     cfg.end("");
 }
@@ -99,7 +99,7 @@ async fn late_votes_2c(sim: Sim) {
     let cfg = Config::make(&sim, servers, true, false).begun();
     for round in 0..20 {
         cfg.one(round, servers, true).await;
-        late_votes_round(&cfg).await;
+        run_election_with_delayed_votes(&cfg).await;
     }
     cfg.one(100, servers, true).await;
     cfg.end("");
@@ -107,7 +107,7 @@ async fn late_votes_2c(sim: Sim) {
 
 /// Starts an election whose replies are delayed, cuts all servers off, and checks that no server
 /// wins a later term with the delayed votes.
-async fn late_votes_round(cfg: &Config) {
+async fn run_election_with_delayed_votes(cfg: &Config) {
     let servers = cfg.servers();
     let (leader, old_term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     cfg.net().long_reordering(true);
@@ -144,7 +144,7 @@ async fn late_acks_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     for _ in 0..16 {
-        late_acks_round(&cfg).await;
+        attempt_late_acknowledgements_test(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
     }
     cfg.one(100, servers, true).await;
@@ -152,7 +152,7 @@ async fn late_acks_2c(sim: Sim) {
 }
 
 /// Makes one attempt at the steps of `late_acks_2c`.
-async fn late_acks_round(cfg: &Config) {
+async fn attempt_late_acknowledgements_test(cfg: &Config) {
     let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
     let [second, third, fourth, fifth] = [1, 2, 3, 4].map(|k| (first + k) % cfg.servers());
     // Isolate the leader with one follower, which produces many entries that cannot commit and many
@@ -202,7 +202,7 @@ async fn figure8_directed_2c(sim: Sim) {
     let servers = 5;
     let cfg = Config::make(&sim, servers, true, false).begun();
     for _ in 0..10 {
-        figure8_scenes(&cfg).await;
+        attempt_figure8_steps(&cfg).await;
         (0..servers).for_each(|i| cfg.connect(i));
         cfg.one(cfg.big(), servers, true).await;
     }
@@ -210,7 +210,7 @@ async fn figure8_directed_2c(sim: Sim) {
 }
 
 /// Makes one attempt at steps (a) to (d) of the paper's Figure 8.
-async fn figure8_scenes(cfg: &Config) {
+async fn attempt_figure8_steps(cfg: &Config) {
     let only = |some: &[usize]| {
         (0..cfg.servers()).for_each(|i| cfg.disconnect(i));
         some.iter().for_each(|&i| cfg.connect(i));

@@ -24,15 +24,15 @@ const REPLIED_WITHIN_MS: u64 = 100;
 /// leader, which does not match its log, and crashes.
 /// Error: the handler returns early, before it saves.
 async fn refusal_saves_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
-        let behind = follower(&cfg).await.1;
+        let behind = agree_and_pick_leader_and_follower(&cfg).await.1;
         let (leader, term) = make_server_miss_elections(&cfg, behind).await;
         let end = cfg.end_of(leader, behind);
         cfg.net().keep_requests(&end, 1);
         cfg.link(leader, behind, true);
-        if cfg.comes_about(|| cfg.alive(behind).get_state().0 >= term).await {
+        if cfg.wait_briefly_for_condition(|| cfg.alive(behind).get_state().0 >= term).await {
             check_term_survives_crash(
                 &cfg,
                 behind,
@@ -46,7 +46,7 @@ async fn refusal_saves_term_2c(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -55,16 +55,16 @@ async fn refusal_saves_term_2c(sim: Sim) {
 /// requests reach it. Then it refuses a late request from its old leader, and crashes.
 /// Error: the code that handles a reply changes the term but does not save it.
 async fn reply_saves_term_2c(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
-        let (old, behind) = follower(&cfg).await;
+        let (old, behind) = agree_and_pick_leader_and_follower(&cfg).await;
         let end = cfg.end_of(old, behind);
         cfg.net().keep_requests(&end, 0);
-        let is_kept = cfg.comes_about(|| cfg.net().kept(&end) > 0).await;
+        let is_kept = cfg.wait_briefly_for_condition(|| cfg.net().kept(&end) > 0).await;
         let (leader, term) = make_server_miss_elections(&cfg, behind).await;
         cfg.link(behind, leader, true);
-        if is_kept && cfg.campaigns_beyond(behind, term - 1).await {
+        if is_kept && cfg.wait_for_election_after_term(behind, term - 1).await {
             cfg.net().deliver_kept_all_the_same(&end, 1);
             check_term_survives_crash(
                 &cfg,
@@ -78,12 +78,12 @@ async fn reply_saves_term_2c(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Gets all three servers to agree, and returns the leader and one of its followers.
-async fn follower(cfg: &Config) -> (usize, usize) {
+async fn agree_and_pick_leader_and_follower(cfg: &Config) -> (usize, usize) {
     cfg.one(cfg.big(), 3, true).await;
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     (leader, (leader + 1) % 3)

@@ -70,7 +70,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         let term = || cfg.alive(behind).get_state().0;
         let saved = term();
         others.iter().for_each(|&i| cfg.link(behind, i, true));
-        played += usize::from(cfg.campaigns_beyond(behind, saved).await);
+        played += usize::from(cfg.wait_for_election_after_term(behind, saved).await);
         let start = Instant::now();
         while term() > saved && term() < newer {
             let known = term();
@@ -83,7 +83,7 @@ async fn newer_term_in_vote_reply_2c(sim: Sim) {
         cfg.heal();
     }
     cfg.one(100, servers, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -108,7 +108,7 @@ async fn force_elections(cfg: &Config, servers: &[usize], count: u64) -> Term {
 /// AppendEntries without checking the term of its request.
 async fn old_acks_2b(sim: Sim) {
     let servers = 5;
-    let cfg = Config::make(&sim, servers, true, false).begun().quick();
+    let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
     let mut played = 0;
     for are_held in [false, true, false, true] {
         let (first, _) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
@@ -149,7 +149,7 @@ async fn old_acks_2b(sim: Sim) {
         (0..servers).for_each(|i| cfg.connect(i));
         cfg.one(cfg.big(), servers, true).await;
     }
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -189,13 +189,13 @@ async fn late_prefix_2b(sim: Sim) {
 /// the later entries are committed.
 async fn late_prefix_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun().quick();
+    let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
     for _ in 0..5 {
         cfg.one(cfg.big(), servers, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [follower, other] = [1, 2].map(|k| (leader + k) % servers);
         cfg.disconnect(other);
-        let committed = late_prefix_scene(&cfg, leader, follower).await;
+        let committed = try_delivering_earlier_append_late(&cfg, leader, follower).await;
         cfg.disconnect(leader);
         cfg.connect(other);
         cfg.one(cfg.big(), 2, true).await;
@@ -221,7 +221,11 @@ async fn late_prefix_2c(sim: Sim) {
 /// Makes one attempt at the steps of `late_prefix_2c`. Returns the commands that the leader
 /// committed, with their indexes. The result is empty if a server started an election or the leader
 /// was slow.
-async fn late_prefix_scene(cfg: &Config, leader: usize, follower: usize) -> Vec<(Index, Value)> {
+async fn try_delivering_earlier_append_late(
+    cfg: &Config,
+    leader: usize,
+    follower: usize,
+) -> Vec<(Index, Value)> {
     let end = cfg.end_of(leader, follower);
     let net = cfg.net();
     net.keep_requests(&end, 0);

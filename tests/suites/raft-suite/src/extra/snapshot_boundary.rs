@@ -6,7 +6,7 @@ use tokio::time::Instant;
 use crate::{
     applier::Pace,
     config::Config,
-    snapshot_stage::{MIDDLE, ballast},
+    snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
     waits::ELECTED_WITHIN,
 };
 
@@ -26,8 +26,9 @@ pub(super) const CASES: &[Case] = cases! {
 /// leader must not win.
 /// Error: the last term or last index of an empty log is taken to be 0.
 async fn empty_logs_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
     for round in 0..8 {
         let restarts = round % 2 == 1;
         let before = cfg.one(cfg.big(), 3, true).await;
@@ -67,8 +68,9 @@ async fn empty_logs_2d(sim: Sim) {
 /// Error: the leader compares the follower's position with the wrong end of its log, and sends an
 /// AppendEntries or a snapshot that does not fit.
 async fn one_behind_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
     for round in 0..9 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -96,8 +98,9 @@ async fn one_behind_2d(sim: Sim) {
 /// Error: the entries after the snapshot are kept, so the log seems to end in an older term and no
 /// server votes for its owner.
 async fn conflict_dropped_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL }).begun().quick();
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
     // A solution may refuse to vote for a while after each restart, in case it had heard from a
     // leader just before. With such a solution, no server could be elected here.
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -159,7 +162,7 @@ async fn is_elected_by(cfg: &Config, candidate: usize, voter: usize) -> bool {
 async fn snapshot_in_isolation_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
         .begun()
-        .quick();
+        .without_long_delays();
     for round in 0..6 {
         let last = cfg.one(cfg.big(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;
@@ -172,7 +175,7 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
         }
         // If the solution uses pre-vote, the disconnected server's term does not grow, but the
         // following checks must still hold.
-        cfg.campaigns_beyond(alone, term + 1).await;
+        cfg.wait_for_election_after_term(alone, term + 1).await;
         cfg.alive(alone).snapshot(last, cfg.snapshot_of(alone, last));
         if round % 2 == 1 {
             cfg.start_server(alone);
@@ -182,7 +185,7 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
         cfg.connect(other);
         cfg.require_leader(&[alone, other]).await;
         cfg.one(cfg.big(), 2, true).await;
-        cfg.still_there(&committed, 3, "two servers");
+        cfg.check_committed_commands_survive(&committed, 3, "two servers");
         cfg.connect(leader);
     }
     cfg.one(cfg.big(), 3, true).await;
@@ -199,13 +202,14 @@ async fn snapshot_in_isolation_2d(sim: Sim) {
 async fn snapshot_then_leader_dies_2d(sim: Sim) {
     let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 1 << 40, ..Pace::OFFICIAL })
         .begun()
-        .quick();
-    cfg.one(ballast(MIDDLE), 3, true).await;
+        .without_long_delays();
+    cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for round in 0..6 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
-        let scene = snapshot_then_leader_dies_scene(&cfg, (leader + 1) % 3, round % 2 == 1).await;
+        let scene =
+            attempt_leader_crash_after_snapshot(&cfg, (leader + 1) % 3, round % 2 == 1).await;
         played += usize::from(scene.is_some());
         for i in (0..3).filter(|&i| cfg.raft(i).is_some()) {
             (0..3).for_each(|j| cfg.net().keep_no_requests(cfg.end_of(i, j)));
@@ -213,13 +217,17 @@ async fn snapshot_then_leader_dies_2d(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
 /// Makes one attempt at the steps of `snapshot_then_leader_dies_2d`. Returns `None` if the server
 /// `away` did not receive a snapshot.
-async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bool) -> Option<()> {
+async fn attempt_leader_crash_after_snapshot(
+    cfg: &Config,
+    away: usize,
+    restarts: bool,
+) -> Option<()> {
     let others = [1, 2].map(|k| (away + k) % 3);
     cfg.crash(away);
     let middle = cfg.one(cfg.big(), 2, true).await;
@@ -242,7 +250,7 @@ async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bo
     cfg.connect(away);
     cfg.link(third, away, false);
     cfg.link(away, third, false);
-    let has_come = cfg.comes_about(|| {
+    let has_come = cfg.wait_briefly_for_condition(|| {
         let has_come = cfg.stored_snapshot(away) != before;
         if has_come {
             cfg.net().keep_requests(&end, 0);
@@ -261,6 +269,6 @@ async fn snapshot_then_leader_dies_scene(cfg: &Config, away: usize, restarts: bo
     cfg.one(cfg.big(), 2, true).await;
     // Expect only two servers to have delivered the entries, because the old leader has restarted
     // from its own snapshot.
-    cfg.still_there(&committed, 2, "two servers");
+    cfg.check_committed_commands_survive(&committed, 2, "two servers");
     Some(())
 }

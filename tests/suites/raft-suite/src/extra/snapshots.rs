@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use crate::{
     applier::{Pace, Paces},
     config::Config,
-    snapshot_stage::{MIDDLE, ballast},
+    snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -28,25 +28,28 @@ pub(super) const CASES: &[Case] = cases! {
 /// Error: a snapshot is delivered only if the service is free when it arrives.
 async fn snapshot_while_busy_2d(sim: Sim) {
     /// The server whose service is slow.
-    const BUSY: usize = 2;
-    let pace: Paces =
-        |i| Pace { interval: 2, before_message: if i == BUSY { 500 } else { 0 }, ..Pace::OFFICIAL };
+    const SLOW_SERVICE_SERVER: usize = 2;
+    let pace: Paces = |i| Pace {
+        interval: 2,
+        before_message: if i == SLOW_SERVICE_SERVER { 500 } else { 0 },
+        ..Pace::OFFICIAL
+    };
     let cfg = Config::paced(&sim, 3, true, pace).begun();
     // With real disks, a new group starts only when all of its servers are reachable.
     cfg.one(cfg.big(), 3, true).await;
-    cfg.disconnect(BUSY);
+    cfg.disconnect(SLOW_SERVICE_SERVER);
     cfg.one(cfg.big(), 2, true).await;
-    cfg.connect(BUSY);
+    cfg.connect(SLOW_SERVICE_SERVER);
     for _ in 0..2 {
         cfg.one(cfg.big(), 3, true).await;
         for _ in 0..6 {
             cfg.one(cfg.big(), 2, true).await;
         }
-        cfg.disconnect(BUSY);
+        cfg.disconnect(SLOW_SERVICE_SERVER);
         for _ in 0..6 {
             cfg.one(cfg.big(), 2, true).await;
         }
-        cfg.connect(BUSY);
+        cfg.connect(SLOW_SERVICE_SERVER);
     }
     cfg.one(cfg.big(), 3, true).await;
     cfg.end("");
@@ -58,9 +61,10 @@ async fn snapshot_while_busy_2d(sim: Sim) {
 /// the leader sends them.
 /// Error: InstallSnapshot does not reset the election timer, or the server does not adopt its term.
 async fn only_snapshots_arrive_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
-    cfg.one(ballast(MIDDLE), 3, true).await;
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
+    cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut heard = 0;
     for behind in 0..3 {
         cfg.one(cfg.big(), 3, true).await;
@@ -74,14 +78,14 @@ async fn only_snapshots_arrive_2d(sim: Sim) {
         }
         cfg.start_server(behind);
         let end = cfg.end_of(leader, behind);
-        cfg.net().keep_requests_below(&end, MIDDLE);
+        cfg.net().keep_requests_below(&end, MEDIUM_PAYLOAD_BYTES);
         cfg.link(leader, behind, true);
         heard += check_snapshots_act_as_heartbeats(&cfg, leader, behind, term).await;
         cfg.net().keep_no_requests(&end);
         cfg.connect(behind);
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(heard);
+    cfg.skip_if_no_attempt_succeeded(heard);
     cfg.end("");
 }
 
@@ -147,23 +151,30 @@ async fn snapshot_calls_2d(sim: Sim) {
                 [(last - 6, "an older snapshot"), (last - 3, "the same snapshot again")]
             {
                 raft.snapshot(index, content(index));
-                is_stored(&cfg, i, &content(last - 3), what).await;
+                check_stored_snapshot(&cfg, i, &content(last - 3), what).await;
             }
             raft.snapshot(last + 50, Bytes::from_static(b"of the future"));
-            is_stored(&cfg, i, &content(last - 3), "an index that has not been applied").await;
+            check_stored_snapshot(
+                &cfg,
+                i,
+                &content(last - 3),
+                "an index that has not been applied",
+            )
+            .await;
             cfg.crash(i);
             raft.snapshot(last - 1, content(last - 1));
-            is_stored(&cfg, i, &content(last - 3), "a snapshot for a killed server").await;
+            check_stored_snapshot(&cfg, i, &content(last - 3), "a snapshot for a killed server")
+                .await;
             cfg.restart(i);
         }
         let next = cfg.one(cfg.big(), 3, true).await;
-        sim.check(next > last, format!("index decreased from {last} to {next}"));
+        sim.check(next > last, format!("a new command was committed at index {next}, but its index should be greater than {last}, which was committed earlier"));
     }
     cfg.end("");
 }
 
 /// Checks that the stored snapshot soon equals `expected`, the snapshot of the last valid call.
-async fn is_stored(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
+async fn check_stored_snapshot(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
     // The save need not be complete when the call returns, and a disk may be busy.
     for _ in 0..10 {
         cfg.sleep_ms(20).await;
@@ -186,9 +197,10 @@ async fn is_stored(cfg: &Config, i: usize, expected: &Bytes, after: &str) {
 /// Error: the leader sets a "snapshot in flight" flag that only a reply clears. Elections hide this
 /// bug, because a new leader starts without the flag.
 async fn lost_snapshot_2d(sim: Sim) {
-    let cfg =
-        Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL }).begun().quick();
-    cfg.one(ballast(MIDDLE), 3, true).await;
+    let cfg = Config::paced(&sim, 3, true, |_| Pace { interval: 2, ..Pace::OFFICIAL })
+        .begun()
+        .without_long_delays();
+    cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 3, true).await;
     let mut played = 0;
     for _ in 0..4 {
         cfg.one(cfg.big(), 3, true).await;
@@ -200,7 +212,7 @@ async fn lost_snapshot_2d(sim: Sim) {
         }
         cfg.start_server(behind);
         let (end, before) = (cfg.end_of(leader, behind), cfg.stored_snapshot(behind));
-        cfg.net().keep_requests_from(&end, MIDDLE);
+        cfg.net().keep_requests_from(&end, MEDIUM_PAYLOAD_BYTES);
         for tenth in 0..50 {
             if tenth == 3 {
                 cfg.net().keep_no_requests(&end);
@@ -227,6 +239,6 @@ async fn lost_snapshot_2d(sim: Sim) {
         cfg.connect(behind);
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }

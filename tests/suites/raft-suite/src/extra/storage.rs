@@ -30,7 +30,7 @@ async fn committed_survives_2c(sim: Sim) {
         cfg.one(cfg.big(), servers, true).await;
         let found = cfg.n_committed(index);
         let message = format!(
-            "{value} was delivered at index {index} before all servers crashed, but (number of servers, command) at that index is now {found:?}"
+            "{value} was delivered at index {index} before all servers crashed, but after the restart not all servers have delivered it there; the number of servers that delivered this index, and their command: {found:?}"
         );
         sim.check(found == (servers, Some(value)), message);
     }
@@ -43,7 +43,7 @@ async fn committed_survives_2c(sim: Sim) {
 /// Error: a follower saves only if its log has grown.
 async fn replaced_entry_saved_2c(sim: Sim) {
     let servers = 3;
-    let cfg = Config::make(&sim, servers, true, false).begun().quick();
+    let cfg = Config::make(&sim, servers, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..5 {
         cfg.one(cfg.big(), servers, true).await;
@@ -68,7 +68,7 @@ async fn replaced_entry_saved_2c(sim: Sim) {
         cfg.one(cfg.big(), 2, true).await;
         cfg.connect(new);
     }
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -86,19 +86,24 @@ async fn vote_in_known_term_2c(sim: Sim) {
         cfg.one(cfg.big(), 3, true).await;
         let (f, _) = cfg.require_leader(&[0, 1, 2]).await;
         let [a, b] = [1, 2].map(|k| (f + k) % 3);
-        played += usize::from(two_candidates_scene(&cfg, f, a, b).await.is_some());
+        played += usize::from(attempt_election_with_two_candidates(&cfg, f, a, b).await.is_some());
         [a, b].into_iter().for_each(|i| cfg.net().release(cfg.end_of(i, f)));
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
 }
 
 /// Makes one attempt at the steps of `vote_in_known_term_2c`. Returns `None` if the situation that
 /// the test needs did not arise.
-async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Option<()> {
+async fn attempt_election_with_two_candidates(
+    cfg: &Config,
+    f: usize,
+    a: usize,
+    b: usize,
+) -> Option<()> {
     let net = cfg.net();
     let term = |i: usize| cfg.alive(i).get_state().0;
     (0..3).for_each(|i| cfg.disconnect(i));
@@ -107,16 +112,19 @@ async fn two_candidates_scene(cfg: &Config, f: usize, a: usize, b: usize) -> Opt
         cfg.link(i, f, true);
     }
     let old = term(f);
-    if !cfg.comes_about(|| term(a) == term(b) && term(a) > old).await {
+    if !cfg.wait_briefly_for_condition(|| term(a) == term(b) && term(a) > old).await {
         return None;
     }
     let known = term(a);
     cfg.link(f, a, true);
-    if !cfg.comes_about(|| term(f) == known || term(a) > known || term(b) > known).await {
+    if !cfg
+        .wait_briefly_for_condition(|| term(f) == known || term(a) > known || term(b) > known)
+        .await
+    {
         return None;
     }
     net.release(cfg.end_of(a, f));
-    cfg.comes_about(|| {
+    cfg.wait_briefly_for_condition(|| {
         cfg.alive(a).get_state() == (known, true) || term(a) > known || term(b) > known
     })
     .await;

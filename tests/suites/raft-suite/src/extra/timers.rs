@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use crate::{
     config::Config,
-    snapshot_stage::{MIDDLE, ballast},
+    snapshot_stage::{MEDIUM_PAYLOAD_BYTES, large_command},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -27,7 +27,7 @@ pub(super) const CASES: &[Case] = cases! {
 /// election.
 /// Error: a server resets its timer or steps down before it checks the term.
 async fn deposed_heartbeats_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..8 {
         let (old, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -69,7 +69,7 @@ async fn deposed_heartbeats_2a(sim: Sim) {
         cfg.heal();
     }
     cfg.require_leader(&[0, 1, 2]).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -79,7 +79,7 @@ async fn deposed_heartbeats_2a(sim: Sim) {
 /// After the server reconnects, the leader must keep its role for three seconds.
 /// Error: a server rejects a leader that it did not vote for.
 async fn voter_hears_leader_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 5, true, false).begun().quick();
+    let cfg = Config::make(&sim, 5, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..6 {
         let (old, term) = cfg.require_leader(&[0, 1, 2, 3, 4]).await;
@@ -89,7 +89,7 @@ async fn voter_hears_leader_2a(sim: Sim) {
         cfg.eventually(&format!("server {alone} has heard of the leader of term {term}"), follows)
             .await;
         cfg.disconnect(alone);
-        if !cfg.campaigns_beyond(alone, term).await {
+        if !cfg.wait_for_election_after_term(alone, term).await {
             cfg.connect(alone);
             continue;
         }
@@ -111,7 +111,7 @@ async fn voter_hears_leader_2a(sim: Sim) {
         }
         cfg.heal();
     }
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -126,7 +126,7 @@ const ELECTION_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 /// Error: the timer keeps running, so voters compete with the candidate that they have just voted
 /// for.
 async fn vote_puts_election_off_2a(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
     let [candidate, voter] = [1, 2].map(|k| (leader + k) % 3);
     (0..3).for_each(|i| cfg.disconnect(i));
@@ -193,7 +193,7 @@ async fn wait_for_leader_of_term(
 /// election for three seconds.
 /// Error: only a request that matches the log resets the timer.
 async fn refused_entries_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     let mut played = 0;
     for _ in 0..3 {
         cfg.one(cfg.big(), 3, true).await;
@@ -202,8 +202,8 @@ async fn refused_entries_2b(sim: Sim) {
         // The follower must not receive the command. Heartbeats still reach it, so that it starts
         // no election.
         let end = cfg.end_of(old, behind);
-        cfg.net().keep_requests_from(&end, MIDDLE);
-        cfg.one(ballast(MIDDLE), 2, true).await;
+        cfg.net().keep_requests_from(&end, MEDIUM_PAYLOAD_BYTES);
+        cfg.one(large_command(MEDIUM_PAYLOAD_BYTES), 2, true).await;
         // Elect another leader, whose `next_index` starts after its own last entry.
         cfg.disconnect(old);
         let (leader, term) = cfg.require_leader(&[behind, other]).await;
@@ -231,7 +231,7 @@ async fn refused_entries_2b(sim: Sim) {
         cfg.heal();
     }
     cfg.one(cfg.big(), 3, true).await;
-    cfg.must_have_played(played);
+    cfg.skip_if_no_attempt_succeeded(played);
     cfg.end("");
 }
 
@@ -241,7 +241,7 @@ async fn refused_entries_2b(sim: Sim) {
 /// further command is submitted.
 /// Error: the applier delivers a limited batch of entries, and then waits for the next commit.
 async fn catches_up_alone_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     for _ in 0..3 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&[0, 1, 2]).await;
@@ -264,7 +264,7 @@ async fn catches_up_alone_2b(sim: Sim) {
 /// can commit with the other follower. No server may start an election for two seconds.
 /// Error: all followers share one heartbeat timer, which is reset by a request to any of them.
 async fn busy_leader_2b(sim: Sim) {
-    let cfg = Config::make(&sim, 3, true, false).begun().quick();
+    let cfg = Config::make(&sim, 3, true, false).begun().without_long_delays();
     for _ in 0..3 {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, term) = cfg.require_leader(&[0, 1, 2]).await;

@@ -4,7 +4,7 @@ use rand::{RngExt, rngs::SmallRng, seq::IteratorRandom};
 use shardctrler::{Config as ShardConfig, Gid, N_SHARDS};
 use simulator::{Case, Sim, cases};
 
-use super::{check_division, moved};
+use super::{check_balanced_with_fewest_moves, moved_shards};
 use crate::{
     checks::check,
     client::{Client, Groups, group, numbered},
@@ -27,7 +27,7 @@ async fn minimal_transfers_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
     let before = ck.join((0..10).flat_map(|i| numbered(100 + 10 * i, &["a"])).collect()).await;
-    check_division(&sim, &ShardConfig::default(), &before);
+    check_balanced_with_fewest_moves(&sim, &ShardConfig::default(), &before);
     for gid in 11..=15 {
         ck.join(numbered(gid, &["a", "b"])).await;
     }
@@ -45,7 +45,7 @@ async fn minimal_transfers_4a(sim: Sim) {
 
 #[track_caller]
 fn check_nothing_moved(sim: &Sim, before: &ShardConfig, after: &ShardConfig, what: &str) {
-    let moved = moved(before, after);
+    let moved = moved_shards(before, after);
     let seen = format!(
         "non-minimal transfer after {what}: shards {moved:?} moved\n  from {before:?}\n  to   {after:?}"
     );
@@ -66,15 +66,15 @@ async fn minimal_movement_4a(sim: Sim) {
     ck.join(group(3, &["d", "e", "f"])).await;
     let three = ck.newest().await;
     let of_others: Vec<_> =
-        moved(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
+        moved_shards(&two, &three).into_iter().filter(|&s| three.shards[s] != 3).collect();
     check_none_moved(&sim, &of_others, &two, &three);
-    check_at_most(&sim, &two, &three, MOVED_MAX);
+    check_moved_shards_at_most(&sim, &two, &three, MOVED_MAX);
     ck.leave(&[1]).await;
     let left = ck.newest().await;
     let of_others: Vec<_> =
-        moved(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
+        moved_shards(&three, &left).into_iter().filter(|&s| three.shards[s] != 1).collect();
     check_none_moved(&sim, &of_others, &three, &left);
-    check_at_most(&sim, &three, &left, MOVED_MAX);
+    check_moved_shards_at_most(&sim, &three, &left, MOVED_MAX);
     cfg.finish();
 }
 
@@ -89,8 +89,8 @@ fn check_none_moved(sim: &Sim, shards: &[usize], before: &ShardConfig, after: &S
 
 /// Checks that at most `most` shards have a different owner in `after` than in `before`.
 #[track_caller]
-fn check_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConfig, most: usize) {
-    let moved = moved(before, after);
+fn check_moved_shards_at_most(sim: &Sim, before: &ShardConfig, after: &ShardConfig, most: usize) {
+    let moved = moved_shards(before, after);
     sim.check(
         moved.len() <= most,
         format!(
@@ -112,7 +112,7 @@ async fn fewest_moves_4a(sim: Sim) {
     for _ in 0..100 {
         let after = random_change(&mut ck, &mut rng, &before).await;
         if after.groups == before.groups {
-            let moved = moved(&before, &after);
+            let moved = moved_shards(&before, &after);
             sim.check(
                 moved.len() <= 1,
                 format!(
@@ -120,7 +120,7 @@ async fn fewest_moves_4a(sim: Sim) {
                 ),
             );
         } else {
-            check_division(&sim, &before, &after);
+            check_balanced_with_fewest_moves(&sim, &before, &after);
         }
         before = after;
     }

@@ -32,7 +32,7 @@ async fn unreliable_4a(sim: Sim) {
     const ROUNDS: u64 = 5;
     let cfg = Config::make(&sim, 3, true).begun();
     cfg.cluster().net.late_requests(true);
-    let made = changes(&cfg, ROUNDS).await;
+    let made = run_concurrent_config_changes(&cfg, ROUNDS).await;
     let mut ck = cfg.make_client(&cfg.all());
     check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
     // A request that is still on its way may arrive within a second.
@@ -43,7 +43,7 @@ async fn unreliable_4a(sim: Sim) {
 
 /// Runs all clerks concurrently, each with `rounds` rounds of join, move and leave. The final
 /// groups are `1..=CLERKS`. Returns the total number of changes.
-pub(super) async fn changes(cfg: &Config, rounds: u64) -> u64 {
+pub(super) async fn run_concurrent_config_changes(cfg: &Config, rounds: u64) -> u64 {
     let clerks = (1..=CLERKS).map(|gid| {
         let cfg = cfg.clone();
         tokio::spawn(async move {

@@ -51,17 +51,21 @@ async fn skipped(sim: Sim) {
 /// Checks that `after` divides the shards evenly among its groups, and that no even division could
 /// be reached from `before` with fewer moves.
 #[track_caller]
-pub(super) fn check_division(sim: &Sim, before: &ShardConfig, after: &ShardConfig) {
+pub(super) fn check_balanced_with_fewest_moves(
+    sim: &Sim,
+    before: &ShardConfig,
+    after: &ShardConfig,
+) {
     let groups: Vec<Gid> = after.groups.keys().copied().collect();
     check(sim, &groups, after);
-    let (moved, fewest) = (moved(before, after).len(), fewest_moves(before, &groups));
+    let (moved, fewest) = (moved_shards(before, after).len(), fewest_moves(before, &groups));
     let seen =
         format!("{moved} shards moved where {fewest} suffice\n  from {before:?}\n  to   {after:?}");
     sim.check(moved == fewest, seen);
 }
 
 /// Returns the shards whose owner has changed.
-fn moved(before: &ShardConfig, after: &ShardConfig) -> Vec<usize> {
+fn moved_shards(before: &ShardConfig, after: &ShardConfig) -> Vec<usize> {
     (0..N_SHARDS).filter(|&shard| before.shards[shard] != after.shards[shard]).collect()
 }
 

@@ -10,13 +10,13 @@ use tokio::time::sleep;
 
 use crate::{checks::check, config::Config};
 
-use super::faults::{CLERKS, changes};
+use super::faults::{CLERKS, run_concurrent_config_changes};
 
 pub(super) const CASES: &[Case] = cases! {
     "4A" Extra "TestRoughStrict4A" random_faults_4a "Test: late and duplicated requests, every change is made once (4A)";
 };
 
-const NETWORK: Faults =
+const NETWORK_FAULTS: Faults =
     Faults { lost: 5, doubled: 30, late: 15, late_up_to: Duration::from_millis(900) };
 const ROUNDS: u64 = 6;
 
@@ -28,22 +28,22 @@ const ROUNDS: u64 = 6;
 /// relies on state that a crash loses.
 async fn random_faults_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
-    cfg.cluster().net.faults(Some(NETWORK));
+    cfg.cluster().net.faults(Some(NETWORK_FAULTS));
     // Dropping this future stops the faults. It runs in the test's own task, so any failure in it
     // fails the test.
     let faults = inject_faults(cfg.clone(), sim.rng("faults"));
     let made = tokio::select! {
         biased;
-        made = changes(&cfg, ROUNDS) => made,
+        made = run_concurrent_config_changes(&cfg, ROUNDS) => made,
         () = faults => unreachable!("the faults have no end"),
     };
     cfg.cluster().net.faults(None);
     cfg.all().into_iter().for_each(|i| cfg.cluster().crash_no_more(i));
-    repair(&cfg);
+    restart_and_reconnect_servers(&cfg);
     let mut ck = cfg.make_client(&cfg.all());
     check(&sim, &(1..=CLERKS).collect::<Vec<_>>(), &ck.newest().await);
     // Wait until all delayed requests have arrived.
-    sleep(NETWORK.late_up_to).await;
+    sleep(NETWORK_FAULTS.late_up_to).await;
     cfg.same_history(made).await;
     cfg.finish();
 }
@@ -57,11 +57,11 @@ async fn inject_faults(cfg: Config, mut rng: SmallRng) {
             cfg.cluster().crash_after_saves(victim, rng.random_range(1..4));
         }
         sleep(Duration::from_millis(rng.random_range(0..600))).await;
-        repair(&cfg);
+        restart_and_reconnect_servers(&cfg);
     }
 }
 
-fn repair(cfg: &Config) {
+fn restart_and_reconnect_servers(cfg: &Config) {
     cfg.all().into_iter().filter(|&i| !cfg.cluster().is_alive(i)).for_each(|i| cfg.start_server(i));
     cfg.connect_all();
 }

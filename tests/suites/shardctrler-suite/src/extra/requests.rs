@@ -3,7 +3,7 @@
 use shardctrler::Config as ShardConfig;
 use simulator::{Case, Sim, cases};
 
-use super::check_division;
+use super::check_balanced_with_fewest_moves;
 use crate::{
     checks::{check_same_config, check_servers},
     client::group,
@@ -36,7 +36,7 @@ async fn numbers_4a(sim: Sim) {
         format!("shards 0 to 3 were moved to group 1, but the configuration is {before:?}"),
     );
     all.push(ck.join(group(3, &["d"])).await);
-    check_division(&sim, &before, &ck.newest().await);
+    check_balanced_with_fewest_moves(&sim, &before, &ck.newest().await);
     all.push(ck.leave(&[1]).await);
     for (num, wanted) in (0..).zip(&all) {
         sim.check(wanted.num == num, format!("change {num} made configuration {}", wanted.num));

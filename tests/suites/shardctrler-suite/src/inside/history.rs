@@ -8,13 +8,13 @@ use crate::config::Config;
 
 /// How long a server may take to catch up. This allows for a few elections and the heartbeat after
 /// them.
-const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(5);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Config {
     /// Waits until every running server has configuration `newest`. Then checks directly that all
     /// have the same configurations from 0 to `newest`, and no others.
-    pub(crate) async fn same_on_all_servers(&self, newest: ConfigNum) {
-        let histories = self.caught_up(newest).await;
+    pub(crate) async fn check_same_history_on_all_servers(&self, newest: ConfigNum) {
+        let histories = self.histories_after_catch_up(newest).await;
         for (server, history) in histories.iter().enumerate() {
             let made = history.len() - 1;
             let seen = format!("{newest} changes were asked for, but {made} were made");
@@ -29,7 +29,7 @@ impl Config {
                 );
                 if one != other {
                     self.sim().fail(format!(
-                        "two servers have different configurations {num}: the servers at positions 0 and {server} in the list of running servers\n  {one:?}\n  {other:?}"
+                        "two servers disagree about configuration {num}; they are at positions 0 and {server} in the list of running servers\n  {one:?}\n  {other:?}"
                     ));
                 }
             }
@@ -38,16 +38,16 @@ impl Config {
 
     /// Waits until each running server has reached `newest`, and returns all their configurations.
     /// The wait is needed because followers learn of a commit later than the leader.
-    async fn caught_up(&self, newest: ConfigNum) -> Vec<Vec<ShardConfig>> {
+    async fn histories_after_catch_up(&self, newest: ConfigNum) -> Vec<Vec<ShardConfig>> {
         let since = self.sim().now();
         loop {
-            let newest_of: Vec<_> = self.histories(|all| all.len() - 1);
+            let newest_of: Vec<_> = self.map_server_histories(|all| all.len() - 1);
             if newest_of.iter().all(|&num| num as u64 >= newest) {
-                return self.histories(<[_]>::to_vec);
+                return self.map_server_histories(<[_]>::to_vec);
             }
-            let in_time = self.sim().now() - since < CAUGHT_UP_WITHIN;
+            let in_time = self.sim().now() - since < CATCH_UP_TIMEOUT;
             let message = format!(
-                "not every running server has configuration {newest} within {CAUGHT_UP_WITHIN:?}: their newest configurations are {newest_of:?}"
+                "not every running server has configuration {newest} within {CATCH_UP_TIMEOUT:?}: their newest configurations are {newest_of:?}"
             );
             self.sim().check(in_time, message);
             tokio::time::sleep(Duration::from_millis(10)).await;
@@ -55,7 +55,7 @@ impl Config {
     }
 
     /// Calls `look` on the configurations of each running server.
-    fn histories<T>(&self, look: impl Fn(&[ShardConfig]) -> T) -> Vec<T> {
+    fn map_server_histories<T>(&self, look: impl Fn(&[ShardConfig]) -> T) -> Vec<T> {
         let look =
             |server: &ShardCtrlerServer| server.rsm().inspect(|it| look(it.machine().configs()));
         self.cluster().replicas().iter().map(look).collect()

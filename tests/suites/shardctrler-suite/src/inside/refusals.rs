@@ -8,7 +8,7 @@ use crate::{
     checks::check_same_config,
     client::{Client, Groups, group},
     config::Config,
-    extra::check_division,
+    extra::check_balanced_with_fewest_moves,
 };
 
 /// Goal: a request with a bad argument is refused with the right error and changes nothing, even if
@@ -39,7 +39,7 @@ pub(crate) async fn refusals_4a(sim: Sim) {
         after.num == before.num + 1,
         format!("the next change made configuration {}, expected {}", after.num, before.num + 1),
     );
-    check_division(&sim, &before, &after);
+    check_balanced_with_fewest_moves(&sim, &before, &after);
     cfg.same_history(after.num).await;
     cfg.finish();
 }

@@ -51,7 +51,10 @@ async fn latency(sim: Sim) {
         .collect();
     sim.check(
         clients.len() == 5,
-        format!("{} of ten keys stay with their group, but the test expects five", clients.len()),
+        format!(
+            "{} of the ten keys stay with their group during the change, but the test expects five",
+            clients.len()
+        ),
     );
     sleep(Duration::from_secs(2)).await;
     let in_quiet = std::mem::take(&mut *longest.lock().unwrap_or_else(PoisonError::into_inner));
@@ -99,7 +102,7 @@ async fn time_operations(
 
 /// How long the groups may take to delete their copies of transferred shards. It allows for many
 /// configuration changes, each of which may take a second.
-const DELETED_WITHIN: Duration = Duration::from_secs(30);
+const SHARD_DELETION_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Goal: once the groups are idle, every shard is stored once per server, with little overhead.
 /// Method: the test follows the official test of challenge 1, but no client reads before the bytes
@@ -121,7 +124,7 @@ async fn idle_storage(sim: Sim) {
     cfg.join(&[1, 2]).await;
     sleep(Duration::from_secs(5)).await;
     let (start, most) = (Instant::now(), 117_000);
-    while cfg.storage_size() > most && start.elapsed() < DELETED_WITHIN {
+    while cfg.storage_size() > most && start.elapsed() < SHARD_DELETION_TIMEOUT {
         sleep(Duration::from_millis(100)).await;
     }
     let total = cfg.storage_size();

@@ -30,11 +30,11 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How long shard transfers may take once all servers are running again. This allows for some
 /// elections, and for one poll per configuration on each side.
-const SETTLED_WITHIN: Duration = Duration::from_secs(4);
+const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(4);
 
 /// The background clients of these tests, which each append five characters and then pause for
 /// 5 ms.
-const EVERY: Appending = Appending { length: 5, pause: Some(ms(5)), made_by_main: true };
+const FREQUENT_APPENDS: Appending = Appending { length: 5, pause: Some(ms(5)), made_by_main: true };
 
 /// Goal: no operation is lost, duplicated or stuck while one server of every group is cut off from
 /// its peers and from the controller.
@@ -44,9 +44,9 @@ async fn partitions(sim: Sim) {
     let mut ck = cfg.make_client();
     cfg.join(&[0, 1]).await;
     let values = Values::fill(&cfg, &mut ck, 10, 5).await;
-    let appenders = EVERY.start(&cfg, values);
+    let appenders = FREQUENT_APPENDS.start(&cfg, values);
     for round in 0..8 {
-        let cut: Vec<usize> = (0..3).map(|group| victim(&cfg, group)).collect();
+        let cut: Vec<usize> = (0..3).map(|group| pick_server_to_fail(&cfg, group)).collect();
         cut.iter().enumerate().for_each(|(group, &i)| cfg.isolate(group, i, true));
         cfg.leave(&[round % 3]).await;
         cfg.join(&[round % 3]).await;
@@ -57,12 +57,12 @@ async fn partitions(sim: Sim) {
     }
     appenders.values().await.verify(&mut ck).await;
     cfg.net().reliable(true);
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
 /// Picks a group's leader two times out of three, and otherwise a random server.
-fn victim(cfg: &Config, group: usize) -> usize {
+fn pick_server_to_fail(cfg: &Config, group: usize) -> usize {
     let any = cfg.random_fault(SERVERS as u64 - 1) as usize;
     if cfg.random_fault(2) == 0 { any } else { cfg.leader(group).unwrap_or(any) }
 }
@@ -74,7 +74,7 @@ fn victim(cfg: &Config, group: usize) -> usize {
 async fn controller_crashes(sim: Sim) {
     let cfg = Config::make(&sim, true, Some(500)).begun();
     let (mut ck, values) = ten_keys(&cfg).await;
-    let appenders = EVERY.start(&cfg, values);
+    let appenders = FREQUENT_APPENDS.start(&cfg, values);
     let mut num = 1;
     for group in [1, 2].into_iter().cycle().take(6) {
         for leaves in [false, true] {
@@ -101,7 +101,7 @@ async fn controller_crashes(sim: Sim) {
     }
     appenders.values().await.verify(&mut ck).await;
     cfg.net().reliable(true);
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -113,7 +113,7 @@ async fn dead_destination(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
     let before = cfg.join(&[2]).await;
-    cfg.must_serve(&before, &Vec::from_iter(0..N_SHARDS), 5 * SETTLED_WITHIN).await;
+    cfg.must_serve(&before, &Vec::from_iter(0..N_SHARDS), 5 * SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(1);
     let with_dead = cfg.join(&[1]).await;
     let dead = cfg.group(1).gid;
@@ -126,7 +126,7 @@ async fn dead_destination(sim: Sim) {
         let newest = cfg.move_shard(moving, destination).await;
         // A client alone would not notice a stuck transfer, because the old group keeps serving
         // until it learns of the change.
-        cfg.must_serve(&newest, &alive, SETTLED_WITHIN).await;
+        cfg.must_serve(&newest, &alive, SHARD_TRANSFER_TIME_MAX).await;
         for key in (0..10).filter(|key| alive.contains(&key2shard(&key.to_string()))) {
             values.verify_one(&mut ck, key).await;
             values.append(&cfg, &mut ck, key, 5).await;
@@ -134,7 +134,7 @@ async fn dead_destination(sim: Sim) {
     }
     cfg.start_group(1);
     values.verify(&mut ck).await;
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -144,18 +144,18 @@ async fn dead_destination(sim: Sim) {
 /// Error: the clerk asks the controller again only after a reply that says that it has asked the
 /// wrong group.
 async fn silent_group(sim: Sim) {
-    const ANSWERED_WITHIN: Duration = Duration::from_secs(30);
+    const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
     let cfg = Config::make_fast(&sim, false, None).begun();
     let (mut stale, values) = ten_keys(&cfg).await;
     cfg.join(&[1]).await;
     cfg.leave(&[0]).await;
-    cfg.settle(&[0, 1], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1], SHARD_TRANSFER_TIME_MAX).await;
     values.verify(&mut cfg.make_client()).await;
     cfg.shutdown_group(0);
-    let read = tokio::time::timeout(ANSWERED_WITHIN, values.verify_one(&mut stale, 0)).await;
+    let read = tokio::time::timeout(REPLY_TIMEOUT, values.verify_one(&mut stale, 0)).await;
     sim.check(
         read.is_ok(),
-        format!("a Get has no answer {ANSWERED_WITHIN:?} after its old group was shut down"),
+        format!("a Get has no answer {REPLY_TIMEOUT:?} after its old group was shut down"),
     );
     cfg.end();
 }
@@ -176,7 +176,7 @@ async fn crashed_transfer(sim: Sim) {
         cfg.start_group(crashed);
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -193,7 +193,7 @@ async fn idle_restart(sim: Sim) {
         sleep(ms(cfg.random_fault(250))).await;
         (0..3).for_each(|group| cfg.shutdown_group(group));
         (0..3).for_each(|group| cfg.start_group(group));
-        cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+        cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     }
     values.verify(&mut ck).await;
     cfg.end();
@@ -216,7 +216,7 @@ async fn everything(sim: Sim) {
     cfg.net().reliable(true);
     sleep(Duration::from_secs(1)).await;
     clients.join().await;
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
@@ -226,25 +226,25 @@ async fn inject_fault(cfg: &Config) {
     let group = cfg.random_fault(2) as usize;
     match cfg.random_fault(4) {
         0 => {
-            let i = victim(cfg, group);
+            let i = pick_server_to_fail(cfg, group);
             cfg.log()
                 .note(AnnotationKind::Partition, format!("server {i} of group {group} is cut off"));
             cfg.isolate(group, i, true);
-            cfg.change_at_random().await;
+            cfg.make_random_config_change().await;
             sleep(cfg.random_pause()).await;
             cfg.isolate(group, i, false);
             cfg.log().end_partition();
         }
         1 => {
-            let i = victim(cfg, group);
+            let i = pick_server_to_fail(cfg, group);
             cfg.log().note(AnnotationKind::Crash, format!("server {i} of group {group} crashes"));
             cfg.shutdown_server(group, i);
-            cfg.change_at_random().await;
+            cfg.make_random_config_change().await;
             sleep(cfg.random_pause()).await;
             cfg.start_server(group, i);
         }
         2 => {
-            cfg.change_at_random().await;
+            cfg.make_random_config_change().await;
             sleep(ms(cfg.random_fault(200))).await;
             cfg.log().note(AnnotationKind::Crash, format!("group {group} crashes"));
             cfg.shutdown_group(group);
@@ -255,11 +255,11 @@ async fn inject_fault(cfg: &Config) {
             let leader = cfg.controller_leader().unwrap_or(0);
             cfg.log().note(AnnotationKind::Crash, "the controller's leader crashes".into());
             cfg.shutdown_controller(leader);
-            cfg.change_at_random().await;
+            cfg.make_random_config_change().await;
             cfg.start_controller(leader);
         }
         _ => {
-            cfg.change_at_random().await;
+            cfg.make_random_config_change().await;
             sleep(cfg.random_pause()).await;
         }
     }
@@ -273,7 +273,7 @@ impl Config {
     }
 
     /// Joins an absent group, removes a present group (unless it is the last), or moves a shard.
-    pub(super) async fn change_at_random(&self) {
+    pub(super) async fn make_random_config_change(&self) {
         let group = self.random_fault(2) as usize;
         let newest = self.controller_clerk(CONTROLLER).query(NEWEST).await;
         let present = newest.groups.contains_key(&self.group(group).gid);

@@ -13,7 +13,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// The number of values in the shard. A shard is sent in pieces of about 1 MiB, so these values
 /// make three pieces.
-const VALUES: usize = 5;
+const VALUES_IN_SHARD: usize = 5;
 const VALUE_BYTES: usize = 600 << 10;
 
 /// Goal: a shard that moves in pieces arrives complete, whenever either group crashes. Method: the
@@ -25,7 +25,7 @@ async fn large_shard(sim: Sim) {
     // Keys with the same first character are in the same shard.
     let pair =
         |number: usize| (format!("0-large-{number}"), number.to_string().repeat(VALUE_BYTES));
-    let large: Vec<_> = (0..VALUES).map(pair).collect();
+    let large: Vec<_> = (0..VALUES_IN_SHARD).map(pair).collect();
     for (key, value) in &large {
         ck.put(key, value).await;
     }

@@ -18,11 +18,11 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// Many messages are duplicated, and many are so late that they are obsolete when they arrive.
-const STORM: Faults =
+const HEAVY_NETWORK_FAULTS: Faults =
     Faults { lost: 5, doubled: 40, late: 25, late_up_to: Duration::from_millis(800) };
 /// How long shard transfers may take without faults. This allows for some elections, and for one
 /// poll per configuration on each side.
-const SETTLED_WITHIN: Duration = Duration::from_secs(6);
+const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(6);
 /// How long the faults last.
 const FAULT_DURATION: Duration = Duration::from_secs(10);
 
@@ -106,7 +106,8 @@ struct FaultMix {
 /// Error: messages are identified by the shard alone, or the session tables of different shards
 /// overwrite each other when they meet in one group.
 async fn to_and_fro(sim: Sim) {
-    run(sim, FaultMix { network: STORM, pause_ms: 500, fault: 30 }).await;
+    run_with_faults(sim, FaultMix { network: HEAVY_NETWORK_FAULTS, pause_ms: 500, fault: 30 })
+        .await;
 }
 
 /// Goal: a new leader continues where its predecessor stopped, and the predecessor's messages in
@@ -117,10 +118,10 @@ async fn to_and_fro(sim: Sim) {
 /// installed.
 async fn elections(sim: Sim) {
     let network = Faults { lost: 2, doubled: 10, late: 30, late_up_to: Duration::from_millis(400) };
-    run(sim, FaultMix { network, pause_ms: 120, fault: 25 }).await;
+    run_with_faults(sim, FaultMix { network, pause_ms: 120, fault: 25 }).await;
 }
 
-async fn run(sim: Sim, mix: FaultMix) {
+async fn run_with_faults(sim: Sim, mix: FaultMix) {
     let (cfg, script) = Script::start(&sim, false, Some(500));
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
@@ -138,7 +139,7 @@ async fn run(sim: Sim, mix: FaultMix) {
     }
     cfg.net().faults(None);
     script.next(&cfg, "0011122200");
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     clients.join().await;
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();

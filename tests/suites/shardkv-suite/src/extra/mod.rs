@@ -14,9 +14,9 @@ mod scripted;
 use simulator::Case;
 
 #[cfg(feature = "servers")]
-const LARGE_SHARD: &[Case] = large_shard::CASES;
+const LARGE_SHARD_CASES: &[Case] = large_shard::CASES;
 #[cfg(not(feature = "servers"))]
-const LARGE_SHARD: &[Case] = &[];
+const LARGE_SHARD_CASES: &[Case] = &[];
 
 pub(super) fn cases() -> Vec<Case> {
     [
@@ -27,7 +27,7 @@ pub(super) fn cases() -> Vec<Case> {
         preempted::CASES,
         random_faults::CASES,
         late_messages::CASES,
-        LARGE_SHARD,
+        LARGE_SHARD_CASES,
     ]
     .concat()
 }

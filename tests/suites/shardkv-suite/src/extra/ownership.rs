@@ -8,7 +8,7 @@ use simulator::{Case, Sim, cases};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    basic::gets_until_quiet,
+    basic::count_gets_that_complete,
     client::{Values, ten_keys},
     config::{CONTROLLER, Config, start_controller},
     language,
@@ -26,7 +26,7 @@ pub(super) const CASES: &[Case] = cases! {
 
 /// How long a few shard transfers may take when all servers are running. This allows for one poll
 /// of the controller per configuration on each side, plus a margin.
-const SETTLED_WITHIN: Duration = Duration::from_secs(2);
+const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// Goal: a group serves only its own shards, even if a client keeps asking it for another shard.
 /// Method: the clients use a controller that knows only one of the two groups, so half of their
@@ -44,7 +44,7 @@ async fn rejection(sim: Sim) {
     let only = [(cfg.group(0).gid, cfg.group(0).names())].into();
     let joined = Clerk::join(&mut cfg.controller_clerk("misled"), only).await;
     sim.check(joined.is_ok(), format!("the second controller refused: {joined:?}"));
-    let completed = gets_until_quiet(&cfg, &values, "misled").await;
+    let completed = count_gets_that_complete(&cfg, &values, "misled").await;
     sim.check(
         completed <= 5,
         format!("at most 5 Gets can complete when the clients know only one group, but {completed} completed"),
@@ -68,7 +68,7 @@ async fn moves(sim: Sim) {
         }
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     for shard in 0..N_SHARDS {
         let wanted = cfg.group((shard + 2) % 3).gid;
         let serving = cfg.serving(shard);
@@ -97,7 +97,7 @@ async fn nobody(sim: Sim) {
         ),
     );
     // The group learns of the change within one poll, and must then stop serving.
-    cfg.settle(&[0], SETTLED_WITHIN).await;
+    cfg.settle(&[0], SHARD_TRANSFER_TIME_MAX).await;
     let served = timeout(Duration::from_secs(2), ck.get("0")).await;
     sim.check(served.is_err(), "a Get was answered although its shard is unassigned");
 
@@ -111,7 +111,7 @@ async fn nobody(sim: Sim) {
     cfg.start_group(0);
     cfg.join(&[1]).await;
     values.verify_and_append(&cfg, &mut ck, 5).await;
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(0);
     values.verify(&mut ck).await;
     cfg.end();
@@ -151,7 +151,7 @@ async fn rejoin(sim: Sim) {
         cfg.join(&[group]).await;
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.end();
 }
 
@@ -164,9 +164,9 @@ async fn both_ways(sim: Sim) {
     cfg.join(&[0]).await;
     let newest = cfg.join(&[1]).await;
     let mut values = Values::fill(&cfg, &mut ck, 10, 5).await;
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     for (behind, ahead) in [(0, 1), (1, 0)] {
-        (0..3).for_each(|i| cfg.group(behind).reach_controller(i, false));
+        (0..3).for_each(|i| cfg.group(behind).set_controller_reachable(i, false));
         for shard in 0..N_SHARDS {
             let owner = if newest.shards[shard] == cfg.group(0).gid { 0 } else { 1 };
             cfg.move_shard(shard, if behind == 0 { 1 - owner } else { owner }).await;
@@ -175,8 +175,8 @@ async fn both_ways(sim: Sim) {
         if cfg.awaits_shards(ahead) == Some(false) {
             sim.skip("the test needs one group to wait for shards from a lagging group, but it is not waiting for any");
         }
-        (0..3).for_each(|i| cfg.group(behind).reach_controller(i, true));
-        cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+        (0..3).for_each(|i| cfg.group(behind).set_controller_reachable(i, true));
+        cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
         values.verify_and_append(&cfg, &mut ck, 5).await;
     }
     cfg.end();
@@ -187,12 +187,12 @@ async fn both_ways(sim: Sim) {
 /// Method: a test controller swaps all shards ten times while a client appends.
 async fn swap(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
-    let controller = language::start_swapper(&sim, cfg.net(), "swapper");
-    cfg.start_groups_under("swapper");
+    let controller = language::start_shard_swapping_controller(&sim, cfg.net(), "swapper");
+    cfg.restart_groups_with_controller("swapper");
     let mut clerk = cfg.controller_clerk("swapper");
     let both = [0, 1].map(|group| (cfg.group(group).gid, cfg.group(group).names()));
     Clerk::join(&mut clerk, both.into()).await.unwrap_or_else(|refusal| sim.fail(refusal));
-    let mut ck = cfg.make_client_of("swapper");
+    let mut ck = cfg.make_client_for_controller("swapper");
     let mut values = Values::fill(&cfg, &mut ck, 10, 5).await;
     for _ in 0..10 {
         Clerk::move_shard(&mut clerk, 0, 1).await.unwrap_or_else(|refusal| sim.fail(refusal));
@@ -209,7 +209,7 @@ async fn swap(sim: Sim) {
 async fn pass_through(sim: Sim) {
     let cfg = Config::make_fast(&sim, false, Some(500)).begun();
     let (mut ck, mut values) = ten_keys(&cfg).await;
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     cfg.shutdown_group(0);
     cfg.join(&[1, 2]).await;
     for shard in 0..N_SHARDS {
@@ -221,7 +221,7 @@ async fn pass_through(sim: Sim) {
     cfg.start_group(0);
     values.verify_and_append(&cfg, &mut ck, 5).await;
     // All requested transfers must happen in order, even though no client is waiting for them.
-    cfg.settle(&[0, 1, 2], 3 * SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], 3 * SHARD_TRANSFER_TIME_MAX).await;
     for shard in 0..N_SHARDS {
         let serving = cfg.serving(shard);
         sim.check(serving == [cfg.group(2).gid], format!("shard {shard} should be served only by the third group, but is served by {serving:?}"));

@@ -13,10 +13,10 @@ pub(super) const CASES: &[Case] = cases! {
     "4B" Extra "TestRoughStrict4B" random_faults_4b "Test: late and duplicated messages, crashes between saves";
 };
 
-const NETWORK: Faults =
+const NETWORK_FAULTS: Faults =
     Faults { lost: 4, doubled: 20, late: 10, late_up_to: Duration::from_millis(700) };
 /// Longer than the official tests allow the groups to settle.
-const SETTLED_WITHIN: Duration = Duration::from_secs(20);
+const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(20);
 
 /// Goal: each shard is in one place and each request is executed once, however often and however
 /// late messages arrive.
@@ -28,14 +28,14 @@ const SETTLED_WITHIN: Duration = Duration::from_secs(20);
 async fn random_faults_4b(sim: Sim) {
     let cfg = Config::make(&sim, false, Some(500)).begun();
     cfg.join(&[0]).await;
-    cfg.net().faults(Some(NETWORK));
+    cfg.net().faults(Some(NETWORK_FAULTS));
     let clients = RandomOps::start(&cfg);
     let start = Instant::now();
     while start.elapsed() < Duration::from_secs(15) {
         inject_fault(&cfg);
-        cfg.change_at_random().await;
+        cfg.make_random_config_change().await;
         sleep(Duration::from_millis(cfg.random_fault(400))).await;
-        repair(&cfg);
+        end_all_faults(&cfg);
         // Leave time for an election and for some operations.
         sleep(Duration::from_millis(300 + cfg.random_fault(900))).await;
     }
@@ -43,9 +43,9 @@ async fn random_faults_4b(sim: Sim) {
     cfg.all()
         .into_iter()
         .for_each(|group| (0..SERVERS).for_each(|i| cfg.group(group).cluster.crash_no_more(i)));
-    repair(&cfg);
+    end_all_faults(&cfg);
     clients.join().await;
-    cfg.settle(&cfg.all(), SETTLED_WITHIN).await;
+    cfg.settle(&cfg.all(), SHARD_TRANSFER_TIME_MAX).await;
     cfg.log().must_be_linearizable(&sim, sim.title());
     cfg.end();
 }
@@ -61,7 +61,7 @@ fn inject_fault(cfg: &Config) {
     }
 }
 
-fn repair(cfg: &Config) {
+fn end_all_faults(cfg: &Config) {
     for group in cfg.all() {
         for i in 0..SERVERS {
             if cfg.group(group).cluster.is_alive(i) {

@@ -17,13 +17,13 @@ pub(super) const CASES: &[Case] = cases! {
 };
 
 /// How long the groups may take to reach the last configuration with no shard in transit.
-const SETTLED_WITHIN: Duration = Duration::from_secs(10);
+const SHARD_TRANSFER_TIME_MAX: Duration = Duration::from_secs(10);
 /// A pause between two configurations that lets clients make progress.
 const PAUSE: Duration = Duration::from_millis(300);
 /// Ten keys, one in each shard.
 const KEYS: usize = 10;
 /// The default script of `TestYourOwnScripted4B`.
-const EXAMPLE: &str = "0000000000 0000011111 2222211111 ..22211111 0000011111";
+const DEFAULT_SHARD_SCRIPT: &str = "0000000000 0000011111 2222211111 ..22211111 0000011111";
 
 /// Goal: groups that join take over their shards, and groups that leave hand them over.
 /// Method: after each configuration has taken effect, every key is checked and appended to.
@@ -35,7 +35,7 @@ async fn join_leave(sim: Sim) {
     for shards in
         ["0000011111", "0011122221", "2211122221", "2222222222", "0022222222", "0000000000"]
     {
-        in_force(&cfg, &script, shards).await;
+        add_configuration_and_wait(&cfg, &script, shards).await;
         values.verify_and_append(&cfg, &mut client, 10).await;
     }
     values.verify(&mut client).await;
@@ -47,7 +47,7 @@ async fn join_leave(sim: Sim) {
 async fn two_directions(sim: Sim) {
     let steps =
         ["1111100000", "0000011111", "1010101010", "0101010101", "1111100000", "0000011111"];
-    play(&sim, &steps, PAUSE).await;
+    run_script_with_appending_clients(&sim, &steps, PAUSE).await;
 }
 
 /// Goal: a shard that is reassigned before it has arrived passes through each of its owners in
@@ -57,7 +57,7 @@ async fn two_directions(sim: Sim) {
 async fn rotation(sim: Sim) {
     let round = ["1111122222", "2222200000", "0000011111"];
     let steps: Vec<&str> = round.into_iter().cycle().take(18).collect();
-    play(&sim, &steps, Duration::from_millis(40)).await;
+    run_script_with_appending_clients(&sim, &steps, Duration::from_millis(40)).await;
 }
 
 /// Goal: no data is lost while a shard is unassigned, and a client that asks for it waits.
@@ -79,7 +79,7 @@ async fn nobody(sim: Sim) {
         let asked = tokio::spawn(async move { stale.get("0").await });
         sleep(Duration::from_secs(1)).await;
         sim.check(!asked.is_finished(), "a Get was answered although its shard is unassigned");
-        in_force(&cfg, &script, next).await;
+        add_configuration_and_wait(&cfg, &script, next).await;
         let value = asked.await.expect("the clerk does not panic");
         sim.check(
             value == values.0[0],
@@ -98,15 +98,15 @@ async fn nobody(sim: Sim) {
 /// effect, 0.3 s apart. Separate them with spaces.
 async fn your_own(sim: Sim) {
     let script = env::var("SHARD_SCRIPT").ok().filter(|script| !script.trim().is_empty());
-    let script = script.unwrap_or_else(|| EXAMPLE.into());
+    let script = script.unwrap_or_else(|| DEFAULT_SHARD_SCRIPT.into());
     let steps: Vec<&str> = script.split_whitespace().collect();
-    play(&sim, &steps, PAUSE).await;
+    run_script_with_appending_clients(&sim, &steps, PAUSE).await;
 }
 
 /// Starts with half of the shards on group 0 and half on group 1, and then applies each step in
 /// turn. The network is unreliable, and one client per key appends continuously. In the end every
 /// shard must be with its owner, and every append must be present exactly once.
-async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
+async fn run_script_with_appending_clients(sim: &Sim, steps: &[&str], pause: Duration) {
     let (cfg, script) = Script::start(sim, true, Some(1000));
     let mut client = cfg.make_client();
     script.next(&cfg, "0000011111");
@@ -119,20 +119,24 @@ async fn play(sim: &Sim, steps: &[&str], pause: Duration) {
         sleep(pause).await;
     }
     // End with all shards assigned, because clients of an unassigned shard would never finish.
-    let last = in_force(&cfg, &script, "0011122200").await;
+    let last = add_configuration_and_wait(&cfg, &script, "0011122200").await;
     let values = appenders.values().await;
     values.verify(&mut client).await;
     // The values are checked for every solution, and the owners only if it has `serves()`.
-    if cfg.known_serving(0).is_some() {
-        cfg.must_serve(&last, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SETTLED_WITHIN).await;
+    if cfg.serving_groups_if_reported(0).is_some() {
+        cfg.must_serve(&last, &[0, 1, 2, 3, 4, 5, 6, 7, 8, 9], SHARD_TRANSFER_TIME_MAX).await;
     }
     cfg.end();
 }
 
 /// Adds a configuration to the script, and waits until all groups have reached it and no shard is
 /// in transit.
-async fn in_force(cfg: &Config, script: &Script, shards: &str) -> shardctrler::Config {
+async fn add_configuration_and_wait(
+    cfg: &Config,
+    script: &Script,
+    shards: &str,
+) -> shardctrler::Config {
     let config = script.next(cfg, shards);
-    cfg.settle(&[0, 1, 2], SETTLED_WITHIN).await;
+    cfg.settle(&[0, 1, 2], SHARD_TRANSFER_TIME_MAX).await;
     config
 }
