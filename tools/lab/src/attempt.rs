@@ -7,24 +7,24 @@ use runner::child::Live;
 use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
 
 /// Executes `job`, and repeats the run if that is needed to check determinism or to record a trace.
-pub(crate) async fn attempt(session: &Session, job: &Job, live: Option<&Live>) -> Outcome {
+pub(crate) async fn execute_job(session: &Session, job: &Job, live: Option<&Live>) -> Outcome {
     // Runs on the real clock always differ, so only runs on the virtual clock can be compared.
     let comparable = job.case.clock(session.plan.clock) == Clock::Virtual;
     if let Some(scratch) = session.scratch.as_ref().filter(|_| comparable) {
-        let outcome = determinism::twice(session, job, scratch.path(), live).await;
-        session.hangs.note(job, &outcome.record);
+        let outcome = determinism::run_twice_and_compare(session, job, scratch.path(), live).await;
+        session.hangs.count_if_hung(job, &outcome.record);
         return outcome;
     }
     let mode = session.plan.trace.clone().map_or(TraceMode::Off, TraceMode::File);
     let mut outcome = Outcome::from(session.run(job, mode, live).await);
-    let hangs = session.hangs.note(job, &outcome.record);
+    let hangs = session.hangs.count_if_hung(job, &outcome.record);
     match &session.plan.trace {
         Some(file) => outcome.trace = Some(file.clone()),
         None if hangs > 1 => {
             let note = "events: not kept, because this test has hung before; to record the trace, run the replay command below";
             outcome.notes.push(note.to_owned());
         }
-        None => replay::trace_failure(session, job, &mut outcome).await,
+        None => replay::rerun_failure_with_tracing(session, job, &mut outcome).await,
     }
     outcome
 }

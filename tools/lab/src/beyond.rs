@@ -22,7 +22,7 @@ use super::{
 
 /// Returns the quick extra tests to run after the tests of `plan`. The list is empty unless `plan`
 /// runs each test once, with text output and without options for debugging.
-pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
+pub(super) fn quick_extra_tests(plan: &Plan) -> Vec<TestCase> {
     let asked_plainly = plan.format == Format::Text
         && plan.runs == NonZeroU64::MIN
         && plan.clock == Clock::Virtual
@@ -32,18 +32,18 @@ pub(super) fn tests(plan: &Plan) -> Vec<TestCase> {
     if !asked_plainly {
         return Vec::new();
     }
-    others(plan).filter(|case| case.early).collect()
+    unrequested_tests_of_whole_parts(plan).filter(|case| case.early).collect()
 }
 
 /// For each part whose official tests are all in `plan`, returns its tests that are not in `plan`.
-fn others(plan: &Plan) -> impl Iterator<Item = TestCase> {
-    let parts = whole_parts(plan);
+fn unrequested_tests_of_whole_parts(plan: &Plan) -> impl Iterator<Item = TestCase> {
+    let parts = fully_selected_parts(plan);
     let all = plan.suites().into_iter().flat_map(|suite| &suite.listing.tests);
     all.filter(move |case| parts.contains(case.part) && !plan.cases.contains(case)).copied()
 }
 
 /// Returns the parts whose official tests are all in `plan`.
-fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
+fn fully_selected_parts(plan: &Plan) -> BTreeSet<&'static str> {
     let all = suites::cases();
     let whole = |part: &&str| {
         let mut official =
@@ -55,35 +55,35 @@ fn whole_parts(plan: &Plan) -> BTreeSet<&'static str> {
 
 /// How many failed extra tests are described in detail: 5 if the official tests passed, and 2 if
 /// they failed. Further failed tests are listed only by name.
-const SHOWN_MAX: [usize; 2] = [5, 2];
+const DETAILED_FAILURES_MAX: [usize; 2] = [5, 2];
 
 /// The maximum length, in characters, of the list of test names after `also failed:`.
-const NAMES_WIDTH: usize = 300;
+const FAILED_NAMES_CHARS_MAX: usize = 300;
 
 /// How many seeds each test is tried with, if there is time.
-pub(super) const SEEDS: u64 = 20;
+pub(super) const SEEDS_PER_EXTRA_TEST: u64 = 20;
 /// Returns how long the extra tests may continue after all requested runs have finished. `is_green`
 /// is true if all requested runs passed. The time is then short, because the user wants to move on,
 /// whereas after a failure the user wants to know the cause. Even after this time, every extra test
 /// finishes its first seed.
-pub(super) fn time_max(is_green: bool) -> Duration {
+pub(super) fn extra_tests_time_limit(is_green: bool) -> Duration {
     Duration::from_millis(if is_green { 200 } else { 2000 })
 }
 
 /// Collects the results of the automatic extra tests, and summarizes them in a few lines.
 #[derive(Default)]
-pub(super) struct Beyond {
+pub(super) struct ExtraTestResults {
     /// The tests with at least one finished run, even if that run was skipped.
     tried: BTreeSet<&'static str>,
     /// The tests that passed or failed (and were not skipped) with at least one seed.
     played: BTreeSet<&'static str>,
-    failed: Vec<Found>,
+    failed: Vec<ExtraTestFailure>,
     /// Tests that were skipped with some seed, and why.
     skipped: BTreeMap<&'static str, String>,
 }
 
 /// The first failed run of an extra test.
-struct Found {
+struct ExtraTestFailure {
     case: TestCase,
     seed: u64,
     message: String,
@@ -92,7 +92,7 @@ struct Found {
     trace: Option<PathBuf>,
 }
 
-impl Beyond {
+impl ExtraTestResults {
     /// Records a finished run of an extra test. Only the first failure of each test is kept.
     pub(super) fn add(&mut self, job: &Job, outcome: Outcome) {
         let name = job.case.name;
@@ -117,7 +117,7 @@ impl Beyond {
             String::new()
         };
         let message = place + message.lines().next().unwrap_or_default() + &explanation;
-        self.failed.push(Found {
+        self.failed.push(ExtraTestFailure {
             case: job.case,
             seed: job.seed,
             message,
@@ -128,7 +128,7 @@ impl Beyond {
 
     /// Returns whether each of the extra tests has finished at least one run. `planned` is the
     /// number of these tests.
-    pub(super) fn has_all(&self, planned: usize) -> bool {
+    pub(super) fn has_every_test_run(&self, planned: usize) -> bool {
         self.tried.len() >= planned
     }
 
@@ -144,10 +144,12 @@ impl Beyond {
         let (tests, pass) =
             if played == 1 { ("extra test", "passes") } else { ("extra tests", "pass") };
         if self.failed.is_empty() {
-            let slow = others(plan).filter(|case| case.kind == Kind::Extra && !case.early).count();
+            let slow = unrequested_tests_of_whole_parts(plan)
+                .filter(|case| case.kind == Kind::Extra && !case.early)
+                .count();
             let slow = (slow > 0)
                 .then(|| format!("  not run: {slow} slow extra test(s); ARGS=--extra runs all\n"));
-            let rest = self.skips() + &slow.unwrap_or_default();
+            let rest = self.skipped_tests_text() + &slow.unwrap_or_default();
             return format!("beyond the course: {played} {tests} {pass} too\n{rest}");
         }
         // List failures that name a rule first, because they explain the others.
@@ -160,11 +162,12 @@ impl Beyond {
         let count = self.failed.len();
         let fail = if count == 1 { "fails" } else { "fail" };
         let mut text = format!("beyond the course: {count} of {played} {tests} {fail}{points}\n");
-        let (shown, others) = self.failed.split_at(count.min(SHOWN_MAX[usize::from(!is_green)]));
+        let (shown, others) =
+            self.failed.split_at(count.min(DETAILED_FAILURES_MAX[usize::from(!is_green)]));
         // If an official test failed, its report has already shown a diagnosis, so show no second
         // one.
         let mut is_explained = !is_green;
-        for Found { case, seed, message, trace, .. } in shown {
+        for ExtraTestFailure { case, seed, message, trace, .. } in shown {
             text += &format!("  {} {}: {message}\n", case.part, case.name);
             let trace =
                 trace.as_ref().filter(|_| !is_explained).and_then(|file| Trace::read(file).ok());
@@ -181,14 +184,17 @@ impl Beyond {
         }
         if !others.is_empty() {
             let names: Vec<&str> = others.iter().map(|found| found.case.name).collect();
-            text += &format!("  also failed: {}\n", trace::cut(&names.join(", "), NAMES_WIDTH));
+            text += &format!(
+                "  also failed: {}\n",
+                trace::cut(&names.join(", "), FAILED_NAMES_CHARS_MAX)
+            );
         }
-        if is_green { text + &self.skips() } else { text }
+        if is_green { text + &self.skipped_tests_text() } else { text }
     }
 
     /// Returns one line for each reason why tests were skipped. A line lists only the tests that
     /// were skipped with every seed.
-    fn skips(&self) -> String {
+    fn skipped_tests_text(&self) -> String {
         let mut reasons = BTreeMap::<&str, Vec<&str>>::new();
         for (name, why) in self.skipped.iter().filter(|(name, _)| !self.played.contains(*name)) {
             reasons.entry(why).or_default().push(name);

@@ -6,17 +6,17 @@ use protocol::TestCase;
 use runner::{exit::PASSED, suites};
 use serde::Serialize;
 
-use super::{cli, plan::Refusal};
+use super::{cli, plan::RequestError};
 
 /// Lists the tests. A closed pipe, as in `lab list | head`, is not an error.
-pub(super) fn list(args: &cli::List) -> io::Result<u8> {
+pub(super) fn list(args: &cli::ListArgs) -> io::Result<u8> {
     let cases = match args.choice.select(&suites::cases(), args.choice.extra) {
         Ok(cases) => cases,
-        Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).print()),
+        Err(unmatched) => return Ok(RequestError::Unmatched(unmatched).print()),
     };
     let text = match args.format {
-        cli::Format::Jsonl => lines(&cases),
-        _ => table(&cases),
+        cli::Format::Jsonl => format_as_json_lines(&cases),
+        _ => format_as_table(&cases),
     };
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
@@ -25,7 +25,7 @@ pub(super) fn list(args: &cli::List) -> io::Result<u8> {
 }
 
 /// Formats one line per test, with aligned columns for its part, name, function and title.
-fn table(cases: &[TestCase]) -> String {
+fn format_as_table(cases: &[TestCase]) -> String {
     let width = |text: fn(&TestCase) -> &'static str| {
         cases.iter().map(|case| text(case).len()).max().unwrap_or(0)
     };
@@ -52,7 +52,7 @@ struct Line {
 }
 
 /// Formats each test as one line of JSON.
-fn lines(cases: &[TestCase]) -> String {
+fn format_as_json_lines(cases: &[TestCase]) -> String {
     let line = |case: &TestCase| {
         let (function, kind) = (case.function_name(), case.kind.name());
         let line = Line {

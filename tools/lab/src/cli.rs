@@ -9,7 +9,10 @@ use std::{
 };
 
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum, builder::PossibleValuesParser};
-use help::{DEBUGGING, DOCTOR, EXIT_CODES, HINTS, LOGS, PATTERNS, SCENARIOS, VIEW_HELP, WHY};
+use help::{
+    DEBUG_HELP, DOCTOR_HELP, EXIT_CODES_HELP, HINT_HELP, LOGS_HELP, PATTERNS_HELP, SCENARIO_HELP,
+    VIEW_HELP, WHY_HELP,
+};
 use protocol::{Clock, TestCase};
 use runner::{
     select::{Unmatched, filter_by_name, select},
@@ -20,7 +23,7 @@ use trace::TOPICS;
 use crate::subcommands;
 
 #[derive(Parser)]
-#[command(name = "lab", version, about = "Lists, runs and explains the tests of the labs", after_help = subcommands::help() + EXIT_CODES)]
+#[command(name = "lab", version, about = "Lists, runs and explains the tests of the labs", after_help = subcommands::help() + EXIT_CODES_HELP)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -30,33 +33,33 @@ struct Cli {
 #[derive(Subcommand)]
 pub(super) enum Command {
     /// List tests with their part, official name, Rust function and title
-    #[command(after_help = PATTERNS)]
-    List(List),
+    #[command(after_help = PATTERNS_HELP)]
+    List(ListArgs),
     /// Print a trace with a column per server, find its first wrong event, or compare two traces
-    #[command(after_help = LOGS)]
-    Logs(Logs),
+    #[command(after_help = LOGS_HELP)]
+    Logs(LogsArgs),
     /// Run tests, each in its own process
-    #[command(after_help = format!("{PATTERNS}\n{EXIT_CODES}"))]
-    Test(Test),
+    #[command(after_help = format!("{PATTERNS_HELP}\n{EXIT_CODES_HELP}"))]
+    Test(TestArgs),
     /// Draw a trace as a space-time diagram in a single HTML file
     #[command(after_help = VIEW_HELP)]
-    View(View),
+    View(ViewArgs),
     /// Explain why a server is not the leader at some time, or has not committed an entry
-    #[command(after_help = WHY)]
-    Why(Why),
+    #[command(after_help = WHY_HELP)]
+    Why(WhyArgs),
     /// Explain what an official test checks, what is usually broken, and what to read
-    #[command(after_help = HINTS)]
-    Hint(Hint),
+    #[command(after_help = HINT_HELP)]
+    Hint(HintArgs),
     /// Replay one run of a test in a debugger
-    #[command(after_help = DEBUGGING)]
-    Debug(Debug),
+    #[command(after_help = DEBUG_HELP)]
+    Debug(DebugArgs),
     /// Check this machine, and show how to install what is missing
-    #[command(after_help = DOCTOR)]
+    #[command(after_help = DOCTOR_HELP)]
     Doctor,
     /// Run a scenario that answers a question from the lectures, and save it as a trace and a
     /// diagram
-    #[command(after_help = SCENARIOS)]
-    Scenario(Scenario),
+    #[command(after_help = SCENARIO_HELP)]
+    Scenario(ScenarioArgs),
 }
 
 /// How results are written.
@@ -66,14 +69,14 @@ pub(super) enum Format {
     Text,
     /// One JSON object per line, for programs
     Jsonl,
-    /// The rules of the paper's Figure 2 and their results: see [`Test::figure2`]
+    /// The rules of the paper's Figure 2 and their results: see [`TestArgs::figure2`]
     #[value(skip)]
     Figure2,
 }
 
 /// The options that select tests.
 #[derive(Args)]
-pub(super) struct Choice {
+pub(super) struct TestSelectionArgs {
     /// Parts, test names or regular expressions; see below
     #[arg(value_name = "PATTERN")]
     pub(super) patterns: Vec<String>,
@@ -85,7 +88,7 @@ pub(super) struct Choice {
     pub(super) run: Option<String>,
 }
 
-impl Choice {
+impl TestSelectionArgs {
     /// Returns the tests in `all` that the options select. The caller passes `extra`, which is used
     /// instead of `self.extra`.
     pub(super) fn select(&self, all: &[TestCase], extra: bool) -> Result<Vec<TestCase>, Unmatched> {
@@ -99,9 +102,9 @@ impl Choice {
 
 /// The arguments of `lab list`.
 #[derive(Args)]
-pub(super) struct List {
+pub(super) struct ListArgs {
     #[command(flatten)]
-    pub(super) choice: Choice,
+    pub(super) choice: TestSelectionArgs,
     /// Output format
     #[arg(long, value_enum, ignore_case = true, default_value_t = Format::Text)]
     pub(super) format: Format,
@@ -109,7 +112,7 @@ pub(super) struct List {
 
 /// The arguments of `lab hint`.
 #[derive(Args)]
-pub(super) struct Hint {
+pub(super) struct HintArgs {
     /// A test's name (with its part if the name is ambiguous: 4A/TestBasic), or any pattern of `lab
     /// test`
     #[arg(value_name = "PATTERN", required = true)]
@@ -157,9 +160,9 @@ impl Level {
 
 /// The arguments of `lab test`.
 #[derive(Args)]
-pub(super) struct Test {
+pub(super) struct TestArgs {
     #[command(flatten)]
-    pub(super) choice: Choice,
+    pub(super) choice: TestSelectionArgs,
     /// Runs per test, with consecutive seeds; a test that has hung twice is not run again
     #[arg(long, value_name = "N", default_value = "1", env = "LAB_RUNS", hide_env = true)]
     pub(super) runs: NonZeroU64,
@@ -201,7 +204,7 @@ pub(super) struct Test {
 
 /// The arguments of `lab logs`.
 #[derive(Args)]
-pub(super) struct Logs {
+pub(super) struct LogsArgs {
     /// A trace from `lab test --trace FILE` or from a failed run; at most 256 MB
     pub(super) file: PathBuf,
     /// Only these topics: TIMER VOTE LEADER TERM LOG COMMIT APPLY PERSIST SNAP NET CRASH CLIENT
@@ -231,7 +234,7 @@ pub(super) struct Logs {
     #[arg(long, value_name = "SECONDS")]
     pub(super) around: Option<f64>,
     /// How many seconds before and after --around to show
-    #[arg(long, value_name = "SECONDS", default_value = "0.1", value_parser = window)]
+    #[arg(long, value_name = "SECONDS", default_value = "0.1", value_parser = parse_non_negative_seconds)]
     pub(super) window: f64,
     /// Also show messages: every send, delivery, reply, return and drop
     #[arg(long)]
@@ -260,7 +263,7 @@ pub(super) struct Logs {
 
 /// The arguments of `lab view`.
 #[derive(Args)]
-pub(super) struct View {
+pub(super) struct ViewArgs {
     /// A trace from `lab test --trace FILE` or from a failed run
     #[arg(value_name = "FILE")]
     pub(super) file: PathBuf,
@@ -274,18 +277,18 @@ pub(super) struct View {
 
 /// The arguments of `lab why`.
 #[derive(Args)]
-pub(super) struct Why {
+pub(super) struct WhyArgs {
     /// The server, by its name in the trace
     #[arg(long, value_name = "NAME")]
     pub(super) server: String,
     /// The question: why is the server not the leader, or why is an entry not committed
-    #[arg(long, value_enum, ignore_case = true, default_value_t = Role::Leader)]
-    pub(super) not: Role,
+    #[arg(long, value_enum, ignore_case = true, default_value_t = WhyQuestion::Leader)]
+    pub(super) not: WhyQuestion,
     /// The log index of the entry, starting at 1
     #[arg(long, value_name = "N", required_if_eq("not", "committed"))]
     pub(super) index: Option<NonZeroU64>,
     /// The time in the run that the question is about [default: the end of the run]
-    #[arg(long, value_name = "SECONDS", value_parser = window)]
+    #[arg(long, value_name = "SECONDS", value_parser = parse_non_negative_seconds)]
     pub(super) at: Option<f64>,
     /// Run this test and explain that run, instead of reading a trace; requires --seed
     #[arg(long, value_name = "NAME", requires = "seed", conflicts_with = "file")]
@@ -299,7 +302,7 @@ pub(super) struct Why {
 
 /// The questions that `lab why` answers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Role {
+pub(super) enum WhyQuestion {
     /// Why is the server not the leader?
     Leader,
     /// Why does the server not know that the entry at --index is committed?
@@ -308,7 +311,7 @@ pub(super) enum Role {
 
 /// The arguments of `lab debug`.
 #[derive(Args)]
-pub(super) struct Debug {
+pub(super) struct DebugArgs {
     /// A test's name, with its part if the name is ambiguous: 4A/TestBasic
     #[arg(value_name = "TEST", required_unless_present = "build_only")]
     pub(super) test: Option<String>,
@@ -323,7 +326,7 @@ pub(super) struct Debug {
 
 /// The arguments of `lab scenario`.
 #[derive(Args)]
-pub(super) struct Scenario {
+pub(super) struct ScenarioArgs {
     /// The scenario; without a name, all scenarios are listed
     pub(super) name: Option<String>,
     /// Seed of the run [default: the seed that the documentation uses]
@@ -342,7 +345,7 @@ pub(super) fn parse() -> Command {
 }
 
 /// Parses a finite, non-negative number of seconds, for the options `--window` and `--at`.
-fn window(text: &str) -> Result<f64, InvalidSeconds> {
+fn parse_non_negative_seconds(text: &str) -> Result<f64, InvalidSeconds> {
     let seconds: f64 = text.parse().map_err(|_| InvalidSeconds::NotANumber)?;
     if seconds >= 0.0 && seconds.is_finite() {
         Ok(seconds)

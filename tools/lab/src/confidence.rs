@@ -6,27 +6,31 @@ use runner::output::grouped;
 /// computed bound.
 const CONFIDENCE: f64 = 0.95;
 /// The number of bisection steps. More steps would not help, because an `f64` is not more precise.
-const STEPS: usize = 60;
+const BISECTION_STEPS: usize = 60;
 
 /// Returns the highest failure rate (0 to 1) that is consistent with `failed` failures in `runs`
 /// runs, at 95 % confidence. This is the exact one-sided Clopper-Pearson bound. Returns 1 if there
 /// were no runs.
-pub(super) fn rate_below(failed: u64, runs: u64) -> f64 {
+pub(super) fn failure_rate_upper_bound(failed: u64, runs: u64) -> f64 {
     if failed >= runs {
         return 1.0;
     }
     let (mut low, mut high) = (0.0_f64, 1.0_f64);
-    for _ in 0..STEPS {
+    for _ in 0..BISECTION_STEPS {
         let middle = low.midpoint(high);
         // The higher the rate, the less likely it is to see so few failures.
-        if at_most(failed, runs, middle) > 1.0 - CONFIDENCE { low = middle } else { high = middle }
+        if probability_of_at_most(failed, runs, middle) > 1.0 - CONFIDENCE {
+            low = middle
+        } else {
+            high = middle
+        }
     }
     high
 }
 
 /// Returns the probability of at most `failed` failures in `runs`, if each fails with probability
 /// `rate`.
-fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
+fn probability_of_at_most(failed: u64, runs: u64, rate: f64) -> f64 {
     // Add up the binomial terms as logarithms, because an early term may be too small for an `f64`
     // although later terms are not.
     let odds = rate.ln() - (-rate).ln_1p();
@@ -46,14 +50,14 @@ fn at_most(failed: u64, runs: u64, rate: f64) -> f64 {
 
 /// Returns the sentence that states the number of failed runs and the bound on the failure rate. It
 /// is printed after many runs, and has no line break.
-pub(super) fn sentence(failed: u64, runs: u64) -> String {
+pub(super) fn failure_rate_sentence(failed: u64, runs: u64) -> String {
     let found = format!("{} of {} failed", grouped(failed), grouped(runs));
     if failed >= runs {
         return format!("{found}: the failure rate may be as high as 100 %");
     }
     format!(
         "{found}: failure rate below {} with 95 % confidence",
-        percent(rate_below(failed, runs))
+        percent(failure_rate_upper_bound(failed, runs))
     )
 }
 
@@ -81,16 +85,19 @@ mod tests {
     fn the_bound_matches_the_exact_clopper_pearson_value() {
         for runs in [1_u64, 2, 10, 59, 1000, 3000, 1_000_000] {
             let exact = -(0.05_f64.ln() / runs as f64).exp_m1();
-            assert!((rate_below(0, runs) - exact).abs() < 1e-12 + 1e-9 * exact, "{runs}");
+            assert!(
+                (failure_rate_upper_bound(0, runs) - exact).abs() < 1e-12 + 1e-9 * exact,
+                "{runs}"
+            );
         }
-        for (failed, runs, exact) in KNOWN {
-            let bound = rate_below(failed, runs);
+        for (failed, runs, exact) in REFERENCE_BOUNDS {
+            let bound = failure_rate_upper_bound(failed, runs);
             assert!((bound - exact).abs() < 1e-9, "{failed} of {runs}: {bound}, not {exact}");
         }
     }
 
     /// Each row holds the number of failed runs, the number of runs, and the expected bound.
-    const KNOWN: [(u64, u64, f64); 9] = [
+    const REFERENCE_BOUNDS: [(u64, u64, f64); 9] = [
         (1, 2, 0.974_679_434_481),
         (1, 10, 0.394_163_302_437),
         (2, 20, 0.282_618_524_886),
@@ -104,16 +111,19 @@ mod tests {
 
     #[test]
     fn the_bound_is_one_if_every_run_fails() {
-        assert_eq!(rate_below(0, 0), 1.0);
-        assert_eq!(rate_below(7, 7), 1.0);
-        assert_eq!(sentence(7, 7), "7 of 7 failed: the failure rate may be as high as 100 %");
+        assert_eq!(failure_rate_upper_bound(0, 0), 1.0);
+        assert_eq!(failure_rate_upper_bound(7, 7), 1.0);
+        assert_eq!(
+            failure_rate_sentence(7, 7),
+            "7 of 7 failed: the failure rate may be as high as 100 %"
+        );
     }
 
     #[test]
     fn the_bound_falls_with_more_runs_and_rises_with_more_failures() {
         for runs in [10, 100, 5000] {
-            assert!(rate_below(0, 2 * runs) < rate_below(0, runs));
-            assert!(rate_below(1, runs) > rate_below(0, runs));
+            assert!(failure_rate_upper_bound(0, 2 * runs) < failure_rate_upper_bound(0, runs));
+            assert!(failure_rate_upper_bound(1, runs) > failure_rate_upper_bound(0, runs));
         }
     }
 

@@ -22,24 +22,26 @@ use runner::{
 };
 use tokio::runtime::Builder;
 
-use super::{cli, hints, plan::Refusal};
+use super::{cli, hints, plan::RequestError};
 
 /// The subfolder of cargo's target folder that receives the programs built for a debugger. The
 /// build directory stays the same, so third-party crates are not compiled again.
-const TARGET: &str = "debugger";
+const DEBUGGER_TARGET_SUBFOLDER: &str = "debugger";
 /// The functions that get breakpoints. A failing run calls the first, and every panic calls the
 /// second.
 const BREAKPOINTS: [&str; 2] = ["simulator::context::Sim::note_failure", "rust_panic"];
 
 /// Replaces this process with the debugger. Returns only if no debugger is started.
-pub(super) fn debug(args: &cli::Debug) -> io::Result<u8> {
+pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
     let Some(root) = workspace::find() else {
         note("error: the current folder is not inside a workspace of the labs");
         return Ok(USAGE);
     };
     let wanted =
         args.test.as_deref().map_or_else(|| suites::all_crates().collect(), suites::of_pattern);
-    let Some(folder) = build(&root, &build::programs(wanted))? else { return Ok(BUILD_FAILED) };
+    let Some(folder) = build_for_debugging(&root, &build::programs(wanted))? else {
+        return Ok(BUILD_FAILED);
+    };
     let built = suites::in_folder(&folder);
     let Some(test) = &args.test else {
         for suite in &built {
@@ -49,11 +51,11 @@ pub(super) fn debug(args: &cli::Debug) -> io::Result<u8> {
     };
     let cases = match select(&suites::cases_of(&built), std::slice::from_ref(test), true) {
         Ok(cases) => cases,
-        Err(unmatched) => return Ok(Refusal::Unmatched(unmatched).print()),
+        Err(unmatched) => return Ok(RequestError::Unmatched(unmatched).print()),
     };
     let [case] = cases[..] else {
-        let names = cases.iter().map(hints::pattern).collect::<Vec<_>>().join(", ");
-        return Ok(Refusal::Usage(format!(
+        let names = cases.iter().map(hints::unique_pattern).collect::<Vec<_>>().join(", ");
+        return Ok(RequestError::Usage(format!(
             "only one test can be debugged at a time, but `{test}` matches {names}"
         ))
         .print());
@@ -65,13 +67,13 @@ pub(super) fn debug(args: &cli::Debug) -> io::Result<u8> {
         return line(&format!("{} debug '{part}/{name}' {}", shell::path(&program), args.seed))
             .map(|()| PASSED);
     }
-    open(&program, &case, args.seed, &root)
+    exec_debugger(&program, &case, args.seed, &root)
 }
 
 /// Builds the programs and returns their folder, or `None` if the build fails.
-fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
+fn build_for_debugging(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
     let directories = build::directories(root)?;
-    let debug_target_dir = directories.target_dir.join(TARGET);
+    let debug_target_dir = directories.target_dir.join(DEBUGGER_TARGET_SUBFOLDER);
     if !debug_target_dir.exists() {
         note("--- building for a debugger, which takes a minute or two the first time");
     }
@@ -81,8 +83,8 @@ fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
 
 /// Replaces this process with a debugger that runs `case` with `seed` in the suite `program`.
 /// Returns only if no debugger can be started.
-fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u8> {
-    let Some((debugger, is_lldb)) = debugger() else {
+fn exec_debugger(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u8> {
+    let Some((debugger, is_lldb)) = find_debugger() else {
         note("error: no debugger was found: neither gdb nor lldb can be started");
         note("  fix: sudo apt-get install -y gdb (or name another debugger with DEBUGGER=program)");
         return Ok(HARNESS_FAULT);
@@ -121,7 +123,7 @@ fn open(program: &Path, case: &TestCase, seed: u64, root: &Path) -> io::Result<u
 }
 
 /// Returns the debugger to use, and whether it takes lldb's options.
-fn debugger() -> Option<(String, bool)> {
+fn find_debugger() -> Option<(String, bool)> {
     let is_lldb = |name: &str| name.contains("lldb");
     if let Some(named) = env::var("DEBUGGER").ok().filter(|name| !name.is_empty()) {
         return Some((named.clone(), is_lldb(&named)));

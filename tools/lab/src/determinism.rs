@@ -15,11 +15,11 @@ use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 const EVENT_CHARS_MAX: usize = 400;
 
 /// The note that is printed when two runs with the same seed differ. It lists the usual causes.
-pub(super) const USUAL_CAUSES: &str = "the seed does not control threads, std::time, or random bytes that are read \
+pub(super) const NONDETERMINISM_CAUSES_NOTE: &str = "the seed does not control threads, std::time, or random bytes that are read \
     from /dev/urandom or the CPU: see docs/src/determinism.md";
 
 /// Runs `job` twice and compares the runs.
-pub(super) async fn twice(
+pub(super) async fn run_twice_and_compare(
     session: &Session,
     job: &Job,
     scratch: &Path,
@@ -31,16 +31,16 @@ pub(super) async fn twice(
     let mut outcome = Outcome::from(first);
     let difference = difference(&outcome.record, &second);
     if difference.is_some() || !outcome.passed() {
-        outcome.trace = keep(session, job, &files[0], "", &mut outcome.notes);
+        outcome.trace = keep_trace_copy(session, job, &files[0], "", &mut outcome.notes);
     }
     if let Some(difference) = difference {
-        let kept = keep(session, job, &files[1], "-2nd", &mut outcome.notes);
+        let kept = keep_trace_copy(session, job, &files[1], "-2nd", &mut outcome.notes);
         outcome
             .notes
             .extend(kept.map(|file| format!("events of the second run: {}", file.display())));
         let place = first_difference(&files[0], &files[1]);
-        outcome.notes.push(USUAL_CAUSES.to_owned());
-        outcome.record.failure = Some(fault(&difference, &place, &outcome.record));
+        outcome.notes.push(NONDETERMINISM_CAUSES_NOTE.to_owned());
+        outcome.record.failure = Some(nondeterminism_failure(&difference, &place, &outcome.record));
     }
     for file in &files {
         // Ignore errors. The file may not exist, and the whole folder is removed at the end.
@@ -51,7 +51,7 @@ pub(super) async fn twice(
 
 /// Copies the trace `file` to the folder of kept traces, and returns the path of the copy. Returns
 /// `None` if enough traces are kept already, or after an error, which is added to `notes`.
-fn keep(
+fn keep_trace_copy(
     session: &Session,
     job: &Job,
     file: &Path,
@@ -79,7 +79,11 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
             .then(|| "one run was stopped for taking too long, but the other was not".to_owned());
     }
     if first.failure != second.failure {
-        return Some(format!("one {}, the other {}", ending(first), ending(second)));
+        return Some(format!(
+            "one {}, the other {}",
+            describe_result(first),
+            describe_result(second)
+        ));
     }
     if first.failure.is_none() && first.trace_hash.is_none() {
         return Some("the run did not record its events, so nothing can be compared".to_owned());
@@ -87,7 +91,7 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     let events = |record: &RunRecord| (record.trace_hash.clone(), record.trace_events);
     if events(first) != events(second) {
         return Some(format!(
-            "different events ({} and {})",
+            "different events (the first run has {} event(s), and the second has {})",
             first.trace_events, second.trace_events
         ));
     }
@@ -97,7 +101,7 @@ fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
 }
 
 /// Describes how a run ended: `passed`, or `failed` with the kind, time and message of the failure.
-fn ending(record: &RunRecord) -> String {
+fn describe_result(record: &RunRecord) -> String {
     record.failure.as_ref().map_or_else(
         || "passed".to_owned(),
         |failure| {
@@ -111,17 +115,17 @@ fn ending(record: &RunRecord) -> String {
 
 /// Builds the failure that reports two different runs with one seed. `place` describes the first
 /// event that differs.
-fn fault(difference: &str, place: &str, record: &RunRecord) -> Failure {
-    let message = format!("{DIFFERENT_RUNS}: {difference}\n{place}");
+fn nondeterminism_failure(difference: &str, place: &str, record: &RunRecord) -> Failure {
+    let message = format!("{NONDETERMINISM_MESSAGE_PREFIX}: {difference}\n{place}");
     Failure::new(FailureKind::Harness, message, record.seconds)
 }
 
-/// How the message of a [`fault`] begins.
-const DIFFERENT_RUNS: &str = "not deterministic: same seed, two different runs";
+/// How the message of a [`nondeterminism_failure`] begins.
+const NONDETERMINISM_MESSAGE_PREFIX: &str = "not deterministic: same seed, two different runs";
 
 /// Returns whether a failure reports that two runs with one seed differed.
-pub(crate) fn is_difference(failure: &Failure) -> bool {
-    failure.message.starts_with(DIFFERENT_RUNS)
+pub(crate) fn reports_nondeterminism(failure: &Failure) -> bool {
+    failure.message.starts_with(NONDETERMINISM_MESSAGE_PREFIX)
 }
 
 /// Compares two trace files, and describes the first line in which they differ.
@@ -151,7 +155,9 @@ fn differing_line(
         match pair {
             (None, None) => break,
             (first, second) if first == second => {}
-            (first, second) => return Ok(Some((number, shown(first), shown(second)))),
+            (first, second) => {
+                return Ok(Some((number, format_trace_line(first), format_trace_line(second))));
+            }
         }
     }
     Ok(None)
@@ -159,7 +165,7 @@ fn differing_line(
 
 /// Formats a trace line for a message, truncated if it is long. `None` stands for the end of the
 /// trace.
-fn shown(line: Option<Vec<u8>>) -> String {
+fn format_trace_line(line: Option<Vec<u8>>) -> String {
     let Some(line) = line else { return "(no more events)".to_owned() };
     trace::cut(&String::from_utf8_lossy(&line), EVENT_CHARS_MAX)
 }
@@ -169,20 +175,26 @@ mod tests {
     use super::*;
 
     /// Calls `differing_line` on two strings.
-    fn differ(first: &str, second: &str) -> Option<(u64, String, String)> {
+    fn differing_line_of_strings(first: &str, second: &str) -> Option<(u64, String, String)> {
         differing_line(first.as_bytes(), second.as_bytes()).expect("memory can be read")
     }
 
     #[test]
     fn the_first_differing_line_is_named() {
-        assert_eq!(differ("a\nb\n", "a\nb\n"), None);
-        assert_eq!(differ("a\nb\nc\n", "a\nx\ny\n"), Some((2, "b".into(), "x".into())));
-        assert_eq!(differ("a\n", "a\nb\n"), Some((2, "(no more events)".into(), "b".into())));
+        assert_eq!(differing_line_of_strings("a\nb\n", "a\nb\n"), None);
+        assert_eq!(
+            differing_line_of_strings("a\nb\nc\n", "a\nx\ny\n"),
+            Some((2, "b".into(), "x".into()))
+        );
+        assert_eq!(
+            differing_line_of_strings("a\n", "a\nb\n"),
+            Some((2, "(no more events)".into(), "b".into()))
+        );
     }
 
     #[test]
     fn long_events_are_cut_off_between_characters() {
         let line = "é".repeat(EVENT_CHARS_MAX + 1);
-        assert_eq!(shown(Some(line.into_bytes())).chars().count(), EVENT_CHARS_MAX + 1);
+        assert_eq!(format_trace_line(Some(line.into_bytes())).chars().count(), EVENT_CHARS_MAX + 1);
     }
 }

@@ -24,11 +24,11 @@ const MESSAGE_LINES_MAX: usize = 7;
 /// may hold a whole explanation.
 const MESSAGE_WIDTH: usize = 400;
 /// The number of source lines that are shown with the diagnosis of a hang.
-const PLACES_MAX: usize = 3;
+const SOURCE_LOCATIONS_MAX: usize = 3;
 /// The column at which sentences are wrapped.
-const WIDTH: usize = 116;
+const WRAP_COLUMN: usize = 116;
 /// How many characters of two long values are shown before and after their first difference.
-const CONTEXT: (usize, usize) = (30, 50);
+const CHARS_AROUND_DIFFERENCE: (usize, usize) = (30, 50);
 
 /// The texts that describe one failed run.
 #[derive(Default)]
@@ -68,15 +68,18 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
         .as_ref()
         .map_or_else(String::new, |(_, trace)| last_events::first_violation(trace, &whole));
     evidence += &diagnosis.as_ref().map_or_else(String::new, diagnosis_text);
-    let why =
-        trace.as_ref().and_then(|(file, trace)| last_events::why_no_leader(trace, file, &whole));
-    let commands = commands(job, outcome, failure, why, diagnosis.is_some());
+    let why = trace
+        .as_ref()
+        .and_then(|(file, trace)| last_events::why_command_if_no_leader(trace, file, &whole));
+    let commands = suggested_commands(job, outcome, failure, why, diagnosis.is_some());
 
-    let details = trace.as_ref().map_or_else(String::new, |(_, trace)| last_events::details(trace));
+    let details = trace
+        .as_ref()
+        .map_or_else(String::new, |(_, trace)| last_events::full_report_details(trace));
     let list: String =
         commands.iter().map(|(name, line)| format!("    {name}: {line}\n")).collect();
     let full = format!("{whole}{evidence}{details}{events}{replay}{list}");
-    let saved = (!is_to_be_written(failure)).then(|| save(job, &full)).flatten();
+    let saved = (!is_to_be_written(failure)).then(|| save_full_report(job, &full)).flatten();
 
     let mut ending =
         saved.map_or_else(String::new, |file| format!("    full report: {}\n", file.display()));
@@ -84,9 +87,10 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     ending.extend(commands.first().map(|(_, line)| format!("    next: {line}\n")));
     let lines = |text: &str| text.lines().count();
     let room = SCREEN_LINES.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
-    let mut screen = report_of(job.case.name, &shortened(failure, diagnosis.as_ref(), room))
-        + &notes
-        + &evidence;
+    let mut screen =
+        report_of(job.case.name, &shorten_for_screen(failure, diagnosis.as_ref(), room))
+            + &notes
+            + &evidence;
     if let (Some((_, trace)), None) = (&trace, &diagnosis) {
         screen += &last_events::last_server_events(
             trace,
@@ -97,15 +101,15 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
         screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
     // For an apply error, the heading already contains the message, as in the course's tests.
     let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
-    let mut message = message.map_or_else(String::new, |line| cut(line, 2 * WIDTH) + "\n");
-    let verdicts = failure.message.lines().skip(1).filter(|line| is_in_test_script(line));
+    let mut message = message.map_or_else(String::new, |line| cut(line, 2 * WRAP_COLUMN) + "\n");
+    let verdicts = failure.message.lines().skip(1).filter(|line| is_lab_1_verdict_line(line));
     message.extend(verdicts.map(|line| indented(line, 8)));
     let cause = diagnosis.and_then(|diagnosis| diagnosis.cause).map(|cause| cause_text(&cause));
     Report { screen: screen + &ending, heading, message, cause }
 }
 
 /// Returns the commands that help with this failure, each with its label, the most useful first.
-fn commands(
+fn suggested_commands(
     job: &Job,
     outcome: &Outcome,
     failure: &Failure,
@@ -116,17 +120,17 @@ fn commands(
     let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
     let look =
         ("look", file.map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::path(file))));
-    let debug = ("debug", replay::debugger(job, clock, failure));
+    let debug = ("debug", replay::debug_command(job, clock, failure));
     let [first, second] = if is_diagnosed { [look, debug] } else { [debug, look] };
-    let play = replay::stage(job, clock, failure);
+    let play = replay::play_command(job, clock, failure);
     let save = play.as_ref().map(|line| format!("{line} ARGS='--save run.html'"));
     let commands = [
         ("why", why),
         first,
         second,
-        ("hint", replay::hint(&job.case)),
-        ("shrink", replay::shrink(job, clock, failure)),
-        ("explore", replay::explore(job, failure)),
+        ("hint", replay::hint_command(&job.case)),
+        ("shrink", replay::shrink_command(job, clock, failure)),
+        ("explore", replay::explore_command(job, failure)),
         ("play", play),
         ("save", save),
     ];
@@ -135,7 +139,7 @@ fn commands(
 
 /// Writes the full report into the folder of traces, and returns its path. Returns `None` if it
 /// cannot be written. That is not an error, because the short report is still printed.
-fn save(job: &Job, text: &str) -> Option<PathBuf> {
+fn save_full_report(job: &Job, text: &str) -> Option<PathBuf> {
     let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
     let file = trace::folder().join(name).with_extension("txt");
     may_replace(&file, "--- FAIL: ").or_else(|_| may_replace(&file, "apply error: ")).ok()?;
@@ -155,7 +159,7 @@ pub(super) fn diagnosis_text(diagnosis: &Diagnosis) -> String {
 pub(super) fn cause_text(cause: &str) -> String {
     let (mut text, mut line) = (String::new(), "    cause:".to_owned());
     for word in cause.split(' ') {
-        if line.chars().count() + 1 + word.chars().count() > WIDTH {
+        if line.chars().count() + 1 + word.chars().count() > WRAP_COLUMN {
             text += &(std::mem::replace(&mut line, " ".repeat(10)) + "\n");
         }
         line = line + " " + word;
@@ -164,9 +168,9 @@ pub(super) fn cause_text(cause: &str) -> String {
 }
 
 /// Returns the parts of a failure that belong on the screen, in about `room` lines.
-fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
+fn shorten_for_screen(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
     let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
-    short.step = cut(&failure.step, 2 * WIDTH);
+    short.step = cut(&failure.step, 2 * WRAP_COLUMN);
     if let Some(diagnosis) = diagnosis {
         // A diagnosis is more precise than the guessed causes and the servers' states, so omit
         // those.
@@ -176,7 +180,7 @@ fn shortened(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> F
             .filter(|line| diagnosis.cause.is_none() || !line.starts_with(Failure::GUESS));
         short.message = lines.take(room.saturating_sub(2).max(4)).collect::<Vec<_>>().join("\n");
         short.places.retain(|line| is_blocked_at(line, &diagnosis.blocked));
-        short.places.truncate(PLACES_MAX);
+        short.places.truncate(SOURCE_LOCATIONS_MAX);
         short.servers.clear();
     }
     // Reserve room for the message and three more lines: `--- FAIL`, `kind:` and `during:`.
@@ -210,7 +214,7 @@ fn is_blocked_at(line: &str, blocked: &[String]) -> bool {
 
 /// Returns whether a line is one that the course's script for Lab 1 prints, such as
 /// `--- wc test: FAIL`.
-fn is_in_test_script(line: &str) -> bool {
+fn is_lab_1_verdict_line(line: &str) -> bool {
     line.trim_start().starts_with("--- ")
 }
 
@@ -224,18 +228,21 @@ fn shortened_message(message: &str) -> String {
             .chars()
             .zip(lines[at + 1].chars())
             .take_while(|(one, other)| one == other);
-        let skipped = same.count().saturating_sub(CONTEXT.0);
-        let is_long =
-            [at - 1, at + 1].iter().any(|at| lines[*at].chars().count() > CONTEXT.0 + CONTEXT.1);
+        let skipped = same.count().saturating_sub(CHARS_AROUND_DIFFERENCE.0);
+        let is_long = [at - 1, at + 1].iter().any(|at| {
+            lines[*at].chars().count() > CHARS_AROUND_DIFFERENCE.0 + CHARS_AROUND_DIFFERENCE.1
+        });
         for at in [at - 1, at + 1].into_iter().filter(|_| is_long) {
-            let rest =
-                cut(&lines[at].chars().skip(skipped).collect::<String>(), CONTEXT.0 + CONTEXT.1);
+            let rest = cut(
+                &lines[at].chars().skip(skipped).collect::<String>(),
+                CHARS_AROUND_DIFFERENCE.0 + CHARS_AROUND_DIFFERENCE.1,
+            );
             lines[at] = if skipped > 0 { format!("…{rest}") } else { rest };
         }
     }
     // Never truncate a message of Lab 1. That lab has no trace, so the message is the only
     // evidence, and its last lines are the verdict in the format of the course's script.
-    if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_in_test_script(line)) {
+    if lines.len() > MESSAGE_LINES_MAX && !lines.iter().any(|line| is_lab_1_verdict_line(line)) {
         let hidden = lines.len() - (MESSAGE_LINES_MAX - 1);
         lines.truncate(MESSAGE_LINES_MAX - 1);
         lines.push(format!("({hidden} more lines are in the full report)"));
@@ -244,7 +251,7 @@ fn shortened_message(message: &str) -> String {
 }
 
 /// Returns a one-line report, for use when there are too many failures.
-pub(super) fn line(job: &Job, outcome: &Outcome) -> String {
+pub(super) fn one_line_report(job: &Job, outcome: &Outcome) -> String {
     let failure = outcome.record.failure.as_ref();
     let first_line = failure.and_then(|failure| failure.message.lines().next()).unwrap_or_default();
     let kind = failure.map_or("fault", |failure| name(failure.kind));
@@ -256,7 +263,7 @@ pub(super) fn line(job: &Job, outcome: &Outcome) -> String {
 pub(super) fn replay_line(job: &Job, outcome: &Outcome) -> String {
     let harness =
         outcome.record.failure.as_ref().is_some_and(|failure| failure.kind == FailureKind::Harness);
-    replay::command(job, outcome.record.clock, harness)
+    replay::replay_command(job, outcome.record.clock, harness)
 }
 
 #[cfg(test)]
@@ -283,7 +290,7 @@ mod tests {
         let failure = Failure::new(FailureKind::TimeLimit, many(40).join("\n"), 1.0);
         let failure =
             Failure { step: "a step".into(), places: many(17), servers: many(12), ..failure };
-        assert_eq!(report_of("TestA", &shortened(&failure, None, 21)).lines().count(), 21);
+        assert_eq!(report_of("TestA", &shorten_for_screen(&failure, None, 21)).lines().count(), 21);
     }
 
     #[test]

@@ -19,23 +19,23 @@ use super::{
 };
 
 /// Accumulates the results of all runs for each rule.
-pub(super) struct Figure2<W> {
+pub(super) struct Figure2Reporter<W> {
     out: W,
     bar: Bar,
-    rows: Vec<Row>,
+    rows: Vec<RuleResults>,
     /// The replay command of the first run that failed without a known violation of any rule.
     unexplained: Option<String>,
 }
 
 /// One rule of Figure 2, with its results from all runs so far.
-struct Row {
+struct RuleResults {
     sentence: Sentence,
     /// The first run that broke this rule, if any.
-    broken: Option<Run>,
+    broken: Option<FailedRun>,
 }
 
 /// A failed run.
-struct Run {
+struct FailedRun {
     message: String,
     /// If true, the test failed for another reason, and a heuristic only suspects this rule.
     is_guess: bool,
@@ -46,32 +46,32 @@ struct Run {
 }
 
 /// What all runs together showed about a rule.
-enum State<'a> {
+enum RuleState<'a> {
     /// The rule was obeyed this many times.
     Obeyed(u32),
-    Broken(&'a Run),
-    Suspected(&'a Run),
+    Broken(&'a FailedRun),
+    Suspected(&'a FailedRun),
     Untested,
 }
 
-impl Row {
-    fn state(&self) -> State<'_> {
+impl RuleResults {
+    fn state(&self) -> RuleState<'_> {
         match (&self.broken, self.sentence.kept) {
-            (Some(run), _) if run.is_guess => State::Suspected(run),
-            (Some(run), _) => State::Broken(run),
-            (None, 0) => State::Untested,
-            (None, times) => State::Obeyed(times),
+            (Some(run), _) if run.is_guess => RuleState::Suspected(run),
+            (Some(run), _) => RuleState::Broken(run),
+            (None, 0) => RuleState::Untested,
+            (None, times) => RuleState::Obeyed(times),
         }
     }
 }
 
-impl<W: Write> Figure2<W> {
+impl<W: Write> Figure2Reporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
         Self { out, bar: progress::bar(plan), rows: Vec::new(), unexplained: None }
     }
 }
 
-impl<W: Write> Reporter for Figure2<W> {
+impl<W: Write> Reporter for Figure2Reporter<W> {
     fn start(&mut self, _plan: &Plan) -> io::Result<()> {
         Ok(())
     }
@@ -83,7 +83,7 @@ impl<W: Write> Reporter for Figure2<W> {
             self.unexplained.get_or_insert_with(|| replay_line(job, &outcome));
         }
         if self.rows.is_empty() {
-            let unseen = |sentence: &Sentence| Row {
+            let unseen = |sentence: &Sentence| RuleResults {
                 sentence: Sentence { kept: 0, ..sentence.clone() },
                 broken: None,
             };
@@ -96,14 +96,14 @@ impl<W: Write> Reporter for Figure2<W> {
             };
             let guess = failure.explanation();
             if row.broken.as_ref().is_none_or(|first| first.is_guess && guess.is_none()) {
-                row.broken = Some(Run {
+                row.broken = Some(FailedRun {
                     message: guess
                         .or(failure.message.lines().next())
                         .unwrap_or_default()
                         .to_owned(),
                     is_guess: guess.is_some(),
                     replay: replay_line(job, &outcome),
-                    stage: replay::stage(job, outcome.record.clock, failure),
+                    stage: replay::play_command(job, outcome.record.clock, failure),
                 });
             }
         }
@@ -118,40 +118,44 @@ impl<W: Write> Reporter for Figure2<W> {
         self.bar.clear();
         self.out.write_all(table(&self.rows).as_bytes())?;
         if let Some(replay) = &self.unexplained {
-            writeln!(self.out, "a run failed for a reason that this list does not show: {replay}")?;
+            writeln!(
+                self.out,
+                "a run failed for a reason that this list does not show; to replay that run: {replay}"
+            )?;
         }
         self.out.write_all(save_page(&self.rows).as_bytes())?;
-        self.out.write_all(totals.closing().as_bytes())?;
+        self.out.write_all(totals.closing_lines().as_bytes())?;
         self.out.flush()
     }
 }
 
 /// Formats the state of every rule as a table for the terminal, followed by a summary line.
-fn table(rows: &[Row]) -> String {
+fn table(rows: &[RuleResults]) -> String {
     let mut text = "    kept  sentence\n".to_owned();
-    let details = |run: &Run| format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay);
+    let details = |run: &FailedRun| format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay);
     for row in rows {
         let (times, details) = match row.state() {
-            State::Obeyed(times) => (times.to_string(), String::new()),
-            State::Untested => ("untested".to_owned(), String::new()),
-            State::Broken(run) => ("BROKEN".to_owned(), details(run)),
-            State::Suspected(run) => ("SUSPECT".to_owned(), details(run)),
+            RuleState::Obeyed(times) => (times.to_string(), String::new()),
+            RuleState::Untested => ("untested".to_owned(), String::new()),
+            RuleState::Broken(run) => ("BROKEN".to_owned(), details(run)),
+            RuleState::Suspected(run) => ("SUSPECT".to_owned(), details(run)),
         };
         text += &format!("{times:>8}  {} ({})\n{details}", row.sentence.says, row.sentence.place);
     }
-    text += &(count(rows) + "\n");
-    if rows.iter().all(|row| matches!(row.state(), State::Untested)) {
-        text += "no request was sent, or no request had the RPC fields of Figure 2: see docs/src/debugging.md\n";
+    text += &(summary_line(rows) + "\n");
+    if rows.iter().all(|row| matches!(row.state(), RuleState::Untested)) {
+        text += "no rule was tested, because no request was sent, or no request had the RPC fields of Figure 2: see docs/src/debugging.md\n";
     }
     text
 }
 
 /// Returns the summary line, which counts the rules that were obeyed, broken, suspected and
 /// untested.
-fn count(rows: &[Row]) -> String {
-    let broken = rows.iter().filter(|row| matches!(row.state(), State::Broken(_))).count();
-    let kept = rows.iter().filter(|row| matches!(row.state(), State::Obeyed(_))).count();
-    let suspected = rows.iter().filter(|row| matches!(row.state(), State::Suspected(_))).count();
+fn summary_line(rows: &[RuleResults]) -> String {
+    let broken = rows.iter().filter(|row| matches!(row.state(), RuleState::Broken(_))).count();
+    let kept = rows.iter().filter(|row| matches!(row.state(), RuleState::Obeyed(_))).count();
+    let suspected =
+        rows.iter().filter(|row| matches!(row.state(), RuleState::Suspected(_))).count();
     let untested = rows.len() - kept - broken - suspected;
     let suspected = if suspected > 0 { format!(", {suspected} suspected") } else { String::new() };
     format!(
@@ -162,10 +166,10 @@ fn count(rows: &[Row]) -> String {
 
 /// Writes the page next to the traces. Returns a line with its path, or with the reason why it
 /// could not be written.
-fn save_page(rows: &[Row]) -> String {
+fn save_page(rows: &[RuleResults]) -> String {
     let file = trace::folder().join("figure2.html");
     match fs::create_dir_all(trace::folder())
-        .and_then(|()| fs::write(&file, page::page(rows, &count(rows))))
+        .and_then(|()| fs::write(&file, page::page(rows, &summary_line(rows))))
     {
         Ok(()) => format!("page: {}\n", file.display()),
         Err(error) => format!("no page: {}: {error}\n", file.display()),
@@ -177,8 +181,8 @@ mod tests {
     use super::*;
 
     /// Returns three sample rules: one obeyed, one broken and one untested.
-    fn rows() -> [Row; 3] {
-        let row = |says: &str, place: &str, kept, broken| Row {
+    fn sample_rules() -> [RuleResults; 3] {
+        let row = |says: &str, place: &str, kept, broken| RuleResults {
             sentence: Sentence {
                 place: format!("Figure 2, {place}"),
                 says: says.into(),
@@ -194,7 +198,12 @@ mod tests {
                 "no gap",
                 "Leaders",
                 3,
-                Some(Run { message, is_guess: false, replay, stage: Some("make play".into()) }),
+                Some(FailedRun {
+                    message,
+                    is_guess: false,
+                    replay,
+                    stage: Some("make play".into()),
+                }),
             ),
             row("a snapshot", "Leaders", 0, None),
         ]
@@ -205,12 +214,12 @@ mod tests {
     fn the_table_shows_the_state_of_each_rule() {
         let expected = "    kept  sentence\n      12  one vote (Figure 2, RequestVote 2)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has <one>\n          \
                         make test-2B\nuntested  a snapshot (Figure 2, Leaders)\n1 of 3 sentences kept, 1 broken, 1 untested\n";
-        assert_eq!(table(&rows()), expected);
+        assert_eq!(table(&sample_rules()), expected);
     }
 
     #[test]
     fn a_guess_is_not_counted_as_a_broken_rule() {
-        let mut rows = rows();
+        let mut rows = sample_rules();
         rows[1].broken.as_mut().expect("this row has a failed run").is_guess = true;
         let table = table(&rows);
         assert!(
@@ -223,7 +232,7 @@ mod tests {
     /// and escapes HTML in failure messages.
     #[test]
     fn the_page_has_a_colour_for_each_state() {
-        let page = page::page(&rows(), "");
+        let page = page::page(&sample_rules(), "");
         let parts = [
             "<h2>RequestVote</h2>\n<p class=\"kept\">one vote<small><b>kept 12 ×",
             "<h2>Leaders</h2>\n<p class=\"broken\">no gap",

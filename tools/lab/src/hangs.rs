@@ -15,12 +15,12 @@ const HANGS_MAX: u32 = 2;
 
 /// How often each test has hung.
 #[derive(Default)]
-pub(crate) struct Hangs(Mutex<BTreeMap<(&'static str, &'static str), u32>>);
+pub(crate) struct HangCounts(Mutex<BTreeMap<(&'static str, &'static str), u32>>);
 
-impl Hangs {
+impl HangCounts {
     /// Records a finished run. If it hung, returns how often its test has hung. Otherwise
     /// returns 0.
-    pub(crate) fn note(&self, job: &Job, record: &RunRecord) -> u32 {
+    pub(crate) fn count_if_hung(&self, job: &Job, record: &RunRecord) -> u32 {
         if !is_hang(record) {
             return 0;
         }
@@ -51,8 +51,8 @@ fn is_hang(record: &RunRecord) -> bool {
 }
 
 /// Returns the closing line for a test whose runs were left out.
-pub(super) fn left_out(part: &str, name: &str, runs: u64) -> String {
+pub(super) fn left_out_runs_line(part: &str, name: &str, runs: u64) -> String {
     format!(
-        "left out: {runs} runs of {part}/{name}, because it hung or was too slow {HANGS_MAX} times\n"
+        "left out: {runs} runs of {part}/{name}, because that test hung or was too slow {HANGS_MAX} times\n"
     )
 }

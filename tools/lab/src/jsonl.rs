@@ -8,7 +8,7 @@ use runner::{bar::Bar, exit};
 use serde::Serialize;
 
 use super::{
-    confidence::rate_below,
+    confidence::failure_rate_upper_bound,
     plan::{Job, Plan},
     progress,
     report::{Outcome, Reporter, Totals, note_end},
@@ -16,7 +16,7 @@ use super::{
 use crate::failure::replay_line;
 
 /// Writes JSON lines.
-pub(super) struct Jsonl<W> {
+pub(super) struct JsonlReporter<W> {
     out: W,
     bar: Bar,
     seed: u64,
@@ -65,7 +65,7 @@ struct Summary {
     seed: u64,
 }
 
-impl<W: Write> Jsonl<W> {
+impl<W: Write> JsonlReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
         Self { out, bar: progress::bar(plan), seed: plan.seed }
     }
@@ -80,7 +80,7 @@ impl<W: Write> Jsonl<W> {
     }
 }
 
-impl<W: Write> Reporter for Jsonl<W> {
+impl<W: Write> Reporter for JsonlReporter<W> {
     fn start(&mut self, _plan: &Plan) -> io::Result<()> {
         Ok(())
     }
@@ -118,9 +118,9 @@ impl<W: Write> Reporter for Jsonl<W> {
             skipped: totals.skipped,
             failed: totals.failed,
             planned: totals.planned,
-            left_out: totals.left_out(),
-            failure_rate_below: rate_below(totals.failed, totals.played()),
-            wall_seconds: totals.wall().as_secs_f64(),
+            left_out: totals.left_out_count(),
+            failure_rate_below: failure_rate_upper_bound(totals.failed, totals.unskipped_count()),
+            wall_seconds: totals.wall_time().as_secs_f64(),
             seed: self.seed,
         };
         self.write(&summary)?;
@@ -131,7 +131,7 @@ impl<W: Write> Reporter for Jsonl<W> {
 
 /// Returns the word for the overall result, for the JSON field `summary`.
 fn verdict(totals: &Totals) -> &'static str {
-    match totals.code() {
+    match totals.exit_code() {
         exit::PASSED => "passed",
         exit::FAILED => "failed",
         exit::HARNESS_FAULT => "fault",

@@ -6,38 +6,38 @@ use protocol::shell;
 use trace::{Event, Trace, What, history::Line, invariants::suspect};
 
 /// The message with which Lab 2's tests report that there is no leader.
-const NO_LEADER: &str = "expected one leader, got none";
+const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
 
 /// The maximum number of events per server, which is about as many as a reader can keep in mind.
-const PER_SERVER_MAX: usize = 10;
+const EVENTS_PER_SERVER_MAX: usize = 10;
 
 /// If a server restarted at most this many microseconds before its last events, the restart is
 /// shown with them.
-const RECENT_MICROS: u64 = 500_000;
+const RECENT_RESTART_MICROS: u64 = 500_000;
 
 /// The number of lines shown of the history of the key that the failure is about.
 const HISTORY_LINES: usize = 30;
 
 /// The maximum number of characters in a line.
-const WIDTH: usize = 120;
+const LINE_CHARS_MAX: usize = 120;
 
 /// Returns the details for a full report: the last events of every server and, in a run with
 /// shards, the history of the key that the failure is about.
-pub(super) fn details(trace: &Trace) -> String {
+pub(super) fn full_report_details(trace: &Trace) -> String {
     key_history(trace).unwrap_or_default() + &last_server_events(trace, usize::MAX)
 }
 
 /// Returns the last events of every server, in at most `room` lines.
 pub(super) fn last_server_events(trace: &Trace, room: usize) -> String {
     let servers = trace.servers();
-    let each = (room / servers.len().max(1)).saturating_sub(1).min(PER_SERVER_MAX);
-    servers.iter().map(|server| last(trace, server, each)).collect()
+    let each = (room / servers.len().max(1)).saturating_sub(1).min(EVENTS_PER_SERVER_MAX);
+    servers.iter().map(|server| format_last_events(trace, server, each)).collect()
 }
 
 /// If `report` states that there is no leader, returns a `make why` command that explains why one
 /// of the servers is not the leader. Returns `None` for other failures, or if the servers' messages
 /// cannot be decoded.
-pub(super) fn why_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<String> {
+pub(super) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<String> {
     let servers = trace.servers();
     // Ask about a connected server if possible, because it is obvious why a disconnected server is
     // not the leader.
@@ -47,11 +47,10 @@ pub(super) fn why_no_leader(trace: &Trace, file: &Path, report: &str) -> Option<
         own.find(|what| matches!(what, What::Connects | What::Disconnects))
             != Some(What::Disconnects)
     };
-    let server = servers
-        .iter()
-        .find(is_connected)
-        .or(servers.first())
-        .filter(|_| report.contains(NO_LEADER) && !report.contains(referee::NOT_CHECKED));
+    let server =
+        servers.iter().find(is_connected).or(servers.first()).filter(|_| {
+            report.contains(NO_LEADER_MESSAGE) && !report.contains(referee::NOT_CHECKED)
+        });
     server.map(|server| format!("make why SERVER={server} FILE={}", shell::path(file)))
 }
 
@@ -62,7 +61,7 @@ fn key_history(trace: &Trace) -> Option<String> {
     let cut = |line: &Line| {
         format!("      {}", line.printed().trim_end())
             .chars()
-            .take(WIDTH)
+            .take(LINE_CHARS_MAX)
             .chain(['\n'])
             .collect::<String>()
     };
@@ -85,12 +84,15 @@ pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
             return String::new();
         }
         let seconds = trace.events[found.event].micros() as f64 / 1e6;
-        format!("    first wrong event, at {seconds:.3} s: {}\n", trace::cut(&found.why, 3 * WIDTH))
+        format!(
+            "    first wrong event, at {seconds:.3} s: {}\n",
+            trace::cut(&found.why, 3 * LINE_CHARS_MAX)
+        )
     })
 }
 
 /// Formats the last `count` events of `server`, not counting network messages, under a heading.
-fn last(trace: &Trace, server: &str, count: usize) -> String {
+fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
     let of_server = |event: &&Event| event.server() == server && !event.is_of_message();
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
     // Show nothing if the server has no events after time 0, because its status line in the report
@@ -105,18 +107,18 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
     if let Some(start) = trace.events.iter().rfind(is_start)
         && start.micros() > 0
         && start.line < oldest.line
-        && start.micros() + RECENT_MICROS >= oldest.micros()
+        && start.micros() + RECENT_RESTART_MICROS >= oldest.micros()
         && count > 1
     {
         *oldest = start;
     }
     events.reverse();
-    let lines = events.into_iter().map(line).collect::<String>();
+    let lines = events.into_iter().map(format_event_line).collect::<String>();
     // A `LogEnds` event records a change in `status()`, which is sampled only when there is a
     // message. Its time may therefore be later than the change.
     let is_late = |event: &Event| of_server(&event) && matches!(event.what(), What::LogEnds { .. });
     let when = if trace.events.iter().any(is_late) {
-        ", each with the time of the server's next message"
+        " (each time is that of the server's next message, so an event may have happened earlier)"
     } else {
         ""
     };
@@ -124,9 +126,9 @@ fn last(trace: &Trace, server: &str, count: usize) -> String {
 }
 
 /// Formats an event as one indented line that starts with its time in seconds.
-fn line(event: &Event) -> String {
+fn format_event_line(event: &Event) -> String {
     let text = format!("      {:>10.6} {}", event.micros() as f64 / 1e6, event.log_line());
-    text.chars().take(WIDTH).chain(['\n']).collect()
+    text.chars().take(LINE_CHARS_MAX).chain(['\n']).collect()
 }
 
 #[cfg(test)]
@@ -136,7 +138,7 @@ mod tests {
     use super::*;
 
     /// The first line of a trace file.
-    const HEADER: &str =
+    const TRACE_HEADER: &str =
         "{\"trace\":1,\"part\":\"2A\",\"test\":\"TestMine2A\",\"seed\":7,\"clock\":\"virtual\"}\n";
 
     /// A recent restart is shown, so that state read from storage is not mistaken for a change.
@@ -155,9 +157,9 @@ mod tests {
                 )
             };
             let file = tempfile::NamedTempFile::new().expect("a file can be made");
-            fs::write(&file, HEADER.to_owned() + &events.map(line).concat())
+            fs::write(&file, TRACE_HEADER.to_owned() + &events.map(line).concat())
                 .expect("it can be written");
-            last(&Trace::read(file.path()).expect("a trace"), "0", 2)
+            format_last_events(&Trace::read(file.path()).expect("a trace"), "0", 2)
         };
         assert!(after(9_100_000).contains("CRASH start"));
         assert!(!after(10_000_000).contains("CRASH start"));
@@ -171,9 +173,9 @@ mod tests {
         let trace = "{\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"0\"}\n\
                      {\"t\":0,\"topic\":\"CRASH\",\"event\":\"start\",\"server\":\"1\"}\n\
                      {\"t\":1,\"topic\":\"NET\",\"event\":\"disconnect\",\"server\":\"0\"}\n";
-        fs::write(&file, HEADER.to_owned() + trace).expect("a file can be written");
+        fs::write(&file, TRACE_HEADER.to_owned() + trace).expect("a file can be written");
         let trace = Trace::read(&file).expect("a trace");
-        let why = |report: &str| why_no_leader(&trace, &file, report);
+        let why = |report: &str| why_command_if_no_leader(&trace, &file, report);
         let command = format!("make why SERVER=1 FILE={}", shell::path(&file));
         assert_eq!(why("checks.rs:48: expected one leader, got none"), Some(command));
         assert_eq!(why(&format!("expected one leader, got none\n{}", referee::NOT_CHECKED)), None);

@@ -68,19 +68,19 @@ fn main() -> ExitCode {
     let code = match cli::parse() {
         cli::Command::List(args) => catalogue::list(&args),
         cli::Command::Logs(args) => logs::show(&args),
-        cli::Command::Test(args) => test(args),
+        cli::Command::Test(args) => run_test_command(args),
         cli::Command::View(args) => view::view(&args),
         cli::Command::Why(args) => why::show(&args),
         cli::Command::Hint(args) => hints::show(&args),
         cli::Command::Debug(args) => debug::debug(&args),
-        cli::Command::Doctor => doctor::examine(),
+        cli::Command::Doctor => doctor::run_all_checks(),
         cli::Command::Scenario(args) => scenario::show(&args),
     };
     code.unwrap_or_else(|error| complain(&error)).into()
 }
 
 /// Runs `lab test`, and returns its exit status.
-fn test(args: cli::Test) -> io::Result<u8> {
+fn run_test_command(args: cli::TestArgs) -> io::Result<u8> {
     match plan::Plan::new(args) {
         Ok(plan) => workers::run(plan),
         Err(refusal) => Ok(refusal.print()),

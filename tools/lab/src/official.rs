@@ -16,19 +16,19 @@ use super::{
 use crate::failure::{Report, report};
 
 /// The number of lines that the results of a part should not exceed, however many tests fail.
-const LINES_MAX: usize = 120;
+const OUTPUT_LINES_MAX: usize = 120;
 /// The number of lines that are reserved for the warnings, the extra tests and the totals.
 const CLOSING_LINES: usize = 24;
 
 /// Writes runs in the order of the plan, whatever order they finish in. The first unfinished run is
 /// written as it progresses, and later runs are buffered. Only the first failure gets a whole
 /// report.
-pub(super) struct Official<W> {
+pub(super) struct GoTestReporter<W> {
     out: W,
-    slots: Vec<Slot>,
+    slots: Vec<BufferedRun>,
     /// The index of the first unfinished run.
     current: usize,
-    package: Package,
+    package: PackageTotals,
     /// The Go packages, such as `6.824/raft`, whose official tests are all in the plan.
     whole: Vec<&'static str>,
     /// The number of lines that have been written for the runs.
@@ -40,17 +40,17 @@ pub(super) struct Official<W> {
 }
 
 /// A run and its buffered output.
-struct Slot {
+struct BufferedRun {
     case: TestCase,
     text: String,
     /// The failure report, which is written after `text`. `None` unless the run has failed.
     report: Option<Report>,
-    end: Option<End>,
+    end: Option<RunResult>,
 }
 
 /// The result and the duration of a finished run.
 #[derive(Clone, Copy)]
-struct End {
+struct RunResult {
     passed: bool,
     skipped: bool,
     seconds: f64,
@@ -58,24 +58,28 @@ struct End {
 
 /// The totals of the current Go package: its tests since the last `ok` or `FAIL` line.
 #[derive(Default)]
-struct Package {
+struct PackageTotals {
     seconds: f64,
     failed: bool,
     /// Whether at least one of the package's tests was not skipped.
     is_played: bool,
 }
 
-impl<W: Write> Official<W> {
+impl<W: Write> GoTestReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
-        let slot =
-            |case: &TestCase| Slot { case: *case, text: String::new(), report: None, end: None };
+        let slot = |case: &TestCase| BufferedRun {
+            case: *case,
+            text: String::new(),
+            report: None,
+            end: None,
+        };
         let slots = plan.cases.iter().map(slot).collect();
-        let (package, whole) = (Package::default(), plan.whole.clone());
+        let (package, whole) = (PackageTotals::default(), plan.whole.clone());
         Self { out, slots, current: 0, package, whole, lines: 0, failures: 0, has_cause: false }
     }
 
     /// Returns the output buffer of the run at `index` in the plan.
-    fn slot(&mut self, index: u64) -> &mut Slot {
+    fn buffered_run(&mut self, index: u64) -> &mut BufferedRun {
         let index =
             usize::try_from(index).expect("each test runs once, so the index fits into a usize");
         &mut self.slots[index]
@@ -83,9 +87,9 @@ impl<W: Write> Official<W> {
 
     /// Writes the buffered output in the order of the plan, up to and including the first
     /// unfinished run.
-    fn catch_up(&mut self) -> io::Result<()> {
+    fn write_ready_output(&mut self) -> io::Result<()> {
         while self.current < self.slots.len() {
-            self.write_slot(self.current)?;
+            self.write_buffered_run(self.current)?;
             let Some(end) = self.slots[self.current].end else { break };
             self.package.seconds += end.seconds;
             self.package.failed |= !end.passed;
@@ -97,7 +101,7 @@ impl<W: Write> Official<W> {
     }
 
     /// Writes a run's buffered output and its report.
-    fn write_slot(&mut self, index: usize) -> io::Result<()> {
+    fn write_buffered_run(&mut self, index: usize) -> io::Result<()> {
         let mut text = std::mem::take(&mut self.slots[index].text);
         if let Some(Report { screen, heading, message, cause }) = self.slots[index].report.take() {
             // Count the lines that the whole output needs at least. Each remaining test takes two:
@@ -109,7 +113,7 @@ impl<W: Write> Official<W> {
                 text += &screen;
             } else {
                 text += &heading;
-                if needed < LINES_MAX || is_first_cause {
+                if needed < OUTPUT_LINES_MAX || is_first_cause {
                     text += &message;
                 }
                 text.extend(cause.filter(|_| is_first_cause));
@@ -128,7 +132,7 @@ impl<W: Write> Official<W> {
         if self.slots.get(self.current).is_some_and(|next| next.case.package() == package) {
             return Ok(());
         }
-        let Package { seconds, failed, is_played } = std::mem::take(&mut self.package);
+        let PackageTotals { seconds, failed, is_played } = std::mem::take(&mut self.package);
         if !is_played {
             return writeln!(self.out, "SKIP\t{package}\t{seconds:.3}s");
         }
@@ -139,18 +143,18 @@ impl<W: Write> Official<W> {
 
     /// Writes all output that is still buffered, without waiting for unfinished runs, as after
     /// Ctrl-C.
-    fn give_up(&mut self) -> io::Result<()> {
-        (self.current..self.slots.len()).try_for_each(|index| self.write_slot(index))
+    fn write_remaining_output(&mut self) -> io::Result<()> {
+        (self.current..self.slots.len()).try_for_each(|index| self.write_buffered_run(index))
     }
 }
 
-impl<W: Write> Reporter for Official<W> {
+impl<W: Write> Reporter for GoTestReporter<W> {
     fn start(&mut self, plan: &Plan) -> io::Result<()> {
         let (seed, clock) = (plan.seed, plan.clock);
         writeln!(
             self.out,
             "seed {seed} ({}; replay with SEED={seed}{})",
-            clock_name(plan.clock_of_all()),
+            clock_name(plan.effective_clock()),
             clock_option(clock)
         )?;
         self.out.flush()
@@ -162,8 +166,8 @@ impl<W: Write> Reporter for Official<W> {
 
     fn step(&mut self, index: u64, step: Step) -> io::Result<()> {
         let text = step.printed.text() + &step_line(&step.message);
-        self.slot(index).text += &text;
-        self.catch_up()
+        self.buffered_run(index).text += &text;
+        self.write_ready_output()
     }
 
     fn finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
@@ -176,27 +180,27 @@ impl<W: Write> Reporter for Official<W> {
         if passed && !skipped {
             text += &pass_line(job.case.title, job.case.name, seconds);
         }
-        let slot = self.slot(job.index);
+        let slot = self.buffered_run(job.index);
         slot.text += &text;
         slot.report = report;
-        slot.end = Some(End { passed, skipped, seconds });
-        self.catch_up()
+        slot.end = Some(RunResult { passed, skipped, seconds });
+        self.write_ready_output()
     }
 
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
-        self.give_up()?;
+        self.write_remaining_output()?;
         if self.failures > 1 {
             let files = trace::folder().join("PART-TEST-SEED.txt");
             writeln!(
                 self.out,
-                "only the first failure is explained above; each has a full report in {}",
+                "only the first failure is explained above; each failure has a full report in {}",
                 files.display()
             )?;
         }
         if totals.interrupted.is_some() {
             self.out.write_all(totals.table.text().as_bytes())?;
         }
-        self.out.write_all(totals.closing().as_bytes())?;
+        self.out.write_all(totals.closing_lines().as_bytes())?;
         self.out.flush()
     }
 }

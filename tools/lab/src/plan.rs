@@ -28,16 +28,16 @@ use super::{
 
 /// The reason why the request is refused before any test runs.
 #[derive(Debug)]
-pub(super) enum Refusal {
+pub(super) enum RequestError {
     /// A pattern is invalid or matches no test.
     Unmatched(Unmatched),
     /// The options do not fit together, or the trace file cannot be written.
     Usage(String),
 }
 
-impl Refusal {
+impl RequestError {
     /// Returns the exit status for this refusal.
-    fn code(&self) -> u8 {
+    fn exit_code(&self) -> u8 {
         match self {
             Self::Unmatched(Unmatched::Nothing { .. } | Unmatched::Filtered { .. }) => {
                 NOTHING_MATCHED
@@ -47,15 +47,15 @@ impl Refusal {
     }
 }
 
-impl Refusal {
+impl RequestError {
     /// Prints why nothing was run, and returns the exit status.
     pub(super) fn print(&self) -> u8 {
         note(&format!("error: {self}"));
-        self.code()
+        self.exit_code()
     }
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for RequestError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unmatched(unmatched) => unmatched.fmt(f),
@@ -107,16 +107,16 @@ pub(super) struct Job {
 
 impl Plan {
     /// Builds the plan from the command line.
-    pub(super) fn new(args: cli::Test) -> Result<Self, Refusal> {
+    pub(super) fn new(args: cli::TestArgs) -> Result<Self, RequestError> {
         // No pattern means all tests, so `--extra` is implied.
         let extra = args.choice.extra || args.choice.patterns.is_empty();
         let all = suites::cases();
-        let cases = args.choice.select(&all, extra).map_err(Refusal::Unmatched)?;
+        let cases = args.choice.select(&all, extra).map_err(RequestError::Unmatched)?;
         let repeated = args.runs.get() > 1 || args.check_determinism;
-        let cases = if repeated { without_threaded(cases) } else { cases };
+        let cases = if repeated { without_threaded_tests(cases) } else { cases };
         let mut plan = Self {
-            whole: whole(&all, &cases),
-            cases: by_package(cases),
+            whole: fully_selected_packages(&all, &cases),
+            cases: group_by_package(cases),
             runs: args.runs,
             seed: args.seed.unwrap_or_else(seed::random),
             clock: args.clock,
@@ -130,7 +130,7 @@ impl Plan {
             beyond: Vec::new(),
         };
         plan.check()?;
-        plan.beyond = beyond::tests(&plan);
+        plan.beyond = beyond::quick_extra_tests(&plan);
         Ok(plan)
     }
 
@@ -152,7 +152,7 @@ impl Plan {
                 (&self.beyond, place % self.beyond.len() as u64, place / self.beyond.len() as u64)
             }
         };
-        if index >= asked && round >= beyond::SEEDS {
+        if index >= asked && round >= beyond::SEEDS_PER_EXTRA_TEST {
             return None;
         }
         let case = *cases.get(usize::try_from(place).ok()?)?;
@@ -187,13 +187,13 @@ impl Plan {
 
     /// Returns the clock to name in the report: the real clock if all tests require it, and
     /// otherwise the requested clock.
-    pub(super) fn clock_of_all(&self) -> Clock {
+    pub(super) fn effective_clock(&self) -> Clock {
         if self.cases.iter().all(|case| case.real_clock) { Clock::Real } else { self.clock }
     }
 
     /// Returns whether the seed determines all randomness that the code under test gets from the
     /// system.
-    pub(super) fn is_seedable(&self) -> bool {
+    pub(super) fn seed_controls_all_randomness(&self) -> bool {
         self.suites().iter().all(|suite| suite.listing.seedable)
     }
 
@@ -216,15 +216,15 @@ impl Plan {
 
     /// Checks that the options fit together, that the schedule can be read, and that the trace can
     /// be written.
-    fn check(&self) -> Result<(), Refusal> {
-        let refuse = |reason: &str| Err(Refusal::Usage(reason.to_owned()));
+    fn check(&self) -> Result<(), RequestError> {
+        let refuse = |reason: &str| Err(RequestError::Usage(reason.to_owned()));
         if self.check_determinism && self.clock == Clock::Real {
             return refuse(
                 "--check-determinism needs the virtual clock, because runs in real time always differ",
             );
         }
         if let Some(file) = self.schedule {
-            if self.clock_of_all() == Clock::Real {
+            if self.effective_clock() == Clock::Real {
                 return refuse(
                     "--schedule needs the virtual clock, because a run in real time cannot be controlled",
                 );
@@ -235,7 +235,7 @@ impl Plan {
         }
         match &self.trace {
             Some(_) if self.len() > 1 => refuse(&format!(
-                "--trace writes one run into one file, but this would be {} runs; \
+                "--trace writes one run into one file, but this command would make {} runs; \
                  name one test (with make: TEST=TestName) and leave out --runs",
                 self.len()
             )),
@@ -262,7 +262,7 @@ fn check_writable(file: &Path) -> io::Result<()> {
 
 /// Removes the tests on real threads, unless all of `cases` use the real clock. One run of such a
 /// test takes a second, which is as long as a thousand runs of other tests.
-fn without_threaded(mut cases: Vec<TestCase>) -> Vec<TestCase> {
+fn without_threaded_tests(mut cases: Vec<TestCase>) -> Vec<TestCase> {
     if cases.iter().any(|case| !case.real_clock) {
         cases.retain(|case| case.kind != Kind::Threaded);
     }
@@ -270,7 +270,7 @@ fn without_threaded(mut cases: Vec<TestCase>) -> Vec<TestCase> {
 }
 
 /// Groups the tests by package, with the packages in the order of their first test.
-fn by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
+fn group_by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
     let mut packages: Vec<&str> = Vec::new();
     for case in &cases {
         if !packages.contains(&case.package()) {
@@ -283,7 +283,7 @@ fn by_package(cases: Vec<TestCase>) -> Vec<TestCase> {
 }
 
 /// Returns the packages whose official tests are all among `cases`.
-fn whole(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
+fn fully_selected_packages(all: &[TestCase], cases: &[TestCase]) -> Vec<&'static str> {
     let is_missing = |package: &str| {
         let mut official =
             all.iter().filter(|case| case.package() == package && case.kind == Kind::Official);

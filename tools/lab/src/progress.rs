@@ -12,5 +12,5 @@ pub(crate) fn bar(plan: &Plan) -> Bar {
 
 /// Updates the bar after a run has finished or been left out.
 pub(crate) fn advance(bar: &Bar, totals: &Totals) {
-    bar.show(totals.done() + totals.left_out(), totals.counts());
+    bar.show(totals.finished_count() + totals.left_out_count(), totals.counts_text());
 }

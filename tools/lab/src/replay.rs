@@ -12,10 +12,11 @@ use super::{determinism, hints, plan::Job, report::Outcome, session::Session, vi
 
 /// Returns the `make` command that replays the run. If `twice` is true, the command also checks
 /// determinism.
-pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
+pub(super) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
-    let (part, pattern, raft) = (job.case.part, hints::pattern(&job.case), other_solutions());
+    let (part, pattern, raft) =
+        (job.case.part, hints::unique_pattern(&job.case), other_solutions());
     let arguments = match job.schedule {
         Some(file) => format!(" ARGS='--schedule {}'", shell::path(file)),
         None if job.strict && !job.case.kind.is_strict() => " ARGS=--strict".to_owned(),
@@ -26,7 +27,7 @@ pub(super) fn command(job: &Job, clock: Clock, twice: bool) -> String {
 
 /// Returns the command that opens the run in a debugger. Returns `None` unless the failure is a
 /// hang, a deadlock or a panic, and the run would be the same in the debugger.
-pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
+pub(super) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let is_stuck =
         matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
     let same = clock == Clock::Virtual && job.schedule.is_none() && other_solutions().is_empty();
@@ -36,12 +37,12 @@ pub(super) fn debugger(job: &Job, clock: Clock, failure: &Failure) -> Option<Str
 }
 
 /// Returns the command that opens the run in the browser, if `lab play` can show it.
-pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
+pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let is_playable = course::edition_of(job.case.part) == Edition::Spring2022;
-    (is_playable && shrinks(job, clock, failure)).then(|| {
+    (is_playable && can_be_shrunk(job, clock, failure)).then(|| {
         format!(
             "make play TEST={} SEED={}{}",
-            hints::pattern(&job.case),
+            hints::unique_pattern(&job.case),
             job.seed,
             other_solutions()
         )
@@ -51,7 +52,7 @@ pub(super) fn stage(job: &Job, clock: Clock, failure: &Failure) -> Option<String
 /// For a failure in Lab 4B, returns the `make explore-4B` command, which tries all faults during a
 /// shard move. That finds most causes in seconds, and in fewer steps than shrinking the run of a
 /// whole test would leave.
-pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
+pub(super) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
     let is_relevant =
         job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
     (is_relevant && job.case.kind != Kind::World)
@@ -59,11 +60,11 @@ pub(super) fn explore(job: &Job, failure: &Failure) -> Option<String> {
 }
 
 /// Returns the command that shrinks the run, if it can be shrunk.
-pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
-    shrinks(job, clock, failure).then(|| {
+pub(super) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
+    can_be_shrunk(job, clock, failure).then(|| {
         format!(
             "make shrink TEST={} SEED={}{}",
-            hints::pattern(&job.case),
+            hints::unique_pattern(&job.case),
             job.seed,
             other_solutions()
         )
@@ -72,7 +73,7 @@ pub(super) fn shrink(job: &Job, clock: Clock, failure: &Failure) -> Option<Strin
 
 /// Returns whether `lab shrink` can reduce this failed run to fewer faults. That requires a run
 /// whose message and server faults were chosen at random, and that does not take minutes.
-pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
+pub(super) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool {
     let has_network = course::lab_of(job.case.part).programs.is_empty()
         && !["labgob", "labrpc"].contains(&job.case.part);
     let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
@@ -81,12 +82,16 @@ pub(super) fn shrinks(job: &Job, clock: Clock, failure: &Failure) -> bool {
 }
 
 /// Returns the command that explains the test, if it is one of the course's.
-pub(super) fn hint(case: &TestCase) -> Option<String> {
-    hints::is_hinted(case).then(|| format!("make hint TEST={}", hints::pattern(case)))
+pub(super) fn hint_command(case: &TestCase) -> Option<String> {
+    hints::has_hint(case).then(|| format!("make hint TEST={}", hints::unique_pattern(case)))
 }
 
 /// Repeats a failed run with tracing, which is too expensive to be always on.
-pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Outcome) {
+pub(super) async fn rerun_failure_with_tracing(
+    session: &Session,
+    job: &Job,
+    outcome: &mut Outcome,
+) {
     let Some(failure) = &outcome.record.failure else { return };
     // On the real clock, a second run would be different.
     if job.case.clock(session.plan.clock) == Clock::Real || failure.kind.is_fault() {
@@ -122,13 +127,15 @@ pub(super) async fn trace_failure(session: &Session, job: &Job, outcome: &mut Ou
         outcome.notes.push(format!(
             "NOT DETERMINISTIC: when the run was repeated with the same seed, {difference}"
         ));
-        outcome.notes.extend(outcome.fault.then(|| determinism::USUAL_CAUSES.to_owned()));
+        outcome
+            .notes
+            .extend(outcome.fault.then(|| determinism::NONDETERMINISM_CAUSES_NOTE.to_owned()));
     } else if let (Some(failure), Some(again)) = (&mut outcome.record.failure, again) {
         // Use the source locations from the traced run, which records more of them.
         failure.places = again.places;
     }
     // If there is a page with the clients' history, also write the diagram that it links to.
-    if let Some(Err(lost)) = view::with_history(&file) {
+    if let Some(Err(lost)) = view::write_diagram_if_history_page_exists(&file) {
         outcome.notes.push(lost.to_string());
     }
     outcome.trace = file.exists().then_some(file);

@@ -19,13 +19,13 @@ use runner::{
 use super::{
     hangs,
     plan::{Job, Plan},
-    replay::shrinks,
-    table::Table,
+    replay::can_be_shrunk,
+    table::SummaryTable,
     warnings::Warnings,
 };
 
 /// What the workers report.
-pub(super) enum Event {
+pub(super) enum WorkerEvent {
     /// A section of the run with this index began or ended. Sent only if [`Reporter::wants_steps`]
     /// returns true.
     Step(u64, Box<Step>),
@@ -74,7 +74,7 @@ impl Outcome {
 
     /// Returns whether the test framework or the machine is at fault, rather than the code under
     /// test.
-    fn is_fault(&self) -> bool {
+    fn is_framework_or_machine_fault(&self) -> bool {
         self.fault || self.record.failure.as_ref().is_some_and(|failure| failure.kind.is_fault())
     }
 }
@@ -96,7 +96,7 @@ pub(super) struct Totals {
     left_out: BTreeMap<(&'static str, &'static str), u64>,
     /// Whether every run was executed twice.
     compared: bool,
-    pub(super) table: Table,
+    pub(super) table: SummaryTable,
     /// The first run in the plan whose failure can be shrunk.
     pub(super) first: Option<Job>,
     /// Whether a run called a function that a handout leaves unimplemented.
@@ -112,7 +112,8 @@ pub(super) struct Totals {
 
 impl Totals {
     pub(super) fn new(plan: &Plan) -> Self {
-        let table = Table::new(plan.clock, plan.cases.iter().map(|case| (case.part, case.name)));
+        let table =
+            SummaryTable::new(plan.clock, plan.cases.iter().map(|case| (case.part, case.name)));
         Self {
             started: Instant::now(),
             planned: plan.len(),
@@ -139,14 +140,14 @@ impl Totals {
         // machine.
         let is_earlier = self.first.is_none_or(|first| job.index < first.index);
         let failure = outcome.record.failure.as_ref().filter(|_| is_earlier);
-        if failure.is_some_and(|failure| shrinks(job, outcome.record.clock, failure)) {
+        if failure.is_some_and(|failure| can_be_shrunk(job, outcome.record.clock, failure)) {
             self.first = Some(*job);
         }
         *(if passed { &mut self.passed } else { &mut self.failed }) += 1;
         self.skipped += u64::from(outcome.why_skipped().is_some());
-        self.faults += u64::from(outcome.is_fault());
+        self.faults += u64::from(outcome.is_framework_or_machine_fault());
         self.differences += u64::from(
-            outcome.record.failure.as_ref().is_some_and(crate::determinism::is_difference),
+            outcome.record.failure.as_ref().is_some_and(crate::determinism::reports_nondeterminism),
         );
         self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_to_be_written);
         self.table.add(passed, &outcome.record);
@@ -161,39 +162,39 @@ impl Totals {
     }
 
     /// Returns the number of runs that were left out because their tests hung too often.
-    pub(super) fn left_out(&self) -> u64 {
+    pub(super) fn left_out_count(&self) -> u64 {
         self.left_out.values().sum()
     }
 
     /// Returns the number of runs that have finished or have been left out.
-    fn settled(&self) -> u64 {
-        self.done() + self.left_out()
+    fn finished_or_left_out_count(&self) -> u64 {
+        self.finished_count() + self.left_out_count()
     }
 
     /// Returns whether all runs are over.
     pub(super) fn are_complete(&self) -> bool {
-        self.settled() == self.planned
+        self.finished_or_left_out_count() == self.planned
     }
 
     /// Returns the number of finished runs, whether they passed, failed or were skipped.
-    pub(super) fn done(&self) -> u64 {
+    pub(super) fn finished_count(&self) -> u64 {
         self.passed + self.failed
     }
 
     /// Returns the number of finished runs that were not skipped.
-    pub(super) fn played(&self) -> u64 {
-        self.done() - self.skipped
+    pub(super) fn unskipped_count(&self) -> u64 {
+        self.finished_count() - self.skipped
     }
 
     /// Describes the results so far.
-    pub(super) fn counts(&self) -> String {
+    pub(super) fn counts_text(&self) -> String {
         let skipped =
             if self.skipped > 0 { format!(", {} skipped", self.skipped) } else { String::new() };
         format!("{} passed, {} failed{skipped}", self.passed - self.skipped, self.failed)
     }
 
     /// Returns the wall time of all runs, or the time so far if they are not over yet.
-    pub(super) fn wall(&self) -> Duration {
+    pub(super) fn wall_time(&self) -> Duration {
         self.took.unwrap_or_else(|| self.started.elapsed())
     }
 
@@ -204,40 +205,42 @@ impl Totals {
 
     /// Returns the exit status. An error of the test framework takes precedence over failures,
     /// because it may have caused them.
-    pub(super) fn code(&self) -> u8 {
+    pub(super) fn exit_code(&self) -> u8 {
         match self.interrupted {
             Some(code) => code,
             // If a planned run has no result although nothing was interrupted, `lab` itself has a
             // bug.
-            None if self.faults > 0 || self.settled() < self.planned => HARNESS_FAULT,
+            None if self.faults > 0 || self.finished_or_left_out_count() < self.planned => {
+                HARNESS_FAULT
+            }
             None if self.failed > 0 => FAILED,
             None => PASSED,
         }
     }
 
     /// Returns the last lines of a report for people. The very last line is meant for scripts.
-    pub(super) fn closing(&self) -> String {
+    pub(super) fn closing_lines(&self) -> String {
         let mut text = self.warnings.text(self.failed > 0) + &self.beyond;
-        if self.settled() < self.planned {
+        if self.finished_or_left_out_count() < self.planned {
             let why = if self.interrupted.is_some() {
                 "interrupted"
             } else {
                 "FAULT OF THE TEST FRAMEWORK, runs lost"
             };
-            text += &format!("{why}: {} of {} runs done\n", self.done(), self.planned);
+            text += &format!("{why}: {} of {} runs done\n", self.finished_count(), self.planned);
         }
         for ((part, name), runs) in &self.left_out {
-            text += &hangs::left_out(part, name, *runs);
+            text += &hangs::left_out_runs_line(part, name, *runs);
         }
         if self.compared {
             text += &format!(
                 "determinism: {} runs were repeated, and {} of them differed\n",
-                self.done(),
+                self.finished_count(),
                 self.differences
             );
         }
-        text += &format!("wall {:.3} s\n", self.wall().as_secs_f64());
-        text + &format!("runs: {}\n", self.counts())
+        text += &format!("wall {:.3} s\n", self.wall_time().as_secs_f64());
+        text + &format!("runs: {}\n", self.counts_text())
     }
 }
 
@@ -264,5 +267,5 @@ pub(super) trait Reporter {
 
 /// Prints the closing lines to standard error, for formats whose standard output is for programs.
 pub(crate) fn note_end(totals: &Totals) {
-    totals.closing().lines().for_each(note);
+    totals.closing_lines().lines().for_each(note);
 }

@@ -13,16 +13,16 @@ use runner::{
 };
 
 use super::{
-    hangs::Hangs,
+    hangs::HangCounts,
     plan::{Job, Plan},
-    traces::Traces,
+    traces::TraceFileAllocator,
 };
 
 /// A temporary folder that is removed on drop. The `tempfile` crate does this better, but compiling
 /// it would take a tenth of the time of a first build.
-pub(crate) struct Scratch(PathBuf);
+pub(crate) struct TemporaryFolder(PathBuf);
 
-impl Scratch {
+impl TemporaryFolder {
     fn new() -> io::Result<Self> {
         let folder =
             env::temp_dir().join(format!("lab-{}-{:016x}", process::id(), rand::random::<u64>()));
@@ -37,7 +37,7 @@ impl Scratch {
     }
 }
 
-impl Drop for Scratch {
+impl Drop for TemporaryFolder {
     fn drop(&mut self) {
         // Whatever cannot be removed is left to the system's cleanup of temporary files.
         fs::remove_dir_all(&self.0).ok();
@@ -47,16 +47,16 @@ impl Drop for Scratch {
 /// Everything that is needed to execute a job.
 pub(crate) struct Session {
     pub(crate) plan: Plan,
-    pub(crate) traces: Traces,
+    pub(crate) traces: TraceFileAllocator,
     /// The folder for traces that are only compared, and not kept.
-    pub(crate) scratch: Option<Scratch>,
-    pub(crate) hangs: Hangs,
+    pub(crate) scratch: Option<TemporaryFolder>,
+    pub(crate) hangs: HangCounts,
 }
 
 impl Session {
     pub(crate) fn new(plan: Plan) -> io::Result<Self> {
-        let scratch = if plan.check_determinism { Some(Scratch::new()?) } else { None };
-        Ok(Self { plan, traces: Traces::new(), scratch, hangs: Hangs::default() })
+        let scratch = if plan.check_determinism { Some(TemporaryFolder::new()?) } else { None };
+        Ok(Self { plan, traces: TraceFileAllocator::new(), scratch, hangs: HangCounts::default() })
     }
 
     /// Executes one run.

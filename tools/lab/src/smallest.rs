@@ -10,11 +10,15 @@ use tokio::process::Command;
 use super::{plan::Job, subcommands};
 
 /// The time limit for `lab shrink`, in seconds. Shrinking starts after all runs have finished.
-const SECONDS: &str = "30";
+const SHRINK_TIME_LIMIT_SECONDS: &str = "30";
 
 /// Returns the output of `lab shrink`. Returns an empty string if it finds nothing, if its program
 /// is not built, or if the user interrupts it.
-pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::Result<String> {
+pub(super) async fn shrink_failed_run(
+    job: &Job,
+    jobs: usize,
+    signals: &mut Signals,
+) -> io::Result<String> {
     let program = subcommands::program_path("lab-search")?;
     if !program.is_file() {
         return Ok(String::new());
@@ -24,7 +28,7 @@ pub(super) async fn cause(job: &Job, jobs: usize, signals: &mut Signals) -> io::
     command.args([
         "shrink",
         "--seconds",
-        SECONDS,
+        SHRINK_TIME_LIMIT_SECONDS,
         "--jobs",
         &jobs.to_string(),
         "--seed",

@@ -17,26 +17,26 @@ use super::{
 
 /// How many failures are printed in full. Later failures get one line each, because they probably
 /// have the same cause.
-const REPORTS_MAX: u64 = 10;
+const FULL_REPORTS_MAX: u64 = 10;
 /// How many lines of a failed run's output are shown. `make test-… SEED=…` shows all of it.
 const OUTPUT_LINES_MAX: usize = 20;
 
 /// Writes the report of many runs.
-pub(super) struct Soak<W> {
+pub(super) struct ManyRunsReporter<W> {
     out: W,
     bar: Bar,
 }
 
-impl<W: Write> Soak<W> {
+impl<W: Write> ManyRunsReporter<W> {
     pub(super) fn new(out: W, plan: &Plan) -> Self {
         Self { out, bar: progress::bar(plan) }
     }
 }
 
-impl<W: Write> Reporter for Soak<W> {
+impl<W: Write> Reporter for ManyRunsReporter<W> {
     fn start(&mut self, plan: &Plan) -> io::Result<()> {
         let (seed, clock) = (plan.seed, plan.clock);
-        let (name, option) = (clock_name(plan.clock_of_all()), clock_option(clock));
+        let (name, option) = (clock_name(plan.effective_clock()), clock_option(clock));
         writeln!(
             self.out,
             "seed {seed} and up, {} runs per test ({name}; replay with SEED=…{option})",
@@ -50,10 +50,10 @@ impl<W: Write> Reporter for Soak<W> {
         if outcome.passed() {
             return Ok(());
         }
-        let text = if totals.failed <= REPORTS_MAX {
-            in_full(job, outcome)
+        let text = if totals.failed <= FULL_REPORTS_MAX {
+            output_and_failure_report(job, outcome)
         } else {
-            failure::line(job, &outcome)
+            failure::one_line_report(job, &outcome)
         };
         let out = &mut self.out;
         self.bar.suspend(|| out.write_all(text.as_bytes()).and_then(|()| out.flush()))
@@ -66,16 +66,20 @@ impl<W: Write> Reporter for Soak<W> {
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
         self.out.write_all(totals.table.text().as_bytes())?;
-        if totals.played() > 0 {
-            writeln!(self.out, "{}", confidence::sentence(totals.failed, totals.played()))?;
+        if totals.unskipped_count() > 0 {
+            writeln!(
+                self.out,
+                "{}",
+                confidence::failure_rate_sentence(totals.failed, totals.unskipped_count())
+            )?;
         }
-        self.out.write_all(totals.closing().as_bytes())?;
+        self.out.write_all(totals.closing_lines().as_bytes())?;
         self.out.flush()
     }
 }
 
 /// Returns the end of a failed run's output, followed by its failure report.
-fn in_full(job: &Job, outcome: Outcome) -> String {
+fn output_and_failure_report(job: &Job, outcome: Outcome) -> String {
     let report = failure::report(job, &outcome).screen;
     last_lines(&outcome.output.text()) + &report
 }

@@ -8,7 +8,7 @@ use std::{
 use runner::{build, exit::USAGE, output::note, suites, workspace};
 
 /// Each subcommand and the program that implements it.
-const PROGRAMS: [(&str, &str); 14] = [
+const SUBCOMMAND_PROGRAMS: [(&str, &str); 14] = [
     ("play", "lab-play"),
     ("watch", "lab-watch"),
     ("explore", "lab-search"),
@@ -33,7 +33,7 @@ pub(crate) fn program_path(program: &str) -> io::Result<PathBuf> {
 /// Returns the part of `lab --help` that lists the available subcommands.
 pub(crate) fn help() -> String {
     let is_built = |program: &str| program_path(program).is_ok_and(|program| program.is_file());
-    let subcommands: Vec<&str> = PROGRAMS
+    let subcommands: Vec<&str> = SUBCOMMAND_PROGRAMS
         .into_iter()
         .filter(|(_, program)| is_built(program))
         .map(|(subcommand, _)| subcommand)
@@ -84,7 +84,8 @@ fn workspace_lab() -> Option<PathBuf> {
 /// subcommands.
 pub(crate) fn exec_external_subcommand() {
     let subcommand = env::args_os().nth(1).unwrap_or_default();
-    let Some((subcommand, program)) = PROGRAMS.into_iter().find(|(known, _)| subcommand == *known)
+    let Some((subcommand, program)) =
+        SUBCOMMAND_PROGRAMS.into_iter().find(|(known, _)| subcommand == *known)
     else {
         return;
     };

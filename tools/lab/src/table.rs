@@ -4,15 +4,15 @@ use std::{collections::BTreeSet, fmt::Write};
 
 use protocol::{Clock, RunRecord, Section};
 
-use super::confidence::{percent, rate_below};
+use super::confidence::{failure_rate_upper_bound, percent};
 
 /// How many failing seeds are listed per test. The smallest are kept, since runs finish in no
 /// particular order.
-const SEEDS_MAX: usize = 5;
+const FAILING_SEEDS_SHOWN_MAX: usize = 5;
 
 /// What is known about all runs of one test.
 #[derive(Debug, Default)]
-struct Row {
+struct TestStatistics {
     part: &'static str,
     name: &'static str,
     passed: u64,
@@ -24,7 +24,7 @@ struct Row {
     skipped: Option<String>,
 }
 
-impl Row {
+impl TestStatistics {
     fn add(&mut self, seed: u64, passed: bool, record: &RunRecord) {
         self.wall_seconds_max = self.wall_seconds_max.max(record.wall_seconds);
         self.clock_seconds_max = self.clock_seconds_max.max(record.seconds);
@@ -37,7 +37,7 @@ impl Row {
         }
         self.failed += 1;
         self.seeds.insert(seed);
-        if self.seeds.len() > SEEDS_MAX {
+        if self.seeds.len() > FAILING_SEEDS_SHOWN_MAX {
             self.seeds.pop_last();
         }
     }
@@ -71,7 +71,7 @@ impl Row {
             self.name.to_owned(),
             self.passed.to_string(),
             self.failed.to_string(),
-            percent(rate_below(self.failed, self.passed + self.failed)),
+            percent(failure_rate_upper_bound(self.failed, self.passed + self.failed)),
             format!("{:.3}", self.wall_seconds_max),
             format!("{:.3}", self.clock_seconds_max),
             self.failing_seeds(),
@@ -80,12 +80,12 @@ impl Row {
 }
 
 /// All rows, in the order of the tests.
-pub(super) struct Table {
+pub(super) struct SummaryTable {
     clock: Clock,
-    rows: Vec<Row>,
+    rows: Vec<TestStatistics>,
 }
 
-impl Table {
+impl SummaryTable {
     /// Creates a table of tests that have not run yet.
     pub(super) fn new(
         clock: Clock,
@@ -93,37 +93,41 @@ impl Table {
     ) -> Self {
         Self {
             clock,
-            rows: tests.map(|(part, name)| Row { part, name, ..Row::default() }).collect(),
+            rows: tests
+                .map(|(part, name)| TestStatistics { part, name, ..TestStatistics::default() })
+                .collect(),
         }
     }
 
     /// Adds a run to the row of its test.
     pub(super) fn add(&mut self, passed: bool, record: &RunRecord) {
-        let names_it = |row: &&mut Row| row.part == record.part && row.name == record.test;
+        let names_it =
+            |row: &&mut TestStatistics| row.part == record.part && row.name == record.test;
         if let Some(row) = self.rows.iter_mut().find(names_it) {
             row.add(record.seed, passed, record);
         }
     }
 
     /// Formats the rows of all tests that ran, under a heading. The column `rate below` is the
-    /// bound from [`rate_below`].
+    /// bound from [`failure_rate_upper_bound`].
     pub(super) fn text(&self) -> String {
         let clock = if self.clock == Clock::Virtual { "virtual max s" } else { "clock max s" };
         let heading =
             ["test", "passed", "failed", "rate below", "wall max s", clock, "failing seeds"];
         let ran =
             self.rows.iter().filter(|row| row.passed + row.failed > 0 || row.skipped.is_some());
-        let cells: Vec<_> =
-            std::iter::once(heading.map(str::to_owned)).chain(ran.map(Row::cells)).collect();
+        let cells: Vec<_> = std::iter::once(heading.map(str::to_owned))
+            .chain(ran.map(TestStatistics::cells))
+            .collect();
         let width =
             |column: usize| cells.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
         let widths: [usize; 7] = std::array::from_fn(width);
-        cells.iter().map(|row| aligned(row, &widths)).collect()
+        cells.iter().map(|row| format_aligned_row(row, &widths)).collect()
     }
 }
 
 /// Formats a row, with the name aligned left, the numbers aligned right, and the seeds as a list.
-fn aligned(row: &[String; 7], widths: &[usize; 7]) -> String {
+fn format_aligned_row(row: &[String; 7], widths: &[usize; 7]) -> String {
     let mut line = format!("{:1$}", row[0], widths[0]);
     for column in 1..6 {
         write!(line, "  {:>1$}", row[column], widths[column])
@@ -164,7 +168,7 @@ mod tests {
             ("2A", "TestNeeds"),
             ("2A", "TestNever"),
         ];
-        let mut table = Table::new(Clock::Virtual, tests.into_iter());
+        let mut table = SummaryTable::new(Clock::Virtual, tests.into_iter());
         table.add(true, &record("TestA", 1, 0.012, 3.5));
         table.add(true, &record("TestA", 2, 0.020, 3.1));
         // Add the seeds in reverse, because runs may finish in any order.

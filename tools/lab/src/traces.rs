@@ -14,7 +14,7 @@ use super::plan::Job;
 const TRACES_MAX: usize = 10;
 
 /// The folder for the traces of failed runs, and how many more may be written.
-pub(super) struct Traces {
+pub(super) struct TraceFileAllocator {
     folder: PathBuf,
     left: AtomicUsize,
     /// The lowest index of a failed run. The report explains the first failure in the plan, so that
@@ -22,7 +22,7 @@ pub(super) struct Traces {
     first: AtomicU64,
 }
 
-impl Traces {
+impl TraceFileAllocator {
     pub(super) fn new() -> Self {
         Self {
             folder: trace::folder(),

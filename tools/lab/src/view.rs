@@ -16,11 +16,11 @@ use trace::{Trace, What, history_page, view_page};
 use super::cli;
 
 /// The maximum number of damaged lines that are listed.
-const BROKEN_MAX: usize = 5;
+const DAMAGED_LINES_SHOWN_MAX: usize = 5;
 
 /// Runs `lab view FILE [--out FILE.html]`, and returns its exit status.
-pub(super) fn view(args: &cli::View) -> io::Result<u8> {
-    Ok(write(args).unwrap_or_else(|error| {
+pub(super) fn view(args: &cli::ViewArgs) -> io::Result<u8> {
+    Ok(write_requested_diagram(args).unwrap_or_else(|error| {
         output::note(&format!("error: {error}"));
         USAGE
     }))
@@ -28,7 +28,7 @@ pub(super) fn view(args: &cli::View) -> io::Result<u8> {
 
 /// Writes the diagram of `trace` to `page`, unless that would overwrite an unrelated file.
 /// `history` is the path of its clients' history page, if there is one.
-pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Result<()> {
+pub(super) fn write_diagram(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Result<()> {
     let history = history.map(|history| link_path(page, history));
     may_replace(page, VIEW_PAGE)?;
     let text = trace::diagram::page(trace, history)?;
@@ -38,17 +38,17 @@ pub(super) fn draw(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Re
 
 /// If the trace `file` has a page with its clients' history, writes the trace's diagram next to
 /// that page. Returns `None` if there is no history page.
-pub(super) fn with_history(file: &Path) -> Option<io::Result<()>> {
+pub(super) fn write_diagram_if_history_page_exists(file: &Path) -> Option<io::Result<()>> {
     if !history_page(file).exists() {
         return None;
     }
     let trace = Trace::read(file).ok()?;
-    let history = history_of(file, &trace)?;
-    Some(draw(&trace, &view_page(file), Some(&history)))
+    let history = history_page_of_trace(file, &trace)?;
+    Some(write_diagram(&trace, &view_page(file), Some(&history)))
 }
 
 /// Reads the trace, writes its diagram, and prints the path of the page.
-fn write(args: &cli::View) -> io::Result<u8> {
+fn write_requested_diagram(args: &cli::ViewArgs) -> io::Result<u8> {
     let file = &trace_to_show(args);
     let page = args.out.clone().unwrap_or_else(|| view_page(file));
     let trace = Trace::read(file)
@@ -59,15 +59,15 @@ fn write(args: &cli::View) -> io::Result<u8> {
             file.display()
         )));
     }
-    note_broken(file, &trace);
-    draw(&trace, &page, history_of(file, &trace).as_deref())?;
+    report_damaged_lines(file, &trace);
+    write_diagram(&trace, &page, history_page_of_trace(file, &trace).as_deref())?;
     println!("{}", page.display());
     Ok(PASSED)
 }
 
 /// Returns the path of the trace to show. If `lab shrink` has since saved a smaller version of the
 /// run, that version is chosen, unless `--whole` is given.
-fn trace_to_show(args: &cli::View) -> PathBuf {
+fn trace_to_show(args: &cli::ViewArgs) -> PathBuf {
     let (whole, small) = (&args.file, trace::shrunk(&args.file));
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
     if args.whole
@@ -75,13 +75,16 @@ fn trace_to_show(args: &cli::View) -> PathBuf {
     {
         return whole.clone();
     }
-    output::note(&format!("this run has been shrunk, and the page shows {}", small.display()));
+    output::note(&format!(
+        "this run has been shrunk to fewer faults, and the page shows the smaller run from {}",
+        small.display()
+    ));
     output::note("  to see the original run: make view FILE=… ARGS=--whole");
     small
 }
 
 /// Returns this trace's history page, ignoring a page that an earlier run has left there.
-fn history_of(file: &Path, trace: &Trace) -> Option<PathBuf> {
+fn history_page_of_trace(file: &Path, trace: &Trace) -> Option<PathBuf> {
     let page = history_page(file);
     let is_from_this_run =
         trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
@@ -108,8 +111,8 @@ fn same_file(one: &Path, other: &Path) -> bool {
 
 /// Reports damaged lines. The rest is still shown, but the user must know that the diagram is
 /// incomplete.
-fn note_broken(file: &Path, trace: &Trace) {
-    for (line, why) in trace.broken.iter().take(BROKEN_MAX) {
+fn report_damaged_lines(file: &Path, trace: &Trace) {
+    for (line, why) in trace.broken.iter().take(DAMAGED_LINES_SHOWN_MAX) {
         output::note(&format!("note: {}, line {line}: {why}", file.display()));
     }
     if let count @ 1.. = trace.broken.len() {

@@ -42,7 +42,7 @@ impl Warnings {
         self.runs += 1;
         let test = (job.case.part, job.case.name);
         if self.first.get(&test).is_none_or(|first| job.index < first.index) {
-            let replay = replay::command(&Job { strict: true, ..*job }, record.clock, false);
+            let replay = replay::replay_command(&Job { strict: true, ..*job }, record.clock, false);
             self.first.insert(test, Warning { index: job.index, message, replay });
         }
     }
@@ -55,7 +55,7 @@ impl Warnings {
             0 => String::new(),
             1 => WARNED_RUN.to_owned(),
             runs => format!(
-                "warning: {runs} runs passed, but checks beyond the course's found a problem\n"
+                "warning: {runs} runs passed, but extra checks, which the course's tests do not make, found a problem\n"
             ),
         };
         let mut tests: Vec<_> = self.first.iter().collect();

@@ -19,10 +19,10 @@ use runner::{
 use tokio::{runtime::Builder, sync::mpsc, task::JoinSet, time::Instant};
 
 use super::{
-    attempt::attempt,
-    beyond::{self, Beyond},
+    attempt::execute_job,
+    beyond::{self, ExtraTestResults},
     plan::{Job, Plan},
-    report::{Event, Reporter, Totals},
+    report::{Reporter, Totals, WorkerEvent},
     session::Session,
     smallest,
     writers::reporter,
@@ -31,13 +31,13 @@ use super::{
 /// The capacity of the channel from the workers to the reporter. If nobody reads the report (as in
 /// `lab test | less`), the channel fills up and new runs wait. Runs in progress are still
 /// supervised, because one run never sends this many events.
-const EVENTS_AHEAD_MAX: usize = 1024;
+const EVENT_CHANNEL_CAPACITY: usize = 1024;
 /// Runs are separate processes, so a few threads are enough to watch them.
 const THREADS_MAX: usize = 4;
 
 /// Executes all runs of `plan`, reports them, and returns the exit status.
 pub(super) fn run(plan: Plan) -> io::Result<u8> {
-    if let Some(warning) = warning(&plan) {
+    if let Some(warning) = machine_limitation_warning(&plan) {
         note(&format!("warning: {warning}"));
     }
     for suite in plan.suites() {
@@ -54,13 +54,13 @@ pub(super) fn run(plan: Plan) -> io::Result<u8> {
 }
 
 /// Returns a warning about a limitation of this machine, if there is one.
-fn warning(plan: &Plan) -> Option<&'static str> {
+fn machine_limitation_warning(plan: &Plan) -> Option<&'static str> {
     match plan.clock {
         // The course's tests print exactly this message.
         Clock::Real if std::thread::available_parallelism().is_ok_and(|cpus| cpus.get() == 1) => {
             Some("only one CPU, which may conceal locking bugs")
         }
-        Clock::Virtual if !plan.is_seedable() => Some(
+        Clock::Virtual if !plan.seed_controls_all_randomness() => Some(
             "hash maps and rand::rng() do not follow the seed on this system; use --check-determinism to see whether your runs are affected",
         ),
         _ => None,
@@ -68,33 +68,39 @@ fn warning(plan: &Plan) -> Option<&'static str> {
 }
 
 async fn run_plan(plan: Plan) -> io::Result<u8> {
-    // Install the handlers before the first run, so that `collect` handles Ctrl-C and the runs are
-    // ended too.
+    // Install the handlers before the first run, so that `collect_results` handles Ctrl-C and the
+    // runs are ended too.
     let mut signals = Signals::new()?;
     let session = Arc::new(Session::new(plan)?);
     let mut totals = Totals::new(&session.plan);
     let mut reporter = reporter(&session.plan);
     reporter.start(&session.plan)?;
-    let (events, receiver) = mpsc::channel(EVENTS_AHEAD_MAX);
+    let (events, receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
     let mut workers = start_workers(&session, &events, reporter.wants_steps());
     drop(events);
     let collected =
-        collect(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals).await;
+        collect_results(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals)
+            .await;
     // Runs in progress are no longer needed. Dropping a run kills its process group.
     workers.shutdown().await;
     let beyond = collected?;
-    totals.beyond = beyond.report(&session.plan, totals.code() == PASSED);
+    totals.beyond = beyond.report(&session.plan, totals.exit_code() == PASSED);
     let first = totals.first.filter(|_| session.plan.is_soak() && totals.interrupted.is_none());
     if let Some(job) = first {
-        totals.beyond = smallest::cause(&job, session.plan.jobs.get(), &mut signals).await?;
+        totals.beyond =
+            smallest::shrink_failed_run(&job, session.plan.jobs.get(), &mut signals).await?;
     }
     reporter.close(&totals)?;
-    Ok(totals.code())
+    Ok(totals.exit_code())
 }
 
 /// Starts as many workers as runs may execute in parallel. Each worker takes the next job when it
 /// has finished one. A run that is exempt from this limit gets its own worker.
-fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bool) -> JoinSet<()> {
+fn start_workers(
+    session: &Arc<Session>,
+    events: &mpsc::Sender<WorkerEvent>,
+    steps: bool,
+) -> JoinSet<()> {
     let (plan, next) = (&session.plan, Arc::new(AtomicU64::new(0)));
     let worker = || Worker { session: Arc::clone(session), events: events.clone(), steps };
     let workers = (plan.jobs.get() as u64).min(plan.len());
@@ -116,7 +122,7 @@ fn start_workers(session: &Arc<Session>, events: &mpsc::Sender<Event>, steps: bo
 /// Executes runs and reports them.
 struct Worker {
     session: Arc<Session>,
-    events: mpsc::Sender<Event>,
+    events: mpsc::Sender<WorkerEvent>,
     steps: bool,
 }
 
@@ -134,45 +140,49 @@ impl Worker {
     /// the worker should stop.
     async fn run(&self, job: Job) -> bool {
         let event = if self.session.hangs.should_skip(&job) {
-            Event::LeftOut(job)
+            WorkerEvent::LeftOut(job)
         } else {
             let steps = self.steps && self.session.plan.is_requested(&job);
-            let live = steps.then(|| live(job.index, self.events.clone()));
-            Event::Finished(job, Box::new(attempt(&self.session, &job, live.as_deref()).await))
+            let live = steps.then(|| step_forwarding_callback(job.index, self.events.clone()));
+            WorkerEvent::Finished(
+                job,
+                Box::new(execute_job(&self.session, &job, live.as_deref()).await),
+            )
         };
         self.events.send(event).await.is_ok()
     }
 }
 
 /// Returns a callback that forwards a run's steps.
-fn live(index: u64, events: mpsc::Sender<Event>) -> Box<Live> {
+fn step_forwarding_callback(index: u64, events: mpsc::Sender<WorkerEvent>) -> Box<Live> {
     Box::new(move |step| {
         let events = events.clone();
         // Ignore a send error, because a closed channel means that the run is about to be killed.
-        Box::pin(async move { drop(events.send(Event::Step(index, Box::new(step))).await) })
+        Box::pin(async move { drop(events.send(WorkerEvent::Step(index, Box::new(step))).await) })
     })
 }
 
 /// Processes events until all workers are done, a signal arrives, or the report cannot be written.
 /// The unrequested extra tests continue briefly after the others, unless the solution is
 /// unimplemented or the machine is at fault.
-async fn collect(
-    mut events: mpsc::Receiver<Event>,
+async fn collect_results(
+    mut events: mpsc::Receiver<WorkerEvent>,
     plan: &Plan,
     signals: &mut Signals,
     reporter: &mut dyn Reporter,
     totals: &mut Totals,
-) -> io::Result<Beyond> {
-    let mut beyond = Beyond::default();
+) -> io::Result<ExtraTestResults> {
+    let mut beyond = ExtraTestResults::default();
     let mut extra_deadline = None;
     while !totals.are_complete()
-        || (matches!(totals.code(), PASSED | FAILED) && !totals.is_unwritten)
+        || (matches!(totals.exit_code(), PASSED | FAILED) && !totals.is_unwritten)
     {
         if totals.are_complete() && extra_deadline.is_none() {
-            extra_deadline = Some(Instant::now() + beyond::time_max(totals.code() == PASSED));
+            extra_deadline =
+                Some(Instant::now() + beyond::extra_tests_time_limit(totals.exit_code() == PASSED));
         }
         if extra_deadline.is_some_and(|extra_deadline| extra_deadline <= Instant::now())
-            && beyond.has_all(plan.beyond.len())
+            && beyond.has_every_test_run(plan.beyond.len())
         {
             break;
         }
@@ -184,16 +194,16 @@ async fn collect(
             }
             event = events.recv() => match event {
                 None => break,
-                Some(Event::Step(index, step)) => reporter.step(index, *step)?,
-                Some(Event::LeftOut(job)) => {
+                Some(WorkerEvent::Step(index, step)) => reporter.step(index, *step)?,
+                Some(WorkerEvent::LeftOut(job)) => {
                     totals.leave_out(&job);
                     reporter.left_out(totals);
                 }
-                Some(Event::Finished(job, outcome)) if plan.is_requested(&job) => {
+                Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {
                     totals.add(&job, &outcome);
                     reporter.finished(&job, *outcome, totals)?;
                 }
-                Some(Event::Finished(job, outcome)) => beyond.add(&job, *outcome),
+                Some(WorkerEvent::Finished(job, outcome)) => beyond.add(&job, *outcome),
             },
         }
     }

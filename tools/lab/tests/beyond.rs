@@ -6,7 +6,7 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use test_support::{Lab, contains, expect, text};
 
 /// The name of a quick extra test of part 2A.
-const EXTRA: &str = "TestNewerTermInAppendReply2A";
+const QUICK_EXTRA_TEST: &str = "TestNewerTermInAppendReply2A";
 
 /// Checks that a student whose tests pass sees the results of the extra tests, and that scripts
 /// still find the usual summary line. Also checks that no extra tests follow a single test, a part
@@ -16,7 +16,7 @@ fn a_part_that_passes_is_followed_by_the_extra_tests() {
     let printed = expect(0, &["test", "2A", "--seed", "1"]);
     contains(&printed, &["PASS\n", "beyond the course: ", " too\n", "runs: 3 passed, 0 failed\n"]);
     assert!(printed.ends_with("runs: 3 passed, 0 failed\n"), "{printed}");
-    assert!(!printed.contains(EXTRA), "{printed}");
+    assert!(!printed.contains(QUICK_EXTRA_TEST), "{printed}");
     for other in [
         &["test", "TestInitialElection2A"][..],
         &["test", "2A", "--runs", "2"],
@@ -28,16 +28,17 @@ fn a_part_that_passes_is_followed_by_the_extra_tests() {
 
 /// Returns the output and the exit status of `lab test PART` for a suite whose list of tests is
 /// altered. The named tests are listed under other names, so the suite cannot run them.
-fn without(names: &[&str], part: &str) -> (Option<i32>, String) {
+fn run_part_with_unrunnable_tests(names: &[&str], part: &str) -> (Option<i32>, String) {
     let renamed: String = names
         .iter()
         .map(|name| format!(" -e s/{name}/{}/", name.replace("Test", "TestAbsent")))
         .collect();
-    listed_by(&renamed, part)
+    run_part_with_edited_test_list(&renamed, part)
 }
 
-/// Like `without`, but edits the suite's list of tests by running `sed` with these arguments.
-fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
+/// Like `run_part_with_unrunnable_tests`, but edits the suite's list of tests by running `sed` with
+/// these arguments.
+fn run_part_with_edited_test_list(edits: &str, part: &str) -> (Option<i32>, String) {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let suite = folder.path().join("raft-suite");
     let real = test_support::folder().join("raft-suite");
@@ -59,7 +60,7 @@ fn listed_by(edits: &str, part: &str) -> (Option<i32>, String) {
 /// cannot run.
 #[test]
 fn an_extra_test_that_fails_is_reported_and_not_counted() {
-    let (code, printed) = without(&[EXTRA], "2A");
+    let (code, printed) = run_part_with_unrunnable_tests(&[QUICK_EXTRA_TEST], "2A");
     assert_eq!(code, Some(0), "{printed}");
     contains(
         &printed,
@@ -81,11 +82,17 @@ fn extra_tests_that_did_not_run_are_named() {
         r#" -E -e 's/("TestFixtureSkipped2A"[^}]*)"fixture"([^}]*"early":)false/\1"extra"\2true/'"#;
     let skipped =
         "  skipped: TestFixtureSkipped2A: this test needs the optional method Raft::status()\n";
-    contains(&listed_by(extra, "2A").1, &[" pass too\n", skipped]);
-    let failing = format!("{extra} -e s/{EXTRA}/TestAbsent2A/");
-    contains(&listed_by(&failing, "2A").1, &["beyond the course: 1 of ", skipped]);
+    contains(&run_part_with_edited_test_list(extra, "2A").1, &[" pass too\n", skipped]);
+    let failing = format!("{extra} -e s/{QUICK_EXTRA_TEST}/TestAbsent2A/");
+    contains(
+        &run_part_with_edited_test_list(&failing, "2A").1,
+        &["beyond the course: 1 of ", skipped],
+    );
     let slow = extra.replace("2true", "2false");
-    contains(&listed_by(&slow, "2A").1, &[" slow extra test(s); ARGS=--extra runs all\n"]);
+    contains(
+        &run_part_with_edited_test_list(&slow, "2A").1,
+        &[" slow extra test(s); ARGS=--extra runs all\n"],
+    );
 }
 
 /// Checks that failed extra tests are also reported when official tests fail, because they may show
@@ -93,12 +100,13 @@ fn extra_tests_that_did_not_run_are_named() {
 /// tests to finish. The part is run with and without a failing extra test.
 #[test]
 fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
-    let (code, printed) = without(&["TestBasicAgree2B"], "2B");
+    let (code, printed) = run_part_with_unrunnable_tests(&["TestBasicAgree2B"], "2B");
     assert!(
         code == Some(1) && printed.contains("FAIL") && !printed.contains("beyond the course"),
         "{printed}"
     );
-    let (code, printed) = without(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
+    let (code, printed) =
+        run_part_with_unrunnable_tests(&["TestBasicAgree2B", "TestRefusedEntries2B"], "2B");
     assert_eq!(code, Some(1), "{printed}");
     contains(&printed, &["FAIL", "beyond the course: 1 of ", "  2B TestAbsentRefusedEntries2B: "]);
     assert!(!printed.contains("the official result is not affected"), "{printed}");
@@ -108,7 +116,8 @@ fn a_part_that_has_failed_is_explained_by_the_extra_tests() {
 /// the first failure has a whole report.
 #[test]
 fn a_part_in_which_every_test_fails_prints_at_most_120_lines() {
-    let (code, printed) = listed_by(r#" -e 's/"Test\([A-Z]\)/"TestAbsent\1/g'"#, "2");
+    let (code, printed) =
+        run_part_with_edited_test_list(r#" -e 's/"Test\([A-Z]\)/"TestAbsent\1/g'"#, "2");
     assert_eq!(code, Some(1), "{printed}");
     contains(
         &printed,

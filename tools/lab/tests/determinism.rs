@@ -8,7 +8,7 @@ use std::{
 use serde_json::Value;
 
 /// Runs `lab test` with these arguments in a temporary folder.
-fn lab(arguments: &[&str]) -> Output {
+fn run_lab_test(arguments: &[&str]) -> Output {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let mut command = Command::new(test_support::lab());
     command.arg("test").args(arguments).current_dir(folder.path()).env("TMPDIR", folder.path());
@@ -17,8 +17,8 @@ fn lab(arguments: &[&str]) -> Output {
 
 /// Runs `lab`, checks its exit code, and returns the records of all runs.
 #[track_caller]
-fn records(code: i32, arguments: &[&str]) -> Vec<Value> {
-    let output = lab(&[arguments, &["--format", "jsonl"]].concat());
+fn run_and_parse_records(code: i32, arguments: &[&str]) -> Vec<Value> {
+    let output = run_lab_test(&[arguments, &["--format", "jsonl"]].concat());
     let stdout = String::from_utf8(output.stdout).expect("UTF-8");
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{stdout}{stderr}");
@@ -36,8 +36,10 @@ fn hashes(records: &[Value]) -> HashSet<&str> {
 #[cfg(target_os = "linux")]
 #[test]
 fn code_that_uses_system_randomness_is_deterministic() {
-    let records =
-        records(0, &["TestCarelessCode", "--runs", "10", "--seed", "1", "--check-determinism"]);
+    let records = run_and_parse_records(
+        0,
+        &["TestCarelessCode", "--runs", "10", "--seed", "1", "--check-determinism"],
+    );
     assert_eq!(records.len(), 10);
     assert_eq!(hashes(&records).len(), 10, "different seeds must differ");
 }
@@ -46,7 +48,8 @@ fn code_that_uses_system_randomness_is_deterministic() {
 /// the header.
 #[test]
 fn unseeded_randomness_is_detected() {
-    let records = records(5, &["TestFixtureRace", "--seed", "1", "--check-determinism"]);
+    let records =
+        run_and_parse_records(5, &["TestFixtureRace", "--seed", "1", "--check-determinism"]);
     let message = records[0]["failure"]["message"].as_str().expect("a message");
     assert!(message.contains("first event that differs: line 2"), "{message}");
 }
@@ -54,8 +57,10 @@ fn unseeded_randomness_is_detected() {
 /// Even if every message arrives, thirty seeds must give many different interleavings.
 #[test]
 fn seeds_differ_even_on_a_reliable_network() {
-    let records =
-        records(0, &["TestBasicAgree2B", "--runs", "30", "--seed", "1", "--check-determinism"]);
+    let records = run_and_parse_records(
+        0,
+        &["TestBasicAgree2B", "--runs", "30", "--seed", "1", "--check-determinism"],
+    );
     let distinct = hashes(&records).len();
     assert_eq!(distinct, 30, "traces of 30 seeds");
 }
@@ -64,6 +69,6 @@ fn seeds_differ_even_on_a_reliable_network() {
 #[cfg(target_os = "linux")]
 #[test]
 fn the_tests_of_lab_2_are_deterministic() {
-    let records = records(0, &["2", "--seed", "1", "--check-determinism"]);
+    let records = run_and_parse_records(0, &["2", "--seed", "1", "--check-determinism"]);
     assert_eq!(records.len(), 25);
 }

@@ -3,7 +3,7 @@
 use test_support::{contains, expect};
 
 /// Runs a test that must fail, and returns the output.
-fn report(test: &str) -> String {
+fn output_of_failing_test(test: &str) -> String {
     expect(1, &["test", test, "--seed", "1"])
 }
 
@@ -11,7 +11,7 @@ fn report(test: &str) -> String {
 /// selects three servers by their offset from the leader.
 #[test]
 fn reports_print_server_ids_modulo_the_group_size() {
-    let report = report("TestFixtureLeader2B");
+    let report = output_of_failing_test("TestFixtureLeader2B");
     contains(
         &report,
         &["no leader within 5s among servers [", "waiting for a leader among servers ["],
@@ -30,7 +30,7 @@ fn reports_print_server_ids_modulo_the_group_size() {
 #[test]
 fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
     contains(
-        &report("TestFixtureAgreement2B"),
+        &output_of_failing_test("TestFixtureAgreement2B"),
         &[
             "one(7) failed to reach agreement\n        accepted once, most recently by server ",
             "as the leader of term 1, for index 1\n        3 servers must deliver 7 there; no server has delivered index 1",
@@ -43,7 +43,7 @@ fn an_uncommitted_command_is_reported_with_its_servers_and_index() {
 #[test]
 fn the_report_of_a_wrong_index_shows_where_each_command_is() {
     contains(
-        &report("TestFixtureIndex2B"),
+        &output_of_failing_test("TestFixtureIndex2B"),
         &[
             "got index 1 but expected 5\n        7 was delivered at index 1 by servers [0, 1, 2]; no server has delivered index 5",
         ],
@@ -54,7 +54,7 @@ fn the_report_of_a_wrong_index_shows_where_each_command_is() {
 /// fixture sends an append again as a new request.
 #[test]
 fn a_broken_invariant_is_reported_without_a_source_location() {
-    let report = report("TestFixtureTwice3A");
+    let report = output_of_failing_test("TestFixtureTwice3A");
     contains(&report, &["s)\n    Exactly once (Lab 3, §8): an append of \"x 0 0 y\""]);
     assert!(
         !report.contains("Passed"),

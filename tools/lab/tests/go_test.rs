@@ -12,7 +12,7 @@ use test_support::{Lab, expect};
 /// Panics unless `printed` matches `shown`, in which `#` stands for a number, `*` for a path, and
 /// a line `…` for any indented lines.
 #[track_caller]
-fn reads(printed: &str, shown: &str) {
+fn assert_matches_template(printed: &str, shown: &str) {
     let pattern = escape(shown)
         .replace("…\n", "(?:    .*\n)+")
         .replace(r"\#", r" *[\d.]+")
@@ -39,7 +39,7 @@ ok  \t6.824/raft\t#s
 wall # s
 runs: 3 passed, 0 failed
 ";
-    reads(
+    assert_matches_template(
         &expect(0, &["test", "TestGOB", "TestBackup2B", "TestCount2B", "--seed=7", "--jobs=3"]),
         shown,
     );
@@ -64,7 +64,10 @@ FAIL\t6.824/raft\t#s
 wall # s
 runs: 1 passed, 1 failed
 ";
-    reads(&expect(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]), shown);
+    assert_matches_template(
+        &expect(1, &["test", "TestGOB", "TestFixtureIndex2B", "--seed=7"]),
+        shown,
+    );
 }
 
 /// Checks that a title is printed when its test starts. The fixture never ends, so the title must

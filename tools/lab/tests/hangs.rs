@@ -29,7 +29,7 @@ fn a_test_that_has_hung_twice_is_not_run_again() {
     contains(
         &text,
         &[
-            "left out: 98 runs of sim/TestFixtureSpin, because it hung or was too slow 2 times\n",
+            "left out: 98 runs of sim/TestFixtureSpin, because that test hung or was too slow 2 times\n",
             "runs: 0 passed, 102 failed\n",
         ],
     );

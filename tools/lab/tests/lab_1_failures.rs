@@ -15,7 +15,7 @@ use std::{
 use test_support::{Lab, contains, text};
 
 /// Builds the programs of Lab 1, because the test needs `mrsequential`.
-fn build() {
+fn build_lab_1_programs() {
     let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.args(["build", "--quiet", "--workspace", "--bin", "mrsequential"]);
     assert!(
@@ -25,16 +25,19 @@ fn build() {
 
 /// Runs the test `wc` with these shell scripts as the coordinator and the worker, and returns its
 /// output.
-fn wc(coordinator: &str, worker: &str) -> String {
-    build();
+fn run_wc_test_with_scripts(coordinator: &str, worker: &str) -> String {
+    build_lab_1_programs();
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for program in ["mapreduce-suite", "mrsequential"] {
         fs::copy(test_support::folder().join(program), folder.path().join(program))
             .expect("it can be copied");
     }
     // The script writes its events to the journal file that `MR_JOURNAL` names.
-    script(&folder.path().join("mrcoordinator"), &format!("now=$(date +%s)\n{coordinator}"));
-    script(&folder.path().join("mrworker"), worker);
+    write_shell_script(
+        &folder.path().join("mrcoordinator"),
+        &format!("now=$(date +%s)\n{coordinator}"),
+    );
+    write_shell_script(&folder.path().join("mrworker"), worker);
     let lab = Lab::new();
     let output = lab.command(&["test", "--", "1/wc"]).env("LAB_SUITES", folder.path()).output();
     let output = output.expect("lab can be started");
@@ -45,18 +48,18 @@ fn wc(coordinator: &str, worker: &str) -> String {
 }
 
 /// Writes an executable shell script.
-fn script(file: &Path, lines: &str) {
+fn write_shell_script(file: &Path, lines: &str) {
     fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
 /// A shell command that writes the journal's first event: a job with 8 map and 10 reduce tasks has
 /// begun.
-const BEGAN: &str = r#"echo '{"at":'$now',"worker":null,"event":{"Began":{"maps":8,"reduces":10,"done":[]}}}' >> "$MR_JOURNAL""#;
+const LOG_JOB_START_COMMAND: &str = r#"echo '{"at":'$now',"worker":null,"event":{"Began":{"maps":8,"reduces":10,"done":[]}}}' >> "$MR_JOURNAL""#;
 
 /// Panics unless `text` contains the parts in this order.
 #[track_caller]
-fn in_order(text: &str, parts: &[&str]) {
+fn assert_contains_in_order(text: &str, parts: &[&str]) {
     let mut rest = text;
     for part in parts {
         let at = rest
@@ -69,16 +72,16 @@ fn in_order(text: &str, parts: &[&str]) {
 #[test]
 fn the_report_names_a_reduce_task_that_was_assigned_too_early() {
     let coordinator = format!(
-        r#"{BEGAN}
+        r#"{LOG_JOB_START_COMMAND}
 echo '{{"at":'$now',"worker":7,"event":{{"Reported":{{"Map":0}}}}}}' >> "$MR_JOURNAL"
 echo '{{"at":'$now',"worker":8,"event":{{"Given":{{"Reduce":0}}}}}}' >> "$MR_JOURNAL"
 echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
     );
-    let printed = wc(
+    let printed = run_wc_test_with_scripts(
         &coordinator,
         "echo 'error: the job has failed: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1",
     );
-    in_order(
+    assert_contains_in_order(
         &printed,
         &[
             "reduce task 0 was given out before map task 1 was done",
@@ -100,11 +103,11 @@ echo 'error: Reduce(0): cannot read mr-1-0: No such file' >&2; exit 1"#
 #[test]
 fn the_report_names_a_task_that_was_never_reassigned() {
     let coordinator = format!(
-        r#"{BEGAN}
+        r#"{LOG_JOB_START_COMMAND}
 echo '{{"at":'$now',"worker":7,"event":{{"Given":{{"Map":6}}}}}}' >> "$MR_JOURNAL"
 echo '{{"at":'$now',"worker":7,"event":"Left"}}' >> "$MR_JOURNAL""#
     );
-    let printed = wc(&coordinator, "exit 0");
+    let printed = run_wc_test_with_scripts(&coordinator, "exit 0");
     contains(
         &printed,
         &[

@@ -20,7 +20,7 @@ use serde_json::Value;
 use test_support::{Lab, all_end, contains, descendants, eventually, expect, refused, text};
 
 /// The time limit for any wait. It is generous, because other tests keep the machine busy.
-const PATIENCE: Duration = Duration::from_secs(30);
+const WAIT_TIME_LIMIT: Duration = Duration::from_secs(30);
 
 fn last_line(text: &str) -> &str {
     text.lines().last().unwrap_or_default()
@@ -49,7 +49,10 @@ fn figure_2_is_printed_and_written_as_a_page() {
     let failed = text(&lab.run(&["test", "--figure2", "TestFixtureCheck", "--seed", "1"]).stdout);
     contains(
         &failed,
-        &["no request was sent", "does not show: make test-sim TEST=TestFixtureCheck SEED=1"],
+        &[
+            "no request was sent",
+            "does not show; to replay that run: make test-sim TEST=TestFixtureCheck SEED=1",
+        ],
     );
 }
 
@@ -135,7 +138,7 @@ fn an_endless_wait_fails_in_virtual_time() {
     let started = Instant::now();
     let text = expect(1, &["test", "TestFixtureHang"]);
     contains(&text, &["--- FAIL: TestFixtureHang (120.00s)"]);
-    assert!(started.elapsed() < PATIENCE, "it took {:?} of wall time", started.elapsed());
+    assert!(started.elapsed() < WAIT_TIME_LIMIT, "it took {:?} of wall time", started.elapsed());
 }
 
 #[test]
@@ -386,7 +389,7 @@ fn lab_list_shows_extra_tests_but_no_fixtures() {
 
 /// Runs `lab` with its standard output closed, as `lab … | head -0` does. Returns its exit status
 /// and its standard error.
-fn unread(arguments: &[&str]) -> (Option<i32>, String) {
+fn run_with_closed_stdout(arguments: &[&str]) -> (Option<i32>, String) {
     let lab = Lab::new();
     let mut command = lab.command(arguments);
     let mut child =
@@ -398,9 +401,9 @@ fn unread(arguments: &[&str]) -> (Option<i32>, String) {
 
 #[test]
 fn a_closed_pipe_does_not_cause_a_panic() {
-    let (code, complaint) = unread(&["list", "--extra"]);
+    let (code, complaint) = run_with_closed_stdout(&["list", "--extra"]);
     assert_eq!((code, complaint.as_str()), (Some(0), ""));
-    let (code, complaint) = unread(&["test", "TestCarelessCode", "--runs", "5"]);
+    let (code, complaint) = run_with_closed_stdout(&["test", "TestCarelessCode", "--runs", "5"]);
     assert_eq!((code, complaint.as_str()), (Some(141), ""));
 }
 

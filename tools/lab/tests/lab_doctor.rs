@@ -13,9 +13,9 @@ use std::{
 use test_support::{Lab, contains, expect, refused, text};
 
 /// Runs `lab doctor` with these programs, each of which prints the given version.
-fn examine(programs: &[(&str, &str)]) -> Output {
+fn run_doctor_with_mock_programs(programs: &[(&str, &str)]) -> Output {
     let lab = Lab::new();
-    let path = machine(&lab, programs);
+    let path = create_mock_program_folder(&lab, programs);
     lab.command(&["doctor"])
         .env("PATH", path)
         .env_remove("CC")
@@ -26,7 +26,7 @@ fn examine(programs: &[(&str, &str)]) -> Output {
 
 /// Creates a folder of mock programs, each of which prints the given version, and returns it for
 /// use as `PATH`.
-fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
+fn create_mock_program_folder(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
     let path = lab.folder.path().join("path");
     fs::create_dir(&path).expect("it is not there yet");
     for (name, version) in programs {
@@ -39,7 +39,7 @@ fn machine(lab: &Lab, programs: &[(&str, &str)]) -> PathBuf {
 
 /// Finds the check called `what` in the doctor's output. Returns its line and the suggested fix,
 /// which is empty if there is none.
-fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
+fn find_check_line_and_fix<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
     let mut lines =
         text.lines().skip_while(|line| line.get(10..).is_none_or(|rest| !rest.starts_with(what)));
     let line = lines.next().unwrap_or_else(|| panic!("no line about {what}:\n{text}"));
@@ -52,7 +52,7 @@ fn judged<'a>(text: &'a str, what: &str) -> (&'a str, &'a str) {
 /// Asserts that the check called `what` has this state and suggests this fix.
 #[track_caller]
 fn expect_line(text: &str, state: &str, what: &str, fix: &str) {
-    let (line, found) = judged(text, what);
+    let (line, found) = find_check_line_and_fix(text, what);
     assert!(
         line.starts_with(&format!("{state} ")) && found == fix,
         "{what}: expected `{state}` with the fix `{fix}`, but got:\n{line}\n{found}"
@@ -60,7 +60,8 @@ fn expect_line(text: &str, state: &str, what: &str, fix: &str) {
 }
 
 /// The command that installs Rust.
-const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
+const RUSTUP_INSTALL_COMMAND: &str =
+    "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
 #[test]
 fn every_check_prints_its_state_and_any_fix() {
@@ -80,11 +81,11 @@ fn every_check_prints_its_state_and_any_fix() {
 
 #[test]
 fn with_an_empty_path_every_program_is_reported_as_absent() {
-    let output = examine(&[]);
+    let output = run_doctor_with_mock_programs(&[]);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
-    expect_line(&text, "missing", "rust ", RUSTUP);
-    expect_line(&text, "missing", "cargo", RUSTUP);
+    expect_line(&text, "missing", "rust ", RUSTUP_INSTALL_COMMAND);
+    expect_line(&text, "missing", "cargo", RUSTUP_INSTALL_COMMAND);
     expect_line(&text, "missing", "cc", "install gcc");
     expect_line(&text, "missing", "make", "install make");
     expect_line(&text, "optional", "rustfmt", "rustup component add rustfmt");
@@ -99,7 +100,7 @@ fn with_an_empty_path_every_program_is_reported_as_absent() {
 fn fixes_use_the_installed_package_manager() {
     for (manager, fix) in [("apt-get", "sudo apt-get install -y gcc"), ("apk", "sudo apk add gcc")]
     {
-        let output = examine(&[(manager, "1.0")]);
+        let output = run_doctor_with_mock_programs(&[(manager, "1.0")]);
         expect_line(&text(&output.stdout), "missing", "cc", fix);
     }
 }
@@ -112,13 +113,13 @@ fn an_old_rustc_and_a_non_gnu_make_count_as_missing() {
         ("cc", "cc 1"),
         ("cargo", "cargo 1"),
     ];
-    let output = examine(&present);
+    let output = run_doctor_with_mock_programs(&present);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     expect_line(&text, "missing", "rust ", "rustup update stable");
-    contains(judged(&text, "rust ").0, &["rustc 1.60.0 (old), but "]);
+    contains(find_check_line_and_fix(&text, "rust ").0, &["rustc 1.60.0 (old), but "]);
     expect_line(&text, "missing", "make", "install make");
-    contains(judged(&text, "make").0, &["bmake 2024, which is not GNU make"]);
+    contains(find_check_line_and_fix(&text, "make").0, &["bmake 2024, which is not GNU make"]);
     expect_line(&text, "ok", "cc", "");
     contains(&text, &["\n2 things are missing, see above\n"]);
 }
@@ -132,7 +133,7 @@ fn missing_optional_tools_are_not_an_error() {
         ("cc", "cc 1"),
         ("cargo", "cargo 1"),
     ];
-    let output = examine(&all);
+    let output = run_doctor_with_mock_programs(&all);
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{text}");
     expect_line(&text, "optional", "git", "install git");
@@ -149,7 +150,7 @@ fn a_low_file_limit_and_a_missing_temporary_folder_are_reported() {
     let text = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{text}");
     expect_line(&text, "missing", "open files", "ulimit -n 512");
-    contains(judged(&text, "open files").0, &["only 200 allowed, 256 needed"]);
+    contains(find_check_line_and_fix(&text, "open files").0, &["only 200 allowed, 256 needed"]);
     expect_line(&text, "missing", "temporary", "export TMPDIR=/var/tmp");
 }
 
@@ -157,8 +158,8 @@ fn a_low_file_limit_and_a_missing_temporary_folder_are_reported() {
 #[test]
 fn make_says_that_cargo_is_missing() {
     let lab = Lab::new();
-    let path = machine(&lab, &[]);
-    let Some(make) = program("make") else { return };
+    let path = create_mock_program_folder(&lab, &[]);
+    let Some(make) = find_in_path("make") else { return };
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let output = Command::new(make).arg("-C").arg(root).arg("doctor").env("PATH", path).output();
     let output = output.expect("make can be started");
@@ -168,7 +169,7 @@ fn make_says_that_cargo_is_missing() {
 }
 
 /// Searches `PATH` for a program.
-fn program(name: &str) -> Option<PathBuf> {
+fn find_in_path(name: &str) -> Option<PathBuf> {
     let path: OsString = env::var_os("PATH")?;
     env::split_paths(&path).map(|folder| folder.join(name)).find(|program| program.is_file())
 }

@@ -7,17 +7,18 @@ use std::{
 };
 
 /// The first line of a trace file.
-const HEADER: &str = r#"{"trace":1,"part":"2B","test":"TestBackup2B","seed":7,"clock":"virtual"}"#;
+const TRACE_HEADER: &str =
+    r#"{"trace":1,"part":"2B","test":"TestBackup2B","seed":7,"clock":"virtual"}"#;
 
 /// Writes a trace file with these lines, and returns its path.
-fn trace(folder: &Path, name: &str, lines: &[&str]) -> String {
+fn write_trace_file(folder: &Path, name: &str, lines: &[&str]) -> String {
     let path = folder.join(name);
     fs::write(&path, lines.join("\n") + "\n").expect("a file can be written");
     path.display().to_string()
 }
 
 /// Runs `lab logs` with these arguments, without colours.
-fn logs(arguments: &[&str]) -> Output {
+fn run_lab_logs(arguments: &[&str]) -> Output {
     let lab = test_support::lab();
     Command::new(lab)
         .arg("logs")
@@ -36,7 +37,7 @@ fn stderr(output: &Output) -> String {
 }
 
 /// Returns the trace line of a Raft event on this server in this term.
-fn event(t: u64, server: u64, term: u64, topic: &str, name: &str, more: &str) -> String {
+fn event_line(t: u64, server: u64, term: u64, topic: &str, name: &str, more: &str) -> String {
     format!(
         r#"{{"t":{t},"target":"raft","server":"{server}","term":{term},"topic":"{topic}","event":"{name}","commit":0,"log":""{more}}}"#
     )
@@ -44,13 +45,13 @@ fn event(t: u64, server: u64, term: u64, topic: &str, name: &str, more: &str) ->
 
 /// Returns the trace line in which `server` votes for `candidate` in term 3. `theirs` and `ours`
 /// are the index and term of the last log entry of the candidate and of the voter.
-fn vote(t: u64, server: u64, candidate: u64, theirs: (u64, u64), ours: (u64, u64)) -> String {
+fn vote_line(t: u64, server: u64, candidate: u64, theirs: (u64, u64), ours: (u64, u64)) -> String {
     let ends = format!(
         r#","candidate_last_index":{},"candidate_last_term":{},"last_index":{},"last_term":{}"#,
         theirs.0, theirs.1, ours.0, ours.1
     );
     let more = format!(r#","vote_granted":true,"candidate":{candidate},"candidate_term":3{ends}"#);
-    event(t, server, 3, "VOTE", "asked for a vote", &more)
+    event_line(t, server, 3, "VOTE", "asked for a vote", &more)
 }
 
 #[test]
@@ -62,16 +63,16 @@ fn a_run_can_be_recorded_and_looked_at() {
         .output()
         .expect("lab can be run");
     assert!(run.status.success(), "{}", stdout(&run));
-    let leaders = logs(&[&file, "--topic", "leader"]);
+    let leaders = run_lab_logs(&[&file, "--topic", "leader"]);
     assert_eq!(leaders.status.code(), Some(0), "{}", stderr(&leaders));
     let text = stdout(&leaders);
     let heading = text.lines().next().unwrap_or_default();
     assert!(["0", "1", "2"].iter().all(|server| heading.contains(server)), "{heading}");
     assert!(text.contains("elected") && !text.contains("COMMIT"), "{text}");
-    let messages = stdout(&logs(&[&file, "--messages"]));
+    let messages = stdout(&run_lab_logs(&[&file, "--messages"]));
     assert!(messages.contains("RaftService.request_vote"), "{messages}");
-    assert_eq!(logs(&[&file, "--first-bad"]).status.code(), Some(0));
-    assert_eq!(logs(&[&file, "--diff", &file]).status.code(), Some(0));
+    assert_eq!(run_lab_logs(&[&file, "--first-bad"]).status.code(), Some(0));
+    assert_eq!(run_lab_logs(&[&file, "--diff", &file]).status.code(), Some(0));
 }
 
 /// Checks that a trace can be read in every form in which an editor may save it. Also checks that
@@ -80,19 +81,20 @@ fn a_run_can_be_recorded_and_looked_at() {
 fn a_trace_is_read_however_it_is_saved() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let path = folder.path().join("trace.jsonl");
-    let elected = event(5, 2, 3, "LEADER", "elected", "");
-    for (form, bytes) in test_support::saved(&format!("{HEADER}\n{elected}\n")) {
+    let elected = event_line(5, 2, 3, "LEADER", "elected", "");
+    for (form, bytes) in test_support::saved(&format!("{TRACE_HEADER}\n{elected}\n")) {
         fs::write(&path, bytes).expect("a file can be written");
-        let shown = logs(&[&path.display().to_string()]);
+        let shown = run_lab_logs(&[&path.display().to_string()]);
         assert!(
             stdout(&shown).contains("elected") && stderr(&shown).is_empty(),
             "{form}: {shown:?}"
         );
     }
     let cut =
-        [HEADER.as_bytes(), b"\n", elected.as_bytes(), b"\n{\"t\":6,\"value\":\"caf\xC3"].concat();
+        [TRACE_HEADER.as_bytes(), b"\n", elected.as_bytes(), b"\n{\"t\":6,\"value\":\"caf\xC3"]
+            .concat();
     fs::write(&path, cut).expect("a file can be written");
-    let shown = logs(&[&path.display().to_string()]);
+    let shown = run_lab_logs(&[&path.display().to_string()]);
     assert!(
         stdout(&shown).contains("elected") && stderr(&shown).contains(":3: not an event"),
         "{shown:?}"
@@ -103,30 +105,31 @@ fn a_trace_is_read_however_it_is_saved() {
 fn the_first_wrong_event_is_found_and_named() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let cases = [
-        (vec![vote(5, 1, 0, (4, 2), (9, 1)), vote(6, 2, 0, (4, 1), (2, 2))], "§5.4.1"),
+        (vec![vote_line(5, 1, 0, (4, 2), (9, 1)), vote_line(6, 2, 0, (4, 1), (2, 2))], "§5.4.1"),
         (
-            vec![vote(5, 1, 0, (0, 0), (0, 0)), vote(6, 1, 2, (0, 0), (0, 0))],
+            vec![vote_line(5, 1, 0, (0, 0), (0, 0)), vote_line(6, 1, 2, (0, 0), (0, 0))],
             "has already voted for 0",
         ),
         (
             vec![
-                event(5, 0, 3, "LEADER", "elected", r#","last_log_index":0"#),
-                event(6, 1, 3, "LEADER", "elected", r#","last_log_index":0"#),
+                event_line(5, 0, 3, "LEADER", "elected", r#","last_log_index":0"#),
+                event_line(6, 1, 3, "LEADER", "elected", r#","last_log_index":0"#),
             ],
             "Election Safety",
         ),
         (
             vec![
-                event(5, 0, 3, "TERM", "newer term seen", ""),
-                event(6, 0, 2, "TIMER", "election timeout", ""),
+                event_line(5, 0, 3, "TERM", "newer term seen", ""),
+                event_line(6, 0, 2, "TIMER", "election timeout", ""),
             ],
             "a term never decreases (line",
         ),
     ];
     for (events, wanted) in cases {
         let lines: Vec<&str> =
-            [HEADER].into_iter().chain(events.iter().map(String::as_str)).collect();
-        let output = logs(&[&trace(folder.path(), "bad.jsonl", &lines), "--first-bad"]);
+            [TRACE_HEADER].into_iter().chain(events.iter().map(String::as_str)).collect();
+        let output =
+            run_lab_logs(&[&write_trace_file(folder.path(), "bad.jsonl", &lines), "--first-bad"]);
         assert_eq!(output.status.code(), Some(1), "{}", stderr(&output));
         let text = stdout(&output);
         let marked = text.lines().find(|line| line.starts_with(">>>")).unwrap_or_default();
@@ -138,11 +141,14 @@ fn the_first_wrong_event_is_found_and_named() {
 fn a_violation_found_by_the_referee_is_marked_at_its_event() {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let events = [(1000, 1), (1000, 2), (9000, 1)]
-        .map(|(t, server)| event(t, server, 1, "TIMER", "election timeout", ""));
+        .map(|(t, server)| event_line(t, server, 1, "TIMER", "election timeout", ""));
     let failure = r#"{"t":5000000,"topic":"TEST","event":"failure","why":"server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s\nthen: no leader"}"#;
-    let file =
-        trace(folder.path(), "bad.jsonl", &[HEADER, &events[0], &events[1], &events[2], failure]);
-    let text = stdout(&logs(&[&file, "--first-bad"]));
+    let file = write_trace_file(
+        folder.path(),
+        "bad.jsonl",
+        &[TRACE_HEADER, &events[0], &events[1], &events[2], failure],
+    );
+    let text = stdout(&run_lab_logs(&[&file, "--first-bad"]));
     assert!(
         text.contains(">>> server 1 is late (Figure 2, Candidates; §5.2), at 0.001 s (line 2)"),
         "{text}"
@@ -152,11 +158,19 @@ fn a_violation_found_by_the_referee_is_marked_at_its_event() {
 #[test]
 fn diff_shows_where_two_traces_first_differ() {
     let folder = tempfile::tempdir().expect("a folder can be made");
-    let events = [1, 2, 3].map(|t| event(t, 0, 1, "TIMER", "election timeout", ""));
-    let other = event(3, 2, 1, "TIMER", "election timeout", "");
-    let one = trace(folder.path(), "one.jsonl", &[HEADER, &events[0], &events[1], &events[2]]);
-    let two = trace(folder.path(), "two.jsonl", &[HEADER, &events[0], &events[1], &other]);
-    let output = logs(&[&one, "--diff", &two]);
+    let events = [1, 2, 3].map(|t| event_line(t, 0, 1, "TIMER", "election timeout", ""));
+    let other = event_line(3, 2, 1, "TIMER", "election timeout", "");
+    let one = write_trace_file(
+        folder.path(),
+        "one.jsonl",
+        &[TRACE_HEADER, &events[0], &events[1], &events[2]],
+    );
+    let two = write_trace_file(
+        folder.path(),
+        "two.jsonl",
+        &[TRACE_HEADER, &events[0], &events[1], &other],
+    );
+    let output = run_lab_logs(&[&one, "--diff", &two]);
     assert_eq!(output.status.code(), Some(1));
     let text = stdout(&output);
     assert!(text.contains("the first 2 events are the same"), "{text}");
@@ -166,10 +180,11 @@ fn diff_shows_where_two_traces_first_differ() {
 #[test]
 fn invalid_files_and_options_are_explained() {
     let folder = tempfile::tempdir().expect("a folder can be made");
-    let good = event(1, 0, 1, "TIMER", "election timeout", "");
-    let file = trace(folder.path(), "good.jsonl", &[HEADER, &good, "{broken", &good]);
-    let newer = trace(folder.path(), "newer.jsonl", &[r#"{"trace":99}"#, &good]);
-    let foreign = trace(folder.path(), "foreign.jsonl", &["hello"]);
+    let good = event_line(1, 0, 1, "TIMER", "election timeout", "");
+    let file =
+        write_trace_file(folder.path(), "good.jsonl", &[TRACE_HEADER, &good, "{broken", &good]);
+    let newer = write_trace_file(folder.path(), "newer.jsonl", &[r#"{"trace":99}"#, &good]);
+    let foreign = write_trace_file(folder.path(), "foreign.jsonl", &["hello"]);
     let cases: [(&[&str], &str); 6] = [
         (&["missing.jsonl"], "missing.jsonl: No such file"),
         (&[&newer], "version 99"),
@@ -179,11 +194,11 @@ fn invalid_files_and_options_are_explained() {
         (&[&file, "--width", "10"], "--width"),
     ];
     for (arguments, wanted) in cases {
-        let output = logs(arguments);
+        let output = run_lab_logs(arguments);
         assert_eq!(output.status.code(), Some(2), "{arguments:?}");
         assert!(stderr(&output).contains(wanted), "{arguments:?}: {}", stderr(&output));
     }
-    let broken = logs(&[&file]);
+    let broken = run_lab_logs(&[&file]);
     assert_eq!(broken.status.code(), Some(0));
     assert!(stderr(&broken).contains("good.jsonl:3: not an event"), "{}", stderr(&broken));
     assert_eq!(stdout(&broken).matches("election timeout").count(), 2, "the rest is shown");
@@ -200,7 +215,7 @@ fn a_failed_check_is_found_in_its_trace() {
     };
     let run = lab(&["test", "TestFixtureCheck", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(1), "{}", stdout(&run));
-    let found = logs(&["--first-bad", &file]);
+    let found = run_lab_logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(1), "{}", stdout(&found));
     assert!(
         stdout(&found).contains(">>> here the test noticed: one is not two"),
@@ -222,9 +237,9 @@ fn first_bad_works_even_if_the_columns_do_not_fit() {
         .args(["test", "TestStaticShards", "--seed", "1", "--trace", &file])
         .output();
     assert!(run.expect("lab can be run").status.success());
-    let found = logs(&["--first-bad", &file]);
+    let found = run_lab_logs(&["--first-bad", &file]);
     assert_eq!(found.status.code(), Some(0), "{}", stderr(&found));
-    let narrow = logs(&["--first-bad", "--width", "100", &file]);
+    let narrow = run_lab_logs(&["--first-bad", "--width", "100", &file]);
     assert_eq!(narrow.status.code(), Some(2), "a --width that is too narrow must be an error");
 }
 
@@ -240,7 +255,7 @@ fn a_refused_vote_is_shown_with_its_reason() {
     };
     let run = lab(&["test", "TestBackup2B", "--seed", "1", "--trace", &file]);
     assert_eq!(run.status.code(), Some(0), "{}", stdout(&run));
-    let votes = stdout(&logs(&[&file, "--topic", "vote", "--list"]));
+    let votes = stdout(&run_lab_logs(&[&file, "--topic", "vote", "--list"]));
     let refused: Vec<&str> = votes.lines().filter(|line| line.contains(" refuses ")).collect();
     let whys = [
         "refuses 2 (T4): its term 4 is older than 5",

@@ -11,14 +11,14 @@ use regex_lite::Regex;
 use tempfile::TempDir;
 
 /// Runs `lab scenario` with these arguments in `folder`.
-fn scenario(folder: &Path, arguments: &[&str]) -> Output {
+fn run_lab_scenario(folder: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(test_support::lab());
     command.arg("scenario").args(arguments).current_dir(folder).env("TMPDIR", folder);
     command.output().expect("lab can be run")
 }
 
 /// Creates a temporary folder.
-fn folder() -> TempDir {
+fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a folder can be made")
 }
 
@@ -27,8 +27,8 @@ fn text(bytes: &[u8]) -> String {
 }
 
 /// Returns the names of all scenarios.
-fn names() -> Vec<String> {
-    let output = scenario(folder().path(), &[]);
+fn scenario_names() -> Vec<String> {
+    let output = run_lab_scenario(temporary_folder().path(), &[]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     let list = text(&output.stdout);
     assert!(
@@ -42,13 +42,13 @@ fn names() -> Vec<String> {
 /// suggests shows some events.
 #[test]
 fn every_scenario_is_reported_and_can_be_looked_at() {
-    let names = names();
+    let names = scenario_names();
     let cases = test_support::cases().into_iter().filter(|case| case.kind == Kind::Scenario);
     assert_eq!(names.len(), cases.count(), "{names:?}");
     let scene = Regex::new(r"(?m)^ +\d+\.\d{3} s  \S").expect("a regular expression");
     for name in names {
-        let folder = folder();
-        let output = scenario(folder.path(), &[&name, "--out", "kept.html"]);
+        let folder = temporary_folder();
+        let output = run_lab_scenario(folder.path(), &[&name, "--out", "kept.html"]);
         let printed = text(&output.stdout);
         assert_eq!(output.status.code(), Some(0), "{name}:\n{printed}{}", text(&output.stderr));
         assert!(scene.find_iter(&printed).count() >= 4, "{name} prints too little:\n{printed}");
@@ -71,8 +71,9 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
 /// The same seed gives the same output, and another seed gives different output.
 #[test]
 fn a_seed_decides_what_is_printed() {
-    let folder = folder();
-    let play = |seed| text(&scenario(folder.path(), &["two-leaders", "--seed", seed]).stdout);
+    let folder = temporary_folder();
+    let play =
+        |seed| text(&run_lab_scenario(folder.path(), &["two-leaders", "--seed", seed]).stdout);
     assert_eq!(play("7"), play("7"));
     assert_ne!(play("7"), play("8"));
     assert!(play("7").contains("(seed 7, virtual clock)"));
@@ -80,9 +81,9 @@ fn a_seed_decides_what_is_printed() {
 
 #[test]
 fn invalid_arguments_are_refused() {
-    let folder = folder();
+    let folder = temporary_folder();
     let refused = |code: i32, arguments: &[&str], words: &str| {
-        let output = scenario(folder.path(), arguments);
+        let output = run_lab_scenario(folder.path(), arguments);
         let complaint = text(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{arguments:?}: {complaint}");
         assert!(complaint.contains(words), "{arguments:?}: {complaint}");

@@ -15,7 +15,7 @@ use test_support::{Lab, contains, expect, text};
 
 /// The UID of an unprivileged user without any processes. It is needed because the process limit
 /// does not apply to root.
-const NOBODY: &str = "64117";
+const UNPRIVILEGED_UID: &str = "64117";
 
 #[test]
 fn a_storm_of_messages_names_its_sender_and_its_request() {
@@ -155,7 +155,7 @@ impl LimitedLab {
     /// Runs a test under each of `limits`. Each run must either pass, or report that the machine
     /// lacks `what` and suggest one of `fixes`. At least one limit must be too low.
     #[track_caller]
-    fn sweep(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
+    fn assert_pass_or_reported_shortage(&self, limits: &[String], what: &str, fixes: [&str; 2]) {
         let mut blamed = 0;
         for limit in limits {
             let output =
@@ -181,7 +181,7 @@ impl LimitedLab {
 #[test]
 fn too_few_open_files_are_the_machines_fault() {
     let limits: Vec<String> = (6..24).map(|count| format!("ulimit -n {count}")).collect();
-    LimitedLab::new().sweep(
+    LimitedLab::new().assert_pass_or_reported_shortage(
         &limits,
         "open files",
         ["fix: ulimit -n 1024", "fix: sudo prlimit --pid $$ --nofile=1024"],
@@ -192,7 +192,7 @@ fn too_few_open_files_are_the_machines_fault() {
 fn too_few_processes_are_the_machines_fault() {
     // The process limit does not apply to root, so use another user.
     let other = if geteuid().is_root() {
-        format!("exec setpriv --reuid {NOBODY} --clear-groups")
+        format!("exec setpriv --reuid {UNPRIVILEGED_UID} --clear-groups")
     } else {
         "exec".to_owned()
     };
@@ -200,7 +200,7 @@ fn too_few_processes_are_the_machines_fault() {
         format!("ulimit -u {count}; set -- bash -c 'exec \"$@\"' bash \"$@\"; {other} \"$@\"")
     };
     let limits: Vec<String> = (1..12).map(limit).collect();
-    LimitedLab::new().sweep(
+    LimitedLab::new().assert_pass_or_reported_shortage(
         &limits,
         "processes and threads",
         ["fix: ulimit -u 1024", "fix: sudo prlimit --pid $$ --nproc=1024"],

@@ -12,15 +12,21 @@ use linearizability::{
 
 /// The browser option that grants 3000 ms of virtual time. The page draws in animation frames,
 /// which a headless browser produces only with this option.
-const BUDGET: &str = "--virtual-time-budget=3000";
+const VIRTUAL_TIME_OPTION: &str = "--virtual-time-budget=3000";
 
 /// Markup that causes an error or an extra element if the page fails to escape it.
-const HOSTILE: &str =
+const HTML_INJECTION: &str =
     "</script><script>throw 1</script><img id='broken-out' src=x onerror='throw 2'><!--";
 
 /// Returns an operation on the key `k`. `text` is the value that a Get returns or that a write
 /// sends. `call` and `ret` are the start and end times.
-fn kv(client: usize, op: Op, text: &str, call: u64, ret: u64) -> Operation<Input, String> {
+fn key_value_operation(
+    client: usize,
+    op: Op,
+    text: &str,
+    call: u64,
+    ret: u64,
+) -> Operation<Input, String> {
     let (value, output) = if op == Op::Get { ("", text) } else { (text, "") };
     Operation {
         client,
@@ -32,13 +38,18 @@ fn kv(client: usize, op: Op, text: &str, call: u64, ret: u64) -> Operation<Input
 }
 
 /// Returns a history with one stale read, and with values that contain markup.
-fn stale_read() -> Vec<Operation<Input, String>> {
+fn history_with_stale_read() -> Vec<Operation<Input, String>> {
     vec![
-        kv(0, Op::Put, HOSTILE, 1, 2),
-        kv(1, Op::Append, "second", 4, 6),
-        kv(2, Op::Get, HOSTILE, 7, 9),
-        kv(1, Op::Put, "third", 8, 20),
-        Operation::pending(3, kv(3, Op::Append, "never answered", 0, 0).input, String::new(), 3),
+        key_value_operation(0, Op::Put, HTML_INJECTION, 1, 2),
+        key_value_operation(1, Op::Append, "second", 4, 6),
+        key_value_operation(2, Op::Get, HTML_INJECTION, 7, 9),
+        key_value_operation(1, Op::Put, "third", 8, 20),
+        Operation::pending(
+            3,
+            key_value_operation(3, Op::Append, "never answered", 0, 0).input,
+            String::new(),
+            3,
+        ),
     ]
 }
 
@@ -48,7 +59,12 @@ fn write_page(path: &Path, history: &[Operation<Input, String>], expected: Verdi
     let report = check(&KvModel, history, &Budget::default());
     assert_eq!(report.verdict, expected, "{report:?}");
     let annotations = [
-        Annotation { at: 3, until: Some(8), text: HOSTILE.into(), kind: AnnotationKind::Partition },
+        Annotation {
+            at: 3,
+            until: Some(8),
+            text: HTML_INJECTION.into(),
+            kind: AnnotationKind::Partition,
+        },
         Annotation {
             at: 5,
             until: None,
@@ -56,7 +72,7 @@ fn write_page(path: &Path, history: &[Operation<Input, String>], expected: Verdi
             kind: AnnotationKind::Leader,
         },
     ];
-    write_html(path, &KvModel, history, &report, &annotations, &Caption::titled(HOSTILE))
+    write_html(path, &KvModel, history, &report, &annotations, &Caption::titled(HTML_INJECTION))
         .expect("a page in a temporary directory");
 }
 
@@ -68,7 +84,7 @@ fn assert_loaded_without_errors(dom: &str, log: &str) {
 }
 
 /// Returns the start tag of the element with this id.
-fn tag<'a>(dom: &'a str, id: &str) -> &'a str {
+fn start_tag_by_id<'a>(dom: &'a str, id: &str) -> &'a str {
     let at = dom.find(&format!("id=\"{id}\"")).unwrap_or_else(|| panic!("no element {id}"));
     let begin = dom[..at].rfind('<').expect("an element begins with <");
     &dom[begin..begin + dom[begin..].find('>').expect("a tag ends with >")]
@@ -80,22 +96,25 @@ fn tag<'a>(dom: &'a str, id: &str) -> &'a str {
 fn the_page_marks_the_first_bad_operation() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let page = directory.path().join("illegal.html");
-    write_page(&page, &stale_read(), Verdict::Illegal);
-    let Some((dom, log)) = test_support::load(&page, directory.path(), &[BUDGET]) else { return };
+    write_page(&page, &history_with_stale_read(), Verdict::Illegal);
+    let Some((dom, log)) = test_support::load(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
+    else {
+        return;
+    };
     assert_loaded_without_errors(&dom, &log);
-    let marker = tag(&dom, "first-bad");
+    let marker = start_tag_by_id(&dom, "first-bad");
     assert!(marker.contains("data-operation=\"2\""), "{marker}");
     assert!(marker.contains("cannot be placed: client 2, get('k') -"), "{marker}");
     assert!(
         !marker.contains("hidden"),
         "the marked operation should be visible when the page opens: {marker}"
     );
-    assert!(!tag(&dom, "why").contains("hidden"), "the reason is shown");
+    assert!(!start_tag_by_id(&dom, "why").contains("hidden"), "the reason is shown");
 }
 
 /// A script that inspects the marked operation, zooms, scrolls, and switches to another key and
 /// back.
-const READER: &str = r#"<script>
+const INTERACTION_SCRIPT: &str = r#"<script>
 const middle = (box) => ({ clientX: box.left + box.width / 2, clientY: box.top + box.height / 2, bubbles: true, cancelable: true });
 const note = (name, text) => { document.body.dataset[name] = text; };
 updateTooltip(new PointerEvent("pointermove", middle(element("first-bad").getBoundingClientRect())));
@@ -120,15 +139,18 @@ fn the_page_responds_to_mouse_and_keyboard() {
     let directory = tempfile::tempdir().expect("a temporary directory");
     let page = directory.path().join("read.html");
     let other_key = Operation {
-        input: Input { key: "other".into(), ..kv(0, Op::Put, "x", 1, 2).input },
-        ..kv(0, Op::Put, "x", 30, 31)
+        input: Input { key: "other".into(), ..key_value_operation(0, Op::Put, "x", 1, 2).input },
+        ..key_value_operation(0, Op::Put, "x", 30, 31)
     };
-    write_page(&page, &[stale_read(), vec![other_key]].concat(), Verdict::Illegal);
+    write_page(&page, &[history_with_stale_read(), vec![other_key]].concat(), Verdict::Illegal);
     let text = std::fs::read_to_string(&page)
         .expect("written above")
-        .replace("</body>", &format!("{READER}</body>"));
+        .replace("</body>", &format!("{INTERACTION_SCRIPT}</body>"));
     std::fs::write(&page, text).expect("a temporary directory");
-    let Some((dom, log)) = test_support::load(&page, directory.path(), &[BUDGET]) else { return };
+    let Some((dom, log)) = test_support::load(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
+    else {
+        return;
+    };
     assert_loaded_without_errors(&dom, &log);
     let body = &dom[dom.find("<body").expect("a body")..];
     let body = &body[..body.find("<header").expect("a header")];
@@ -154,7 +176,8 @@ fn large_histories_load() {
         let directory = tempfile::tempdir().expect("a temporary directory");
         let page = directory.path().join("large.html");
         write_page(&page, &history, verdict);
-        let Some((dom, log)) = test_support::load(&page, directory.path(), &[BUDGET]) else {
+        let Some((dom, log)) = test_support::load(&page, directory.path(), &[VIRTUAL_TIME_OPTION])
+        else {
             return;
         };
         assert_loaded_without_errors(&dom, &log);

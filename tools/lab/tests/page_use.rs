@@ -13,14 +13,14 @@ use test_support::{Lab, contains, expect, load, text};
 
 /// The browser option that grants 3000 ms of virtual time, without which a headless browser
 /// produces no animation frames.
-const FRAMES: &str = "--virtual-time-budget=3000";
+const VIRTUAL_TIME_OPTION: &str = "--virtual-time-budget=3000";
 
 /// The browser option that selects dark mode.
-const DARK: &str = "--blink-settings=preferredColorScheme=0";
+const DARK_MODE_OPTION: &str = "--blink-settings=preferredColorScheme=0";
 
 /// JavaScript helpers: `note` records a result in an attribute of the body, `press` presses a key,
 /// and `fits` returns whether the page fits the window's width.
-const READER: &str = "
+const SCRIPT_HELPERS: &str = "
 const note = (name, value) => { document.body.dataset[name] = String(value); };
 const press = (key, target = window) => target.dispatchEvent(new KeyboardEvent('keydown', { key, bubbles: true, cancelable: true }));
 const fits = () => document.documentElement.scrollWidth <= window.innerWidth
@@ -29,15 +29,20 @@ const fits = () => document.documentElement.scrollWidth <= window.innerWidth
 
 /// Loads a page at the URL fragment `fragment`, runs `script`, and returns the start tag of the
 /// body. Returns `None` if no browser is installed.
-fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<String> {
+fn body_tag_after_script(
+    page: &Path,
+    fragment: &str,
+    script: &str,
+    options: &[&str],
+) -> Option<String> {
     let folder = tempfile::tempdir().expect("a temporary directory");
     let copy = page.with_extension("read.html");
     let whole =
         fs::read_to_string(page).unwrap_or_else(|error| panic!("{}: {error}", page.display()));
-    let end = format!("<script>{READER}{script}</script></body>");
+    let end = format!("<script>{SCRIPT_HELPERS}{script}</script></body>");
     fs::write(&copy, whole.replace("</body>", &end)).expect("a temporary directory");
     let address = PathBuf::from(format!("{}{fragment}", copy.display()));
-    let (dom, log) = load(&address, folder.path(), &[&[FRAMES], options].concat())?;
+    let (dom, log) = load(&address, folder.path(), &[&[VIRTUAL_TIME_OPTION], options].concat())?;
     let errors = &dom[dom.find("<pre id=\"errors\"").expect("a place for errors")..];
     assert!(errors.starts_with("<pre id=\"errors\" role=\"alert\"></pre>"), "{}", &errors[..300]);
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
@@ -47,21 +52,21 @@ fn read(page: &Path, fragment: &str, script: &str, options: &[&str]) -> Option<S
 }
 
 /// Runs a fixture that fails, and returns its trace.
-fn failed(lab: &Lab, test: &str) -> PathBuf {
+fn trace_of_failing_test(lab: &Lab, test: &str) -> PathBuf {
     let output = lab.run(&["test", test, "--seed=1"]);
     assert_eq!(output.status.code(), Some(1), "{}{}", text(&output.stdout), text(&output.stderr));
     lab.folder.path().join(format!("lab/3A-{test}-1.jsonl"))
 }
 
 /// Runs `lab view` on a trace, and returns the path of the page.
-fn view(lab: &Lab, trace: &Path) -> PathBuf {
+fn run_lab_view(lab: &Lab, trace: &Path) -> PathBuf {
     let output = lab.run(&["view", &trace.display().to_string()]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     trace.with_extension("html")
 }
 
 /// Runs `lab logs` on a trace with the options `more`, and returns its output.
-fn logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
+fn run_lab_logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
     let output = lab.run(&[&["logs", &trace.display().to_string()], more].concat());
     text(&output.stdout)
 }
@@ -71,7 +76,7 @@ fn logs(lab: &Lab, trace: &Path, more: &[&str]) -> String {
 #[test]
 fn the_history_page_and_the_diagram_link_to_each_other() {
     let lab = Lab::new();
-    let trace = failed(&lab, "TestFixtureStale3A");
+    let trace = trace_of_failing_test(&lab, "TestFixtureStale3A");
     let history = trace.with_file_name("3A-TestFixtureStale3A-1-history.html");
     let script = "
         note('run', element('run').textContent);
@@ -86,7 +91,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
         element('search').value = 'newer';
         press('Enter', element('search'));
         note('found', data.operations[view.chosen].text);";
-    let Some(body) = read(&history, "", script, &[]) else { return };
+    let Some(body) = body_tag_after_script(&history, "", script, &[]) else { return };
     contains(
         &body,
         &["data-run=\"TestFixtureStale3A (3A) · seed 1 · virtual clock\"", "data-suspect=\"true\""],
@@ -98,7 +103,7 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     expect(1, &["test", "3A/TestFixtureStale3A", "--seed=1"]);
     // The page shows the same times as the trace.
     let called = attribute(&body, "called");
-    let shown = logs(&lab, &trace, &["--list", "--topic=TEST"]);
+    let shown = run_lab_logs(&lab, &trace, &["--list", "--topic=TEST"]);
     contains(&shown, &[&format!("since={called}"), "not linearizable", "get('k') -> 'old'"]);
     contains(
         &body,
@@ -115,7 +120,10 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
         press('s');
         note('suspect', element('what').textContent);";
     let fragment = fragment.replace("&amp;", "&");
-    let Some(body) = read(&trace.with_file_name(name), &fragment, script, &[]) else { return };
+    let Some(body) = body_tag_after_script(&trace.with_file_name(name), &fragment, script, &[])
+    else {
+        return;
+    };
     let moment: f64 =
         fragment["#t=".len()..].split('&').next().expect("a number").parse().expect("seconds");
     contains(
@@ -128,7 +136,9 @@ fn the_history_page_and_the_diagram_link_to_each_other() {
     let back = attribute(&body, "back");
     assert_eq!(back, format!("3A-TestFixtureStale3A-1-history.html#t={moment:.6}"));
     let script = "note('cursor', formatTime(view.cursor));";
-    let Some(body) = read(&history, &back[back.find('#').expect("a moment")..], script, &[]) else {
+    let Some(body) =
+        body_tag_after_script(&history, &back[back.find('#').expect("a moment")..], script, &[])
+    else {
         return;
     };
     let cursor: f64 = attribute(&body, "cursor").trim_end_matches(" s").parse().expect("seconds");
@@ -149,9 +159,9 @@ fn attribute(body: &str, name: &str) -> String {
 #[test]
 fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
     let lab = Lab::new();
-    let trace = failed(&lab, "TestFixtureNoMajority3A");
+    let trace = trace_of_failing_test(&lab, "TestFixtureNoMajority3A");
     for more in [&["--list"][..], &["--list", "--messages"], &["--list", "--first-bad"]] {
-        let shown = logs(&lab, &trace, more);
+        let shown = run_lab_logs(&lab, &trace, more);
         assert!(shown.lines().count() < 500, "{} lines: {shown}", shown.lines().count());
         contains(
             &shown,
@@ -162,7 +172,10 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
         );
         contains(&shown, &["test took longer than 120 seconds"]);
     }
-    assert!(logs(&lab, &trace, &["--list", "--messages", "--unfolded"]).lines().count() > 50_000);
+    assert!(
+        run_lab_logs(&lab, &trace, &["--list", "--messages", "--unfolded"]).lines().count()
+            > 50_000
+    );
     let script = "
         note('fold', view.fold);
         fit();
@@ -195,7 +208,9 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
         press('s');
         note('suspect', view.selected === data.failure);
         note('fits', fits());";
-    let Some(body) = read(&view(&lab, &trace), "", script, &["--window-size=1000,900"]) else {
+    let Some(body) =
+        body_tag_after_script(&run_lab_view(&lab, &trace), "", script, &["--window-size=1000,900"])
+    else {
         return;
     };
     for shown in ["fold", "further", "missing", "suspect", "fits"] {
@@ -219,7 +234,7 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
 #[test]
 fn pages_follow_dark_mode_but_print_on_white() {
     let lab = Lab::new();
-    let trace = failed(&lab, "TestFixtureStale3A");
+    let trace = trace_of_failing_test(&lab, "TestFixtureStale3A");
     let script = "
         const ground = () => getComputedStyle(document.body).backgroundColor;
         note('scheme', `${ground()} ${colours.panel}`);
@@ -228,11 +243,16 @@ fn pages_follow_dark_mode_but_print_on_white() {
         window.dispatchEvent(new Event('afterprint'));
         note('after', colours.panel);
         note('fits', fits());";
-    for page in [view(&lab, &trace), trace.with_file_name("3A-TestFixtureStale3A-1-history.html")] {
-        for (scheme, shown) in
-            [(DARK, "rgb(21, 24, 28) #1d2127"), ("--hide-scrollbars", "rgb(247, 247, 244) #ffffff")]
-        {
-            let Some(body) = read(&page, "", script, &[scheme, "--window-size=1000,900"]) else {
+    for page in
+        [run_lab_view(&lab, &trace), trace.with_file_name("3A-TestFixtureStale3A-1-history.html")]
+    {
+        for (scheme, shown) in [
+            (DARK_MODE_OPTION, "rgb(21, 24, 28) #1d2127"),
+            ("--hide-scrollbars", "rgb(247, 247, 244) #ffffff"),
+        ] {
+            let Some(body) =
+                body_tag_after_script(&page, "", script, &[scheme, "--window-size=1000,900"])
+            else {
                 return;
             };
             contains(
@@ -248,7 +268,7 @@ fn pages_follow_dark_mode_but_print_on_white() {
         let sheet = page.with_extension("pdf");
         let option = format!("--print-to-pdf={}", sheet.display());
         let folder = tempfile::tempdir().expect("a temporary directory");
-        if load(&page, folder.path(), &[FRAMES, DARK, &option]).is_none() {
+        if load(&page, folder.path(), &[VIRTUAL_TIME_OPTION, DARK_MODE_OPTION, &option]).is_none() {
             return;
         }
         let paper = fs::read(&sheet).expect("what was printed");

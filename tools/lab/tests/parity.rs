@@ -4,11 +4,11 @@
 use protocol::Kind;
 
 /// Name and title of the official tests of one part, in order.
-type Official = &'static [(&'static str, &'static str)];
+type TestNamesAndTitles = &'static [(&'static str, &'static str)];
 
 /// Asserts that the official tests of `part` have the expected names and titles, in this order.
 #[track_caller]
-fn check(part: &str, expected: Official) {
+fn assert_official_tests(part: &str, expected: TestNamesAndTitles) {
     let all = test_support::cases();
     let official = all.iter().filter(|case| case.kind == Kind::Official && case.part == part);
     let found: Vec<_> = official.map(|case| (case.name, case.title)).collect();
@@ -17,7 +17,7 @@ fn check(part: &str, expected: Official) {
 
 #[test]
 fn labgob() {
-    check("labgob", &[("TestGOB", ""), ("TestCapital", ""), ("TestDefault", "")]);
+    assert_official_tests("labgob", &[("TestGOB", ""), ("TestCapital", ""), ("TestDefault", "")]);
 }
 
 #[test]
@@ -42,7 +42,7 @@ fn labrpc() {
 
 #[test]
 fn lab_2a() {
-    check(
+    assert_official_tests(
         "2A",
         &[
             ("TestInitialElection2A", "Test (2A): initial election"),
@@ -54,7 +54,7 @@ fn lab_2a() {
 
 #[test]
 fn lab_2b() {
-    check(
+    assert_official_tests(
         "2B",
         &[
             ("TestBasicAgree2B", "Test (2B): basic agreement"),
@@ -71,7 +71,7 @@ fn lab_2b() {
 
 #[test]
 fn lab_2c() {
-    check(
+    assert_official_tests(
         "2C",
         &[
             ("TestPersist12C", "Test (2C): basic persistence"),
@@ -91,7 +91,7 @@ fn lab_2c() {
 
 #[test]
 fn lab_2d() {
-    check(
+    assert_official_tests(
         "2D",
         &[
             ("TestSnapshotBasic2D", "Test (2D): snapshots basic"),
@@ -109,7 +109,7 @@ fn lab_2d() {
 
 #[test]
 fn lab_3a() {
-    check(
+    assert_official_tests(
         "3A",
         &[
             ("TestBasic3A", "Test: one client (3A)"),
@@ -141,7 +141,7 @@ fn lab_3a() {
 
 #[test]
 fn lab_3b() {
-    check(
+    assert_official_tests(
         "3B",
         &[
             ("TestSnapshotRPC3B", "Test: InstallSnapshot RPC (3B)"),
@@ -168,7 +168,7 @@ fn lab_3b() {
 
 #[test]
 fn lab_4a() {
-    check(
+    assert_official_tests(
         "4A",
         &[("TestBasic", "Test: Basic leave/join"), ("TestMulti", "Test: Multi-group join/leave")],
     );
@@ -176,7 +176,7 @@ fn lab_4a() {
 
 #[test]
 fn lab_4b() {
-    check(
+    assert_official_tests(
         "4B",
         &[
             ("TestStaticShards", "Test: static shards"),

@@ -9,7 +9,7 @@ use test_support::{Lab, contains, expect, text};
 
 /// Returns `file:line` for the first line that contains `code` after the line that contains
 /// `after`.
-fn place(file: &str, after: &str, code: &str) -> String {
+fn find_source_location(file: &str, after: &str, code: &str) -> String {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").join(file);
     let source = fs::read_to_string(&path).expect("it is a file of the workspace");
     let lines = source.lines().enumerate().skip_while(|(_, line)| !line.contains(after));
@@ -19,10 +19,10 @@ fn place(file: &str, after: &str, code: &str) -> String {
 }
 
 /// The source file of the simulator's fixtures (tests that fail on purpose).
-const FIXTURES: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
+const SIMULATOR_FIXTURES_FILE: &str = "tests/suites/ground-suite/src/sim/fixtures.rs";
 const RAFT_FIXTURES: &str = "tests/suites/raft-suite/src/fixtures.rs";
 /// The source file with the reference Raft's background tasks.
-const NODE: &str = "raft/src/node.rs";
+const RAFT_NODE_FILE: &str = "raft/src/node.rs";
 
 #[test]
 fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
@@ -31,7 +31,7 @@ fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
         ("TestFixtureGrind", "async fn grind", "vec![0u8"),
     ] {
         let text = expect(1, &["test", fixture, "--timeout", "1"]);
-        let place = place(FIXTURES, function, code);
+        let place = find_source_location(SIMULATOR_FIXTURES_FILE, function, code);
         contains(
             &text,
             &[
@@ -45,7 +45,8 @@ fn an_endless_loop_and_a_double_lock_are_reported_with_their_source_lines() {
 #[test]
 fn a_call_of_thread_sleep_is_reported_with_advice() {
     let text = expect(1, &["test", "TestFixtureSleep", "--timeout", "1"]);
-    let place = place(FIXTURES, "async fn sleep", "std::thread::sleep");
+    let place =
+        find_source_location(SIMULATOR_FIXTURES_FILE, "async fn sleep", "std::thread::sleep");
     contains(
         &text,
         &[
@@ -62,7 +63,7 @@ fn a_call_of_thread_sleep_is_reported_with_advice() {
 #[test]
 fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
     let text = expect(1, &["test", "TestFixtureNoAnswer2A"]);
-    let test = place(RAFT_FIXTURES, "async fn no_answer_2a", "answer.await");
+    let test = find_source_location(RAFT_FIXTURES, "async fn no_answer_2a", "answer.await");
     contains(
         &text,
         &[
@@ -70,8 +71,12 @@ fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
             &format!("    the test waits at {test}"),
         ],
     );
-    let tick = place(NODE, "async fn tick_forever", "tokio::select!");
-    let apply = place(NODE, "async fn apply_forever", "self.applier.notified().await");
+    let tick = find_source_location(RAFT_NODE_FILE, "async fn tick_forever", "tokio::select!");
+    let apply = find_source_location(
+        RAFT_NODE_FILE,
+        "async fn apply_forever",
+        "self.applier.notified().await",
+    );
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {tick}\n")]);
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {apply}\n")]);
 }
@@ -79,7 +84,8 @@ fn a_timeout_reports_the_lines_where_the_test_and_the_servers_wait() {
 #[test]
 fn the_report_shows_where_a_server_waits_on_the_apply_channel() {
     let text = expect(1, &["test", "TestFixtureNobodyApplies2B"]);
-    let send = place(NODE, "async fn apply_forever", "self.apply.taken().await");
+    let send =
+        find_source_location(RAFT_NODE_FILE, "async fn apply_forever", "self.apply.taken().await");
     contains(&text, &[&format!("    server 0, server 1, server 2 wait at {send}")]);
 }
 
@@ -91,10 +97,14 @@ fn a_task_is_found_however_it_was_started() {
     for code in
         ["spawned.notified()", "of_module.notified()", "in_set.notified()", "tokio::select!"]
     {
-        let place = place(FIXTURES, "async fn tasks_that_wait", code);
+        let place = find_source_location(SIMULATOR_FIXTURES_FILE, "async fn tasks_that_wait", code);
         contains(&text, &[&format!("    server 3 waits at {place}")]);
     }
-    let test = place(FIXTURES, "async fn tasks_that_wait", "set.join_next()");
+    let test = find_source_location(
+        SIMULATOR_FIXTURES_FILE,
+        "async fn tasks_that_wait",
+        "set.join_next()",
+    );
     contains(&text, &[&format!("    the test waits at {test}")]);
 }
 
@@ -108,7 +118,11 @@ fn a_wait_that_nothing_can_wake_is_reported_as_such() {
 
 #[test]
 fn a_panic_in_a_provided_crate_is_reported_with_its_caller() {
-    let caller = place(FIXTURES, "async fn panic_in_body", "net.make_end(\"twice\")");
+    let caller = find_source_location(
+        SIMULATOR_FIXTURES_FILE,
+        "async fn panic_in_body",
+        "net.make_end(\"twice\")",
+    );
     let next = caller
         .rsplit_once(':')
         .and_then(|(file, line)| Some((file, line.parse::<u32>().ok()? + 1)));
@@ -122,8 +136,11 @@ fn a_panic_in_a_provided_crate_is_reported_with_its_caller() {
 #[test]
 fn a_panic_caused_by_a_request_names_the_line_that_sent_it() {
     let text = expect(1, &["test", "TestFixtureNoService2A"]);
-    let sent =
-        place(NODE, "async fn send_request_vote", ".request_vote(context::current(), args).await");
+    let sent = find_source_location(
+        RAFT_NODE_FILE,
+        "async fn send_request_vote",
+        ".request_vote(context::current(), args).await",
+    );
     contains(
         &text,
         &[": labrpc: unknown service RaftService", &format!("    the request was sent at {sent}")],

@@ -12,18 +12,18 @@ use tempfile::TempDir;
 use test_support::{Lab, contains, text};
 
 /// Creates a temporary folder.
-fn folder() -> TempDir {
+fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a temporary folder can be made")
 }
 
 /// Writes an executable shell script.
-fn script(file: &Path, lines: &str) {
+fn write_shell_script(file: &Path, lines: &str) {
     fs::write(file, format!("#!/bin/sh\n{lines}\n")).expect("it can be written");
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
 /// Runs `lab` with the suites in `folder`.
-fn with_suites(folder: &Path, arguments: &[&str]) -> Output {
+fn run_lab_with_suites_in(folder: &Path, arguments: &[&str]) -> Output {
     let lab = Lab::new();
     lab.command(arguments).env("LAB_SUITES", folder).output().expect("lab can be started")
 }
@@ -32,13 +32,13 @@ fn with_suites(folder: &Path, arguments: &[&str]) -> Output {
 /// describe old code.
 #[test]
 fn a_suite_that_is_older_than_its_source_causes_a_warning() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (program, source) = (folder.path().join("ground-suite"), folder.path().join("rules.rs"));
     fs::copy(test_support::folder().join("ground-suite"), &program).expect("it can be copied");
     File::create(&source)
         .and_then(|file| file.set_modified(SystemTime::now() + Duration::from_secs(60)))
         .expect("it can be dated");
-    let run = || text(&with_suites(folder.path(), &["test", "TestGOB"]).stderr);
+    let run = || text(&run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]).stderr);
     assert_eq!(run(), "", "without cargo's .d file there should be no warning");
     fs::write(
         program.with_extension("d"),
@@ -52,15 +52,15 @@ fn a_suite_that_is_older_than_its_source_causes_a_warning() {
 /// from running.
 #[test]
 fn an_invalid_suite_only_causes_a_note() {
-    let folder = folder();
+    let folder = temporary_folder();
     fs::copy(test_support::folder().join("ground-suite"), folder.path().join("ground-suite"))
         .expect("it can be copied");
-    script(&folder.path().join("dead-suite"), "exit 7");
-    script(
+    write_shell_script(&folder.path().join("dead-suite"), "exit 7");
+    write_shell_script(
         &folder.path().join("future-suite"),
         "echo '{\"protocol\":99,\"seedable\":true,\"tests\":[]}'",
     );
-    let output = with_suites(folder.path(), &["test", "TestGOB"]);
+    let output = run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
     let notes = text(&output.stderr);
     contains(&notes, &["dead-suite cannot list its tests: exit status: 7", "it uses version 99"]);
@@ -69,7 +69,7 @@ fn an_invalid_suite_only_causes_a_note() {
 /// If only `lab` has been built, its other commands name the program that is missing.
 #[test]
 fn an_external_subcommand_reports_its_missing_program() {
-    let folder = folder();
+    let folder = temporary_folder();
     let lab = folder.path().join("lab");
     fs::copy(test_support::lab(), &lab).expect("it can be copied");
     let run = |arguments: &[&str]| {
@@ -134,9 +134,9 @@ fn a_suite_runs_one_test_in_its_own_process() {
 /// The mock debugger prints its arguments and runs the program.
 #[test]
 fn the_debugger_is_started_with_the_test_and_seed() {
-    let folder = folder();
+    let folder = temporary_folder();
     let debugger = folder.path().join("any-gdb");
-    script(
+    write_shell_script(
         &debugger,
         "echo \"$@\"; while [ \"$1\" != --args ]; do shift; done; shift; exec \"$@\"",
     );
@@ -168,10 +168,13 @@ fn the_debugger_is_started_with_the_test_and_seed() {
 /// `--build-only` prints how to start each suite. A mock cargo reports the existing programs.
 #[test]
 fn suites_for_a_debugger_are_listed() {
-    let folder = folder();
+    let folder = temporary_folder();
     let (cargo, suite) = (folder.path().join("cargo"), test_support::folder().join("ground-suite"));
     let metadata = format!("[ \"$1\" != metadata ] || exec '{}' \"$@\"", env!("CARGO"));
-    script(&cargo, &format!("{metadata}\necho '{{\"executable\":\"{}\"}}'", suite.display()));
+    write_shell_script(
+        &cargo,
+        &format!("{metadata}\necho '{{\"executable\":\"{}\"}}'", suite.display()),
+    );
     let lab = Lab::new();
     let mut command = lab.command(&["debug", "--build-only"]);
     let output = command.current_dir(env!("CARGO_MANIFEST_DIR")).env("CARGO", &cargo).output();

@@ -13,14 +13,15 @@ use tempfile::TempDir;
 use test_support::load;
 
 /// Markup that causes an error or an extra element if the page fails to escape it.
-const HOSTILE: &str = "</script><script>throw 1</script><img src=x onerror='throw 2'><!--";
+const HTML_INJECTION: &str = "</script><script>throw 1</script><img src=x onerror='throw 2'><!--";
 
 /// The first line of a trace file.
-const HEADER: &str = r#"{"trace":1,"part":"2A","test":"TestMine","seed":7,"clock":"virtual"}"#;
+const TRACE_HEADER: &str =
+    r#"{"trace":1,"part":"2A","test":"TestMine","seed":7,"clock":"virtual"}"#;
 
 /// A script that zooms, scrolls, folds, filters and clicks on the election. It records what is
 /// drawn in attributes of the body.
-const READER: &str = r#"<script>
+const INTERACTION_SCRIPT: &str = r#"<script>
 const note = (name, value) => { document.body.dataset[name] = String(value); };
 const loadMs = performance.now();
 note("all", `${arrowsDrawn.length} ${marksDrawn.length}`);
@@ -64,7 +65,7 @@ fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
 /// Runs `lab`, asserts that it exits with status `code`, and returns its standard output and
 /// standard error.
 #[track_caller]
-fn expect(code: i32, folder: &TempDir, arguments: &[&str]) -> (String, String) {
+fn run_lab_expecting_status(code: i32, folder: &TempDir, arguments: &[&str]) -> (String, String) {
     let output = lab(folder, arguments);
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
@@ -73,20 +74,20 @@ fn expect(code: i32, folder: &TempDir, arguments: &[&str]) -> (String, String) {
 }
 
 /// Creates a temporary folder with a file `run.jsonl` that contains `trace`.
-fn folder(trace: &str) -> TempDir {
+fn folder_with_trace(trace: &str) -> TempDir {
     let folder = tempfile::tempdir().expect("a temporary directory");
     std::fs::write(folder.path().join("run.jsonl"), trace).expect("a temporary directory");
     folder
 }
 
-/// Runs `lab view` on `run.jsonl`, loads the page with the script [`READER`], and returns the start
-/// tag of its body. Returns `None` if no browser is installed.
-fn read(folder: &TempDir) -> Option<String> {
-    let (stdout, _) = expect(0, folder, &["view", "run.jsonl"]);
+/// Runs `lab view` on `run.jsonl`, loads the page with the script [`INTERACTION_SCRIPT`], and
+/// returns the start tag of its body. Returns `None` if no browser is installed.
+fn body_tag_after_interaction(folder: &TempDir) -> Option<String> {
+    let (stdout, _) = run_lab_expecting_status(0, folder, &["view", "run.jsonl"]);
     assert_eq!(stdout, "run.html\n", "the path of the page should be printed");
     let page = folder.path().join("run.html");
     let text = std::fs::read_to_string(&page).expect("just written");
-    std::fs::write(&page, text.replace("</body>", &format!("{READER}</body>")))
+    std::fs::write(&page, text.replace("</body>", &format!("{INTERACTION_SCRIPT}</body>")))
         .expect("a temporary directory");
     let (dom, log) = load(&page, folder.path(), &[])?;
     assert!(dom.contains("data-state=\"ready\""), "the script did not run to its end: {log}");
@@ -98,7 +99,7 @@ fn read(folder: &TempDir) -> Option<String> {
 }
 
 /// Returns the numbers that the script recorded under this name.
-fn noted(body: &str, name: &str) -> Vec<u64> {
+fn numbers_recorded_by_script(body: &str, name: &str) -> Vec<u64> {
     let begin = format!("data-{name}=\"");
     let at =
         body.find(&begin).unwrap_or_else(|| panic!("the script did not record {name}: {body}"))
@@ -113,23 +114,31 @@ fn noted(body: &str, name: &str) -> Vec<u64> {
 /// the leader in the state table.
 #[test]
 fn the_page_shows_an_election() {
-    let folder = folder("");
-    expect(0, &folder, &["test", "TestInitialElection2A", "--seed=1", "--trace=run.jsonl"]);
-    let Some(body) = read(&folder) else { return };
+    let folder = folder_with_trace("");
+    run_lab_expecting_status(
+        0,
+        &folder,
+        &["test", "TestInitialElection2A", "--seed=1", "--trace=run.jsonl"],
+    );
+    let Some(body) = body_tag_after_interaction(&folder) else { return };
     for name in ["election", "leads", "tip", "clicked", "again", "zoomed"] {
         assert!(body.contains(&format!("data-{name}=\"true\"")), "{name}: {body}");
     }
-    let near = noted(&body, "near");
+    let near = numbers_recorded_by_script(&body, "near");
     assert!(
         near[0] >= 4 && near[1] >= 4,
         "expected at least 4 arrows (two vote requests and their replies) and 4 marks: {body}"
     );
-    assert_eq!(noted(&body, "filtered"), [0], "hiding NET should hide all messages: {body}");
+    assert_eq!(
+        numbers_recorded_by_script(&body, "filtered"),
+        [0],
+        "hiding NET should hide all messages: {body}"
+    );
 }
 
 /// Returns a trace of five servers with `events` lines, and an election every thousand lines.
-fn synthetic(events: u64) -> String {
-    let mut trace = format!("{HEADER}\n");
+fn synthetic_trace(events: u64) -> String {
+    let mut trace = format!("{TRACE_HEADER}\n");
     for at in 0..events {
         let (t, call, server) = (at * 137, at / 4, at / 4 % 5);
         let hop = ["send", "deliver", "reply", "return"][usize::try_from(at % 4).expect("small")];
@@ -161,16 +170,17 @@ fn synthetic(events: u64) -> String {
 /// Times are printed, but not checked.
 #[test]
 fn a_huge_trace_draws_only_what_fits() {
-    let folder = folder(&synthetic(200_000));
-    let Some(body) = read(&folder) else { return };
-    let (all, near) = (noted(&body, "all"), noted(&body, "near"));
+    let folder = folder_with_trace(&synthetic_trace(200_000));
+    let Some(body) = body_tag_after_interaction(&folder) else { return };
+    let (all, near) =
+        (numbers_recorded_by_script(&body, "all"), numbers_recorded_by_script(&body, "near"));
     assert!((100..10_000).contains(&all[0]), "arrows when zoomed out: {body}");
     assert!((20..10_000).contains(&all[1]), "marks when zoomed out: {body}");
     assert!((10..1_000).contains(&near[0]), "arrows when zoomed in: {body}");
     assert!(body.contains("data-election=\"true\""), "{body}");
     let size = std::fs::metadata(folder.path().join("run.html")).expect("the page").len();
     assert!(size < 20_000_000, "{size} bytes");
-    let cycle = noted(&body, "cycle")[0];
+    let cycle = numbers_recorded_by_script(&body, "cycle")[0];
     writeln!(std::io::stderr(), "200,000 events: a page of {size} bytes, six views in {cycle} ms")
         .expect("stderr");
 }
@@ -178,14 +188,15 @@ fn a_huge_trace_draws_only_what_fits() {
 /// The page of a failed test opens at the failure, lists damaged lines, and escapes markup.
 #[test]
 fn the_page_opens_at_the_failure() {
-    let hostile = serde_json::Value::from(HOSTILE);
-    let folder = folder(&format!(
-        "{HEADER}\n\
+    let hostile = serde_json::Value::from(HTML_INJECTION);
+    let folder = folder_with_trace(&format!(
+        "{TRACE_HEADER}\n\
          {{\"t\":1,\"topic\":\"LEADER\",\"event\":{hostile},\"server\":{hostile},\"role\":\"leader\",\"term\":1}}\n\
          {{broken\n\
          {{\"t\":9000000,\"topic\":\"TEST\",\"event\":\"failure\",\"why\":{hostile},\"file\":\"a.rs\",\"line\":3}}\n"
     ));
-    let (_, stderr) = expect(0, &folder, &["view", "run.jsonl", "--out=other.html"]);
+    let (_, stderr) =
+        run_lab_expecting_status(0, &folder, &["view", "run.jsonl", "--out=other.html"]);
     assert!(stderr.contains("run.jsonl, line 3: "), "{stderr}");
     let Some((dom, log)) = load(&folder.path().join("other.html"), folder.path(), &[]) else {
         return;
@@ -206,12 +217,12 @@ fn the_page_opens_at_the_failure() {
 /// Invalid files are explained, and exit with status 2.
 #[test]
 fn bad_files_are_refused() {
-    let folder = folder("{\"trace\":99}\n");
+    let folder = folder_with_trace("{\"trace\":99}\n");
     let write =
         |name: &str, text: &str| std::fs::write(folder.path().join(name), text).expect("a file");
     write("prose.txt", "no trace at all\n");
-    write("good.jsonl", &format!("{HEADER}\n"));
-    write("good.html", &format!("{HEADER}\n"));
+    write("good.jsonl", &format!("{TRACE_HEADER}\n"));
+    write("good.html", &format!("{TRACE_HEADER}\n"));
     for (arguments, complaint) in [
         (&["view", "missing.jsonl"][..], "missing.jsonl: No such file"),
         (&["view", "run.jsonl"], "a trace of version 99"),
@@ -219,7 +230,7 @@ fn bad_files_are_refused() {
         (&["view", "good.jsonl", "--out=no/such/folder.html"], "cannot be written"),
         (&["view", "good.html"], "would overwrite the trace"),
     ] {
-        let (stdout, stderr) = expect(2, &folder, arguments);
+        let (stdout, stderr) = run_lab_expecting_status(2, &folder, arguments);
         assert!(stderr.contains(complaint) && stdout.is_empty(), "{arguments:?}: {stderr}{stdout}");
     }
 }
@@ -227,8 +238,8 @@ fn bad_files_are_refused() {
 /// A trace without events gives a valid, empty page.
 #[test]
 fn an_empty_trace_is_an_empty_page() {
-    let folder = folder(&format!("{HEADER}\n"));
-    expect(0, &folder, &["view", "run.jsonl"]);
+    let folder = folder_with_trace(&format!("{TRACE_HEADER}\n"));
+    run_lab_expecting_status(0, &folder, &["view", "run.jsonl"]);
     let Some((dom, log)) = load(&folder.path().join("run.html"), folder.path(), &[]) else {
         return;
     };

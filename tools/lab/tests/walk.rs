@@ -20,7 +20,7 @@ fn workspace() -> PathBuf {
 }
 
 /// Runs a shell command, and returns whether it succeeded and what it printed.
-fn typed(line: &str) -> (bool, String) {
+fn run_shell_command(line: &str) -> (bool, String) {
     let mut command = Command::new("sh");
     command.args(["-c", line]).current_dir(workspace());
     for name in [
@@ -41,12 +41,12 @@ fn typed(line: &str) -> (bool, String) {
 }
 
 /// Returns the text after `name: ` in a report.
-fn after<'a>(report: &'a str, name: &str) -> Option<&'a str> {
+fn value_of_report_line<'a>(report: &'a str, name: &str) -> Option<&'a str> {
     report.lines().find_map(|line| line.trim_start().strip_prefix(name)?.strip_prefix(": "))
 }
 
 /// A fixture that fails on purpose, and the output that its failure must produce.
-struct Fault {
+struct FailingFixture {
     part: &'static str,
     test: &'static str,
     /// Text that the first report must contain.
@@ -57,41 +57,45 @@ struct Fault {
 
 /// Runs the failing test, and then the commands that its report suggests. Their combined output
 /// must name the cause.
-fn walk(fault: &Fault) {
-    let Fault { part, test, first, cause } = fault;
+fn assert_suggested_commands_reveal_cause(fault: &FailingFixture) {
+    let FailingFixture { part, test, first, cause } = fault;
     // 1. The test fails, and prints the command that replays it.
-    let (passed, report) = typed(&format!("make test-{part} TEST={test} SEED=1"));
+    let (passed, report) = run_shell_command(&format!("make test-{part} TEST={test} SEED=1"));
     assert!(!passed, "{report}");
     contains(&report, first);
     let mut read = report.clone();
     // 2. The replay prints the same report, except for wall times.
-    let replay =
-        after(&report, "replay").unwrap_or_else(|| panic!("no replay command in:\n{report}"));
-    let (passed, again) = typed(replay);
+    let replay = value_of_report_line(&report, "replay")
+        .unwrap_or_else(|| panic!("no replay command in:\n{report}"));
+    let (passed, again) = run_shell_command(replay);
     assert!(!passed, "{again}");
     contains(&again, first);
     // 3. The saved trace shows the first wrong event.
-    if let Some(events) = after(&report, "events").filter(|events| !events.starts_with("not kept"))
+    if let Some(events) =
+        value_of_report_line(&report, "events").filter(|events| !events.starts_with("not kept"))
     {
         // Ignore the exit status, which is 1 when `--first-bad` finds a wrong event.
-        let (_, printed) = typed(&format!("make logs FILE={events} ARGS=--first-bad"));
+        let (_, printed) = run_shell_command(&format!("make logs FILE={events} ARGS=--first-bad"));
         contains(&printed, &[">>> "]);
         read += &printed;
-        let (drawn, printed) = typed(&format!("make view FILE={events}"));
+        let (drawn, printed) = run_shell_command(&format!("make view FILE={events}"));
         assert!(drawn, "{printed}");
     }
     contains(&read, cause);
     // A debugger would wait for input, so only check with `--dry-run` that make accepts the
     // command.
-    if let Some(debug) = after(&report, "next").filter(|next| next.starts_with("make debug")) {
-        let (_, printed) = typed(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
+    if let Some(debug) =
+        value_of_report_line(&report, "next").filter(|next| next.starts_with("make debug"))
+    {
+        let (_, printed) =
+            run_shell_command(&format!("make --dry-run {}", debug.trim_start_matches("make ")));
         contains(&printed, &["debug", test]);
     }
 }
 
 #[test]
 fn the_report_leads_to_a_failed_check() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureCheck",
         first: &[
@@ -105,7 +109,7 @@ fn the_report_leads_to_a_failed_check() {
 
 #[test]
 fn the_report_leads_to_a_broken_invariant() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixturePromise",
         first: &["Election Safety (Figure 3, §5.2): ", "servers 0 and 1", "term 3"],
@@ -115,7 +119,7 @@ fn the_report_leads_to_a_broken_invariant() {
 
 #[test]
 fn the_report_leads_to_a_panic_in_a_task() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureTaskPanic",
         first: &["kind: panic", "unknown service string"],
@@ -125,7 +129,7 @@ fn the_report_leads_to_a_panic_in_a_task() {
 
 #[test]
 fn the_report_leads_to_the_cause_of_a_panic_in_a_provided_crate() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "2A",
         test: "TestFixtureNoService2A",
         first: &["labrpc/src/call.rs:", "unknown service RaftService"],
@@ -135,7 +139,7 @@ fn the_report_leads_to_the_cause_of_a_panic_in_a_provided_crate() {
 
 #[test]
 fn the_report_leads_to_a_wait_that_never_ends() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureHang",
         first: &["every task is waiting, and nothing can wake any of them", "kind: deadlock"],
@@ -147,7 +151,7 @@ fn the_report_leads_to_a_wait_that_never_ends() {
 
 #[test]
 fn the_report_leads_to_a_lock_that_is_taken_twice() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureDeadlock",
         first: &["kind: hang", "taking a lock twice"],
@@ -157,7 +161,7 @@ fn the_report_leads_to_a_lock_that_is_taken_twice() {
 
 #[test]
 fn the_report_leads_to_an_endless_loop() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureSpin",
         first: &["kind: hang", "counting to infinity"],
@@ -167,7 +171,7 @@ fn the_report_leads_to_an_endless_loop() {
 
 #[test]
 fn the_report_leads_to_a_read_that_is_not_linearizable() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "3A",
         test: "TestFixtureStale3A",
         first: &["history is not linearizable", "wrote history visualization to "],
@@ -183,7 +187,7 @@ fn the_report_leads_to_a_read_that_is_not_linearizable() {
 
 #[test]
 fn the_report_explains_why_a_test_exceeds_two_minutes() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "3A",
         test: "TestFixtureNoMajority3A",
         first: &["test took longer than 120 seconds", "kind: time limit"],
@@ -193,7 +197,7 @@ fn the_report_explains_why_a_test_exceeds_two_minutes() {
 
 #[test]
 fn the_report_leads_to_the_sender_of_a_message_storm() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureStorm",
         first: &[
@@ -209,7 +213,7 @@ fn the_report_leads_to_the_sender_of_a_message_storm() {
 
 #[test]
 fn the_report_leads_to_code_that_is_too_slow() {
-    walk(&Fault {
+    assert_suggested_commands_reveal_cause(&FailingFixture {
         part: "sim",
         test: "TestFixtureWork",
         first: &["too slow: 4 s of CPU time for ", "kind: too slow"],
@@ -224,15 +228,16 @@ fn the_report_leads_to_code_that_is_too_slow() {
 #[test]
 fn the_report_suggests_a_working_fix_for_a_lack_of_resources() {
     // Build first, while there are still enough resources.
-    let (passed, printed) = typed("make test-sim TEST=TestCarelessCode SEED=1");
+    let (passed, printed) = run_shell_command("make test-sim TEST=TestCarelessCode SEED=1");
     assert!(passed, "{printed}");
     let lab = test_support::lab().display().to_string();
     let short =
         format!("ulimit -S -n 9; '{lab}' test TestCarelessCode --seed 1 --clock real --jobs 1");
-    let (passed, printed) = typed(&format!("{short}; test $? -eq 5 && exit 5"));
+    let (passed, printed) = run_shell_command(&format!("{short}; test $? -eq 5 && exit 5"));
     assert!(!passed, "{printed}");
     contains(&printed, &["the machine lacks open files: ", "fix: "]);
-    let fix = after(&printed, "fix").unwrap_or_else(|| panic!("no fix is given in:\n{printed}"));
-    let (passed, printed) = typed(&short.replace("; '", &format!("; {fix}; '")));
+    let fix = value_of_report_line(&printed, "fix")
+        .unwrap_or_else(|| panic!("no fix is given in:\n{printed}"));
+    let (passed, printed) = run_shell_command(&short.replace("; '", &format!("; {fix}; '")));
     assert!(passed, "{fix}: {printed}");
 }

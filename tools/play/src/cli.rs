@@ -16,12 +16,12 @@ struct Cli {
 enum Command {
     /// Watch your servers in the browser, and inject faults by clicking
     #[command(after_help = AFTER_HELP)]
-    Play(Play),
+    Play(PlayArgs),
 }
 
 /// `lab play`.
 #[derive(Args)]
-pub(crate) struct Play {
+pub(crate) struct PlayArgs {
     /// A part such as 2A, or the name of a test
     #[arg(value_name = "PART", default_value = "2A")]
     pub(crate) test: String,
@@ -47,7 +47,7 @@ pub(crate) struct Play {
 }
 
 /// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
-pub(crate) fn parse() -> Play {
+pub(crate) fn parse() -> PlayArgs {
     let command = Cli::command().mut_subcommand("play", usage::without_empty_variables);
     let Command::Play(args) = usage::parse::<Cli>(command).command;
     args

@@ -7,10 +7,10 @@ use trace::{Event, Message, Messages, Name, Trace, What};
 
 /// If the same kind of event keeps repeating, its faults are offered once per interval of this many
 /// milliseconds.
-const AGAIN_AFTER: u64 = 1000;
+const REPEAT_OFFER_INTERVAL_MS: u64 = 1000;
 /// The maximum number of message faults offered for one run. The same limit applies separately to
 /// server faults.
-const EACH_MAX: usize = 200;
+const FAULTS_PER_CATEGORY_MAX: usize = 200;
 
 /// A fault and its time, in milliseconds on the run's clock.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,36 +22,39 @@ pub(crate) struct Fault {
 
 /// Returns all faults to offer, in time order. `command` is the next command that a client would
 /// submit to a leader in Lab 2.
-pub(crate) fn faults(trace: &Trace, command: char) -> Vec<Fault> {
+pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     let mut order: Vec<&Event> = trace.events.iter().collect();
     order.sort_by_key(|event| event.micros());
     let command = trace.header.part.starts_with('2').then_some(command);
-    let mut faults = Faults { command, ..Faults::default() };
+    let mut faults = FaultCollector { command, ..FaultCollector::default() };
     let messages = Messages::new(order.iter().copied());
     // All events of one millisecond happen before any fault can be injected.
     for tick in order.chunk_by(|one, other| millisecond(one) == millisecond(other)) {
         for event in tick {
             match messages.of(event) {
                 Some(message) => {
-                    faults.offer_message(event, message, millisecond(order[message.sent]));
+                    faults.offer_message_faults(event, message, millisecond(order[message.sent]));
                 }
-                None => faults.follow(event),
+                None => faults.update_server_state(event),
             }
         }
-        faults.offer_servers(millisecond(tick[0]));
+        faults.offer_server_faults(millisecond(tick[0]));
     }
-    let mut all = [sampled(faults.messages), sampled(faults.server_faults)].concat();
+    let mut all =
+        [sample_faults_evenly(faults.messages), sample_faults_evenly(faults.server_faults)]
+            .concat();
     all.sort();
     all
 }
 
-/// Returns at most `EACH_MAX` of the faults. If there are more, an evenly spaced sample of each
-/// kind is kept. `found` contains pairs of a kind and a fault.
-fn sampled(found: Vec<(String, Fault)>) -> Vec<Fault> {
+/// Returns at most `FAULTS_PER_CATEGORY_MAX` of the faults. If there are more, an evenly spaced
+/// sample of each kind is kept. `found` contains pairs of a kind and a fault.
+fn sample_faults_evenly(found: Vec<(String, Fault)>) -> Vec<Fault> {
     let mut counts: HashMap<String, usize> = HashMap::new();
     found.iter().for_each(|(kind, _)| *counts.entry(kind.clone()).or_default() += 1);
-    let fits =
-        |most: &usize| counts.values().map(|count| count.min(most)).sum::<usize>() <= EACH_MAX;
+    let fits = |most: &usize| {
+        counts.values().map(|count| count.min(most)).sum::<usize>() <= FAULTS_PER_CATEGORY_MAX
+    };
     let most = (1..=found.len()).rev().find(fits).unwrap_or(1);
     let mut seen: HashMap<String, usize> = HashMap::new();
     let is_kept = |(kind, fault): (String, Fault)| {
@@ -69,7 +72,7 @@ fn millisecond(event: &Event) -> u64 {
 
 /// A server's current state.
 #[derive(Default)]
-struct Server {
+struct ServerState {
     is_down: bool,
     is_cut: bool,
     leads: bool,
@@ -77,25 +80,25 @@ struct Server {
 
 /// Collects the faults to offer while the events of a run are visited in time order.
 #[derive(Default)]
-struct Faults<'a> {
+struct FaultCollector<'a> {
     /// The message faults, each with its kind. `server_faults` holds the server faults in the same
     /// way.
     messages: Vec<(String, Fault)>,
     server_faults: Vec<(String, Fault)>,
     command: Option<char>,
-    servers: BTreeMap<&'a str, Server>,
+    servers: BTreeMap<&'a str, ServerState>,
     /// The kinds of faults that have been offered since a server last changed, each with the number
-    /// of the `AGAIN_AFTER` interval in which it was offered.
+    /// of the `REPEAT_OFFER_INTERVAL_MS` interval in which it was offered.
     offered: HashSet<(String, u64)>,
 }
 
-impl<'a> Faults<'a> {
+impl<'a> FaultCollector<'a> {
     /// Updates the state of the server that this event is about.
-    fn follow(&mut self, event: &'a Event) {
+    fn update_server_state(&mut self, event: &'a Event) {
         let Some(server) = event.text(Name::Server) else { return };
         let known = self.servers.entry(server).or_default();
         match event.what() {
-            What::Crashes => *known = Server { is_down: true, ..Server::default() },
+            What::Crashes => *known = ServerState { is_down: true, ..ServerState::default() },
             What::Starts => known.is_down = false,
             What::Disconnects => known.is_cut = true,
             What::Connects => known.is_cut = false,
@@ -106,7 +109,7 @@ impl<'a> Faults<'a> {
     }
 
     /// Offers the faults that can affect this request or reply: loss, delay and duplication.
-    fn offer_message(&mut self, event: &Event, message: &Message<'_>, sent_ms: u64) {
+    fn offer_message_faults(&mut self, event: &Event, message: &Message<'_>, sent_ms: u64) {
         let (name, kind) =
             (message.name(), format!("{} from {} to {}", message.method, message.from, message.to));
         // Only delivered messages can be lost. Duplicates matter only for clients' requests, which
@@ -119,7 +122,7 @@ impl<'a> Faults<'a> {
             }
             _ => return,
         };
-        if self.offered.insert((kind.clone(), at_ms / AGAIN_AFTER)) {
+        if self.offered.insert((kind.clone(), at_ms / REPEAT_OFFER_INTERVAL_MS)) {
             for action in &["lost", "waits 1000 ms", "again after 400 ms"][..actions] {
                 self.messages.push((
                     format!("{kind}{action}"),
@@ -130,16 +133,16 @@ impl<'a> Faults<'a> {
     }
 
     /// Offers the server faults that are possible in the next millisecond.
-    fn offer_servers(&mut self, now: u64) {
+    fn offer_server_faults(&mut self, now: u64) {
         // At time 0 the servers are still starting.
-        if now == 0 || !self.offered.insert((String::new(), now / AGAIN_AFTER)) {
+        if now == 0 || !self.offered.insert((String::new(), now / REPEAT_OFFER_INTERVAL_MS)) {
             return;
         }
         let at_ms = now + 1;
         for (name, server) in &self.servers {
             let actions: &[&str] = match server {
-                Server { is_down: true, .. } => &["restart"],
-                Server { is_cut: true, .. } => &["crash", "reconnect"],
+                ServerState { is_down: true, .. } => &["restart"],
+                ServerState { is_cut: true, .. } => &["crash", "reconnect"],
                 _ => &["crash", "cut"],
             };
             for action in actions {

@@ -10,12 +10,12 @@ use protocol::Start;
 use search::{Search, SearchOptions, cores};
 use serde::Serialize;
 
-use crate::program::{Program, RunRequest, message_of};
+use crate::program::{Program, RunRequest, failure_message};
 
 /// The maximum number of faults that the search adds to the schedule.
 const FAULTS_MAX: usize = 2;
 /// The time limit, which is about as long as a user will wait.
-const TIME: Duration = Duration::from_secs(10);
+const SEARCH_TIME_LIMIT: Duration = Duration::from_secs(10);
 
 /// A status update for the page, sent as one line.
 #[derive(Debug, Serialize)]
@@ -33,7 +33,7 @@ enum SearchUpdate {
 }
 
 /// Searches from the requested time onward. Dropping the stream stops the search.
-pub(crate) fn from_here(
+pub(crate) fn stream_fault_search(
     program: Arc<Program>,
     order: RunRequest,
 ) -> impl Stream<Item = Result<Frame<Bytes>, Infallible>> + Send {
@@ -64,16 +64,17 @@ async fn search(
     let options = SearchOptions {
         faults: FAULTS_MAX,
         seed: order.seed,
-        time: TIME,
+        time: SEARCH_TIME_LIMIT,
         unreduced: false,
         jobs: cores(),
         start: Some(Start { schedule, at_ms: order.at_ms }),
     };
     let mut search = Search::new(&options, [(program.case, &program.suite)]);
     Ok(match search.all_levels(send).await? {
-        Some((_, found)) => {
-            SearchUpdate::Found { schedule: found.schedule, failure: message_of(found.failure) }
-        }
+        Some((_, found)) => SearchUpdate::Found {
+            schedule: found.schedule,
+            failure: failure_message(found.failure),
+        },
         None => SearchUpdate::Nothing(search.sentence()),
     })
 }

@@ -8,16 +8,16 @@ use hyper::{HeaderMap, header};
 
 /// The secret and the host that a request must match to be accepted.
 #[derive(Clone, Debug)]
-pub(crate) struct Guard {
+pub(crate) struct RequestGuard {
     /// The host and port, such as `127.0.0.1:4711`.
     host: String,
     secret: String,
 }
 
-impl Guard {
+impl RequestGuard {
     /// Creates a guard with a new secret.
     pub(crate) fn new(port: u16) -> Self {
-        Guard {
+        RequestGuard {
             host: format!("127.0.0.1:{port}"),
             secret: format!("{:032x}", rand::random::<u128>()),
         }
@@ -45,7 +45,7 @@ mod tests {
 
     #[test]
     fn only_our_own_page_is_answered() {
-        let guard = Guard { host: "127.0.0.1:7".to_owned(), secret: "abc".to_owned() };
+        let guard = RequestGuard { host: "127.0.0.1:7".to_owned(), secret: "abc".to_owned() };
         let route = |path: &'static str, host: &str, origin: Option<&str>| {
             let mut headers = HeaderMap::new();
             headers.insert(header::HOST, host.parse().expect("a header"));

@@ -6,31 +6,31 @@ use protocol::TestCase;
 use runner::suites;
 
 /// The file that lists the user's own tests.
-const SUITE: &str = "tests/suites/my-tests/src/lib.rs";
+const MY_TESTS_LIST_FILE: &str = "tests/suites/my-tests/src/lib.rs";
 
 /// The names of a test and of its module.
 #[derive(Debug, PartialEq, Eq)]
-struct Names {
+struct TestAndModuleNames {
     test: String,
     module: String,
 }
 
 /// Derives the names. For example, `leader dies` in part 2A becomes `TestMineLeaderDies2A` in the
 /// file `played_leader_dies_2a.rs`.
-fn names(title: &str, part: &str) -> Option<Names> {
+fn derive_test_names(title: &str, part: &str) -> Option<TestAndModuleNames> {
     let words: Vec<&str> =
         title.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| !word.is_empty()).collect();
     let capital = |word: &&str| word[..1].to_uppercase() + &word[1..];
     let test = format!("TestMine{}{part}", words.iter().map(capital).collect::<String>());
     let module = format!("played_{}_{part}", words.join("_")).to_lowercase();
-    (!words.is_empty()).then_some(Names { test, module })
+    (!words.is_empty()).then_some(TestAndModuleNames { test, module })
 }
 
 /// Writes the test, and returns the command that runs it.
 ///
 /// # Errors
 /// Fails if the name is invalid or taken, or if the suite's files cannot be updated.
-pub(crate) fn as_test(
+pub(crate) fn save_run_as_test(
     root: &Path,
     case: &TestCase,
     seed: u64,
@@ -38,22 +38,22 @@ pub(crate) fn as_test(
     title: &str,
 ) -> io::Result<String> {
     let error = |why: String| io::Error::other(why);
-    let names = names(title, case.part)
+    let names = derive_test_names(title, case.part)
         .ok_or_else(|| error("the name of the test must contain letters or digits".to_owned()))?;
-    let list = root.join(SUITE);
+    let list = root.join(MY_TESTS_LIST_FILE);
     let file = list.with_file_name(format!("{}.rs", names.module));
     if file.exists() {
         return Err(error(format!("{} already exists", file.display())));
     }
     let text = fs::read_to_string(&list)?;
-    let with_module = with_module(&text, &names.module).ok_or_else(|| {
+    let with_module = add_module_to_suite_source(&text, &names.module).ok_or_else(|| {
         error(format!(
             "cannot add the test to {}, because its list of tests no longer has the expected layout",
             list.display()
         ))
     })?;
     fs::write(file.with_extension("schedule"), schedule)?;
-    fs::write(&file, source(case, seed, &names))?;
+    fs::write(&file, test_module_source(case, seed, &names))?;
     fs::write(&list, with_module)?;
     Ok(format!("make test-{} TEST={} SEED={seed}", case.part, names.test))
 }
@@ -61,7 +61,7 @@ pub(crate) fn as_test(
 /// Returns the suite's source with one more module, or `None` if the source does not have the
 /// expected layout. The module is declared after the last `mod` line, and its tests are added just
 /// before the list of tests is returned.
-fn with_module(text: &str, module: &str) -> Option<String> {
+fn add_module_to_suite_source(text: &str, module: &str) -> Option<String> {
     let (before, after) = text.rsplit_once("\nmod ")?;
     let (last, after) = after.split_once('\n')?;
     let (head, tail) = after.rsplit_once("\n    all\n}")?;
@@ -71,7 +71,11 @@ fn with_module(text: &str, module: &str) -> Option<String> {
 }
 
 /// Returns the Rust source of the module that replays the saved schedule as a test.
-fn source(case: &TestCase, seed: u64, Names { test, module }: &Names) -> String {
+fn test_module_source(
+    case: &TestCase,
+    seed: u64,
+    TestAndModuleNames { test, module }: &TestAndModuleNames,
+) -> String {
     let (suite, name) = (suites::of_part(case.part).replace('-', "_"), case.name);
     format!(
         r#"//! Saved from `lab play`: {name} with the schedule next to this file and SEED={seed}.
@@ -92,12 +96,12 @@ mod tests {
 
     #[test]
     fn names_are_derived_from_the_title() {
-        let found = names("the leader, dies!", "2A").expect("there are words");
+        let found = derive_test_names("the leader, dies!", "2A").expect("there are words");
         assert_eq!(
             (&*found.test, &*found.module),
             ("TestMineTheLeaderDies2A", "played_the_leader_dies_2a")
         );
-        assert_eq!(names(" ../", "2A"), None);
+        assert_eq!(derive_test_names(" ../", "2A"), None);
     }
 
     #[test]
@@ -105,7 +109,7 @@ mod tests {
         let text =
             "mod a;\nmod b;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all\n}\n";
         let longer = "mod a;\nmod b;\nmod c;\n\npub fn cases() -> Vec<Case> {\n    let mut all = a();\n    all.extend(c::cases());\n    all\n}\n";
-        assert_eq!(with_module(text, "c").as_deref(), Some(longer));
-        assert_eq!(with_module("fn main() {}", "c"), None);
+        assert_eq!(add_module_to_suite_source(text, "c").as_deref(), Some(longer));
+        assert_eq!(add_module_to_suite_source("fn main() {}", "c"), None);
     }
 }

@@ -24,14 +24,17 @@ pub(crate) struct BuildStatus {
 }
 
 /// The most recently built program and the build status.
-pub(crate) struct Live {
+pub(crate) struct ProgramRebuilder {
     program: watch::Sender<Arc<Program>>,
     status: watch::Sender<BuildStatus>,
 }
 
-impl Live {
+impl ProgramRebuilder {
     pub(crate) fn new(program: Program) -> Self {
-        Live { program: watch::Sender::new(Arc::new(program)), status: watch::Sender::default() }
+        ProgramRebuilder {
+            program: watch::Sender::new(Arc::new(program)),
+            status: watch::Sender::default(),
+        }
     }
 
     /// Returns the program to use for new runs.
@@ -40,7 +43,7 @@ impl Live {
     }
 
     /// Waits for an update with a sequence number above `number`.
-    pub(crate) async fn after(&self, number: u64) -> BuildStatus {
+    pub(crate) async fn wait_for_status_after(&self, number: u64) -> BuildStatus {
         let mut status = self.status.subscribe();
         let latest = status.wait_for(|status| status.number > number).await;
         latest.expect("the sender is here").clone()
@@ -49,7 +52,7 @@ impl Live {
     /// Rebuilds whenever a file is saved, and never returns. No files are watched if there is no
     /// workspace, or if a variable such as `RAFT=` selects another solution, which is built in a
     /// copy.
-    pub(crate) async fn follow(&self) {
+    pub(crate) async fn rebuild_on_every_save(&self) {
         let Some(root) = workspace::find().filter(|_| other_solutions().is_empty()) else {
             return std::future::pending().await;
         };
@@ -68,10 +71,10 @@ impl Live {
         loop {
             let file = saved.next().await;
             let file = file.strip_prefix(root).unwrap_or(&file).display().to_string();
-            self.announce(&file, true, String::new());
+            self.publish_build_status(&file, true, String::new());
             let built = build::quietly(root, &build::programs([&*suite])).await?;
             let errors = match built {
-                Ok(folder) => match self.program().rebuilt(&folder) {
+                Ok(folder) => match self.program().reload_after_rebuild(&folder) {
                     Some(program) => {
                         self.program.send_replace(Arc::new(program));
                         String::new()
@@ -80,12 +83,12 @@ impl Live {
                 },
                 Err(build::CompileErrors(errors)) => errors,
             };
-            self.announce(&file, false, errors);
+            self.publish_build_status(&file, false, errors);
         }
     }
 
     /// Publishes a new build status to the page. `saved` is the file that triggered the build.
-    fn announce(&self, saved: &str, is_building: bool, errors: String) {
+    fn publish_build_status(&self, saved: &str, is_building: bool, errors: String) {
         self.status.send_modify(|status| {
             *status = BuildStatus {
                 number: status.number + 1,

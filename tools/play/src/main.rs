@@ -51,7 +51,7 @@ fn main() -> ExitCode {
 }
 
 /// Serves the page until the user presses Ctrl-C.
-fn play(args: &cli::Play) -> io::Result<u8> {
+fn play(args: &cli::PlayArgs) -> io::Result<u8> {
     let first = match program::InitialRun::new(args) {
         Ok(first) => first,
         Err(refusal) => {
@@ -59,7 +59,7 @@ fn play(args: &cli::Play) -> io::Result<u8> {
             return Ok(refusal.code);
         }
     };
-    let Some(mut program) = program::Program::of(&first.case) else {
+    let Some(mut program) = program::Program::find_for_test(&first.case) else {
         note(&format!("error: no suite contains {}", first.case.name));
         return Ok(NOTHING_MATCHED);
     };

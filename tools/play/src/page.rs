@@ -49,7 +49,7 @@ pub(crate) fn page(
 }
 
 /// Returns the response that the page receives for a new schedule.
-pub(crate) fn news(answer: &Answer) -> serde_json::Result<String> {
+pub(crate) fn run_response_json(answer: &Answer) -> serde_json::Result<String> {
     let data = if answer.data.is_empty() { "null" } else { &answer.data };
     Ok(format!("{{\"answer\":{},\"data\":{data}}}", serde_json::to_string(answer)?))
 }

@@ -12,7 +12,7 @@
 //! | --- | --- |
 //! | `first` | the index of the run's first child among all runs |
 //! | `lines` | for each child, the lines that it adds to the schedule |
-//! | `runs` | the children, encoded by [`difference`] and [`columns`] |
+//! | `runs` | the children, encoded by [`difference`] and [`transpose_runs`] |
 //!
 //! The last line holds the interned values that all runs share. See [`Said`].
 
@@ -32,7 +32,7 @@ use serde_json::{Value, json};
 use trace::{Trace, diagram::Said};
 
 use crate::{
-    faults::{Fault, faults},
+    faults::{Fault, faults_to_offer},
     page,
     program::{Answer, InitialRun, Program, RunRequest},
     steps::Step,
@@ -40,7 +40,7 @@ use crate::{
 
 /// The lines that a run adds to its parent's schedule.
 #[derive(Clone)]
-struct Added<'a> {
+struct ScheduleExtension<'a> {
     lines: String,
     /// The earliest time at which another fault may be added. Combinations with an earlier fault
     /// are reached through other parents.
@@ -52,8 +52,8 @@ struct Added<'a> {
 }
 
 /// A run that can have children, which are runs that extend its schedule by a fault or a step.
-struct Run<'a> {
-    added: Added<'a>,
+struct ExtendableRun<'a> {
+    added: ScheduleExtension<'a>,
     schedule: String,
     /// The data that the page receives for this run.
     news: Value,
@@ -61,7 +61,7 @@ struct Run<'a> {
 }
 
 /// Text near the top of an HTML file that shows that `lab play` wrote it, so it may be overwritten.
-const MARK: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
+const PLAY_PAGE_MARKER: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Play</title>";
 
 /// Writes a page that opens with the first run, and prints its path.
 ///
@@ -74,7 +74,7 @@ pub(crate) async fn save(
     faults_max: usize,
     file: &Path,
 ) -> io::Result<()> {
-    may_replace(file, MARK)?;
+    may_replace(file, PLAY_PAGE_MARKER)?;
     let answer = program.run(&first.order).await?;
     if let Some((line, why)) = &answer.error {
         return Err(io::Error::other(format!("line {line} of the schedule: {why}")));
@@ -96,8 +96,18 @@ pub(crate) async fn all_runs(
     outline: &Step,
 ) -> io::Result<String> {
     let (mut page, mut said, mut count) = (String::new(), Said::default(), 1);
-    let added = Added { lines: String::new(), from_ms: 0, left: order.faults, step: Some(outline) };
-    let first = Run::new(program.traced(order).await?, order.schedule.clone(), added, &mut said)?;
+    let added = ScheduleExtension {
+        lines: String::new(),
+        from_ms: 0,
+        left: order.faults,
+        step: Some(outline),
+    };
+    let first = ExtendableRun::new(
+        program.run_and_return_trace(order).await?,
+        order.schedule.clone(),
+        added,
+        &mut said,
+    )?;
     let mut waiting = VecDeque::from([Some(first)]);
     while let Some(parent) = waiting.pop_front() {
         // A run without children gets an empty line.
@@ -108,28 +118,29 @@ pub(crate) async fn all_runs(
         let asked = parent.children(order.faults).into_iter().map(|added| {
             let schedule = format!("{}{}", parent.schedule, added.lines);
             let order = RunRequest { schedule, ..order.clone() };
-            async move { (program.traced(&order).await, order.schedule, added) }
+            async move { (program.run_and_return_trace(&order).await, order.schedule, added) }
         });
         let mut done = stream::iter(asked.collect::<Vec<_>>()).buffered(cores());
         let (mut lines, mut differences) = (Vec::new(), Vec::new());
         while let Some((traced, schedule, added)) = done.next().await {
-            let run = Run::new(traced?, schedule, added, &mut said)?;
+            let run = ExtendableRun::new(traced?, schedule, added, &mut said)?;
             lines.push(run.added.lines.trim_end().to_owned());
             differences.push(difference(&parent.news, &run.news));
             waiting.push_back((!run.children(0).is_empty()).then_some(run));
         }
-        page +=
-            &compressed(&json!({ "first": count, "lines": lines, "runs": columns(&differences) }))?;
+        page += &compress_and_encode(
+            &json!({ "first": count, "lines": lines, "runs": transpose_runs(&differences) }),
+        )?;
         count += lines.len();
     }
-    Ok(page + &compressed(&serde_json::to_value(said)?)?)
+    Ok(page + &compress_and_encode(&serde_json::to_value(said)?)?)
 }
 
-impl<'a> Run<'a> {
+impl<'a> ExtendableRun<'a> {
     fn new(
         (answer, trace): (Answer, Trace),
         schedule: String,
-        added: Added<'a>,
+        added: ScheduleExtension<'a>,
         said: &mut Said,
     ) -> io::Result<Self> {
         let calls = schedule.matches(": calls ").count();
@@ -139,7 +150,7 @@ impl<'a> Run<'a> {
             // Allow only one fault per message, or per server and time.
             fault.at_ms >= added.from_ms && !schedule.lines().any(|line| line.starts_with(about))
         };
-        let mut faults = if added.left > 0 { faults(&trace, command) } else { Vec::new() };
+        let mut faults = if added.left > 0 { faults_to_offer(&trace, command) } else { Vec::new() };
         faults.retain(is_next);
         let mut news =
             json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
@@ -151,19 +162,20 @@ impl<'a> Run<'a> {
                 "this line in a step of the schedule had no effect on the run: {line}"
             )));
         }
-        Ok(Run { added, schedule, news, faults })
+        Ok(ExtendableRun { added, schedule, news, faults })
     }
 
     /// Returns the faults and steps that can be added to this run's schedule next. After a step,
     /// `faults_max` faults are allowed again.
-    fn children(&self, faults_max: usize) -> Vec<Added<'a>> {
-        let steps = self.added.step.into_iter().flat_map(|step| &step.next).map(|step| Added {
-            lines: step.schedule.clone(),
-            from_ms: step.begins_ms(),
-            left: faults_max,
-            step: Some(step),
-        });
-        let faults = self.faults.iter().map(|fault| Added {
+    fn children(&self, faults_max: usize) -> Vec<ScheduleExtension<'a>> {
+        let steps =
+            self.added.step.into_iter().flat_map(|step| &step.next).map(|step| ScheduleExtension {
+                lines: step.schedule.clone(),
+                from_ms: step.start_time_ms(),
+                left: faults_max,
+                step: Some(step),
+            });
+        let faults = self.faults.iter().map(|fault| ScheduleExtension {
             lines: format!("{}\n", fault.line),
             from_ms: fault.at_ms,
             left: self.added.left - 1,
@@ -199,11 +211,11 @@ fn difference(parent: &Value, run: &Value) -> Value {
 
 /// Transposes the runs, so that each field becomes a list of its values in all runs. Similar values
 /// are then adjacent and compress better.
-fn columns(runs: &[Value]) -> Value {
+fn transpose_runs(runs: &[Value]) -> Value {
     match runs.first() {
         Some(Value::Object(fields)) => {
             let column = |name: &String| {
-                columns(&runs.iter().map(|run| run[name].clone()).collect::<Vec<_>>())
+                transpose_runs(&runs.iter().map(|run| run[name].clone()).collect::<Vec<_>>())
             };
             fields.keys().map(|name| (name.clone(), column(name))).collect()
         }
@@ -212,7 +224,7 @@ fn columns(runs: &[Value]) -> Value {
 }
 
 /// Compresses and encodes one line of the page.
-fn compressed(line: &Value) -> io::Result<String> {
+fn compress_and_encode(line: &Value) -> io::Result<String> {
     let mut bytes = DeflateEncoder::new(Vec::new(), Compression::best());
     bytes.write_all(line.to_string().as_bytes())?;
     Ok(STANDARD.encode(bytes.finish()?) + "\n")

@@ -41,7 +41,7 @@ pub(crate) struct InitialRun {
 }
 
 /// An error that prevents `lab play` from opening the requested run.
-pub(crate) struct Refusal {
+pub(crate) struct StartupError {
     pub(crate) why: String,
     pub(crate) code: u8,
 }
@@ -82,15 +82,15 @@ pub(crate) struct Answer {
 
 impl InitialRun {
     /// Finds the requested test and its initial schedule.
-    pub(crate) fn new(args: &cli::Play) -> Result<InitialRun, Refusal> {
-        let usage = |why: String| Refusal { why, code: USAGE };
+    pub(crate) fn new(args: &cli::PlayArgs) -> Result<InitialRun, StartupError> {
+        let usage = |why: String| StartupError { why, code: USAGE };
         let all = suites::cases();
         let playground =
             all.iter().find(|case| case.name == format!("TestPlay{}", args.test.to_uppercase()));
         let cases = match playground {
             Some(playground) => vec![*playground],
             None => select(&all, std::slice::from_ref(&args.test), true).map_err(|unmatched| {
-                Refusal { why: unmatched.to_string(), code: NOTHING_MATCHED }
+                StartupError { why: unmatched.to_string(), code: NOTHING_MATCHED }
             })?,
         };
         let [case] = cases[..] else {
@@ -122,7 +122,7 @@ impl InitialRun {
             None if playground.is_some() => default_schedule(case.part).to_owned(),
             None => String::new(),
         };
-        let outline = steps::read(&schedule);
+        let outline = steps::parse_schedule_steps(&schedule);
         let schedule = outline.schedule.clone();
         let has_random_faults = playground.is_none() && args.schedule.is_none();
         Ok(InitialRun {
@@ -150,11 +150,11 @@ fn default_schedule(part: &str) -> &'static str {
 
 /// Returns a failure's message. For a panic it includes the source location, because the message
 /// alone often does not identify the cause.
-pub(crate) fn message_of(Failure { kind, message, file, line, .. }: Failure) -> String {
+pub(crate) fn failure_message(Failure { kind, message, file, line, .. }: Failure) -> String {
     if kind == FailureKind::Panic { format!("{file}:{line}: {message}") } else { message }
 }
 
-fn suite_with(case: &TestCase, folder: &Path) -> Option<Suite> {
+fn find_suite_containing(case: &TestCase, folder: &Path) -> Option<Suite> {
     suites::in_folder(folder).into_iter().find(|suite| suite.listing.tests.contains(case))
 }
 
@@ -169,9 +169,9 @@ pub(crate) struct Program {
 
 impl Program {
     /// Finds the suite next to this executable that contains the test.
-    pub(crate) fn of(case: &TestCase) -> Option<Program> {
+    pub(crate) fn find_for_test(case: &TestCase) -> Option<Program> {
         Some(Program {
-            suite: suite_with(case, &suites::folder().ok()?)?,
+            suite: find_suite_containing(case, &suites::folder().ok()?)?,
             case: *case,
             random_decisions: String::new(),
         })
@@ -179,9 +179,9 @@ impl Program {
 
     /// Returns this program as it was rebuilt in `folder`, or `None` if the new build lacks the
     /// test.
-    pub(crate) fn rebuilt(&self, folder: &Path) -> Option<Program> {
+    pub(crate) fn reload_after_rebuild(&self, folder: &Path) -> Option<Program> {
         Some(Program {
-            suite: suite_with(&self.case, folder)?,
+            suite: find_suite_containing(&self.case, folder)?,
             case: self.case,
             random_decisions: self.random_decisions.clone(),
         })
@@ -214,13 +214,16 @@ impl Program {
         if let Err(error) = Schedule::read(&request.schedule) {
             return Ok(Answer { error: Some((error.line, error.why)), ..Answer::default() });
         }
-        let (answer, trace) = self.traced(request).await?;
+        let (answer, trace) = self.run_and_return_trace(request).await?;
         Ok(Answer { data: trace::diagram::json(&trace, None)?, ..answer })
     }
 
     /// Like `run` for a valid schedule, but returns the trace instead of filling in
     /// [`Answer::data`].
-    pub(crate) async fn traced(&self, request: &RunRequest) -> io::Result<(Answer, Trace)> {
+    pub(crate) async fn run_and_return_trace(
+        &self,
+        request: &RunRequest,
+    ) -> io::Result<(Answer, Trace)> {
         let (folder, begin) = (tempfile::tempdir()?, Instant::now());
         let schedule = folder.path().join("schedule");
         fs::write(&schedule, self.full_schedule(request))?;
@@ -229,10 +232,10 @@ impl Program {
         let usual = order(&self.case, request.seed, Clock::Virtual, mode, None);
         let spec = RunSpec { play: Play::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
-        let trace = reading.end().await?;
+        let trace = reading.finish_reading().await?;
         let output = ended.output.text();
         let answer = Answer {
-            failure: ended.record.failure.map(message_of),
+            failure: ended.record.failure.map(failure_message),
             never: output
                 .lines()
                 .filter_map(|line| line.strip_prefix(UNUSED_LINE_NOTE))

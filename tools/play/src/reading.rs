@@ -31,7 +31,7 @@ impl TraceReader {
     }
 
     /// Returns the whole trace. Call this once the run is over.
-    pub(crate) async fn end(self) -> io::Result<Trace> {
+    pub(crate) async fn finish_reading(self) -> io::Result<Trace> {
         drop(self.open);
         self.trace.await?.map_err(|refusal| io::Error::other(refusal.to_string()))
     }

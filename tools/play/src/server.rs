@@ -18,19 +18,19 @@ use tokio::{net::TcpListener, task::JoinSet};
 
 use crate::{
     find,
-    guard::Guard,
+    guard::RequestGuard,
     keep,
-    live::Live,
+    live::ProgramRebuilder,
     page, pages,
     program::{InitialRun, Program, RunRequest, SCHEDULE_BYTES_MAX},
     steps::Step,
 };
 
 /// The size limit for a request body, which holds a schedule and a few other fields.
-const BODY_MAX: usize = SCHEDULE_BYTES_MAX as usize + 4096;
+const REQUEST_BODY_BYTES_MAX: usize = SCHEDULE_BYTES_MAX as usize + 4096;
 
 /// The page may run only its own inline scripts, and connect only to this server.
-const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; \
+const CONTENT_SECURITY_POLICY_VALUE: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src 'self'; \
                       base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
@@ -38,13 +38,13 @@ type HttpResponse = Response<UnsyncBoxBody<Bytes, Infallible>>;
 /// A server that is bound to its port.
 pub(crate) struct Server {
     listener: TcpListener,
-    shared: Arc<Shared>,
+    shared: Arc<SharedServerState>,
 }
 
 /// The state that all connections share.
-struct Shared {
-    guard: Guard,
-    live: Live,
+struct SharedServerState {
+    guard: RequestGuard,
+    live: ProgramRebuilder,
     first: InitialRun,
 }
 
@@ -52,8 +52,15 @@ impl Server {
     /// Listens on this port of the loopback address. Port 0 picks a free port.
     pub(crate) async fn bind(port: u16, program: Program, first: InitialRun) -> io::Result<Server> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, port)).await?;
-        let guard = Guard::new(listener.local_addr()?.port());
-        Ok(Server { listener, shared: Arc::new(Shared { guard, live: Live::new(program), first }) })
+        let guard = RequestGuard::new(listener.local_addr()?.port());
+        Ok(Server {
+            listener,
+            shared: Arc::new(SharedServerState {
+                guard,
+                live: ProgramRebuilder::new(program),
+                first,
+            }),
+        })
     }
 
     /// Returns the address of the page.
@@ -65,7 +72,7 @@ impl Server {
     pub(crate) async fn serve(self) {
         let mut connections = JoinSet::new();
         let shared = self.shared.clone();
-        let follow = shared.live.follow();
+        let follow = shared.live.rebuild_on_every_save();
         tokio::pin!(follow);
         loop {
             tokio::select! {
@@ -89,7 +96,7 @@ impl Server {
     }
 }
 
-impl Shared {
+impl SharedServerState {
     async fn answer(&self, request: Request<Incoming>) -> HttpResponse {
         let path = request.uri().path().to_owned();
         let Some(route) = self.guard.route(&path, request.headers()) else {
@@ -102,10 +109,10 @@ impl Shared {
         let answered = match (request.method(), route) {
             (&Method::GET, "") => self.page().await,
             (&Method::POST, "run") => self.run(request).await,
-            (&Method::POST, "find") => self.find(request).await,
+            (&Method::POST, "find") => self.serve_fault_search(request).await,
             (&Method::POST, "all-runs") => self.all_runs(request).await,
-            (&Method::POST, "test") => self.keep(request).await,
-            (&Method::GET, "code") => self.code(request.uri().query()).await,
+            (&Method::POST, "test") => self.save_run_as_test(request).await,
+            (&Method::GET, "code") => self.serve_build_status(request.uri().query()).await,
             _ => {
                 return response(StatusCode::NOT_FOUND, "text/plain", "Not found.");
             }
@@ -125,53 +132,61 @@ impl Shared {
     }
 
     /// Waits for the next build status and returns it.
-    async fn code(&self, after: Option<&str>) -> io::Result<HttpResponse> {
+    async fn serve_build_status(&self, after: Option<&str>) -> io::Result<HttpResponse> {
         let number = after.and_then(|after| after.parse().ok()).unwrap_or(0);
         Ok(response(
             StatusCode::OK,
             "application/json",
-            serde_json::to_string(&self.live.after(number).await)?,
+            serde_json::to_string(&self.live.wait_for_status_after(number).await)?,
         ))
     }
 
     /// Saves the requested run as a test, and responds with the command that runs the test.
-    async fn keep(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
-        let order = read(request).await?;
+    async fn save_run_as_test(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
+        let order = parse_run_request(request).await?;
         let root = workspace::find().ok_or_else(|| {
             io::Error::other("there is no workspace of the labs in the current folder or above it")
         })?;
         let schedule = self.live.program().full_schedule(&order);
-        let command = keep::as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
+        let command =
+            keep::save_run_as_test(&root, &self.first.case, order.seed, &schedule, &order.name)?;
         Ok(response(StatusCode::OK, "text/plain", command))
     }
 
     /// Streams the search's updates, one per line. The page stops the search by closing the
     /// connection.
-    async fn find(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
-        let news = find::from_here(self.live.program(), read(request).await?);
+    async fn serve_fault_search(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
+        let news =
+            find::stream_fault_search(self.live.program(), parse_run_request(request).await?);
         Ok(answer(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
     }
 
     /// Returns all runs that a page without a server needs.
     async fn all_runs(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
-        let runs =
-            pages::all_runs(&self.live.program(), &read(request).await?, &Step::default()).await?;
+        let runs = pages::all_runs(
+            &self.live.program(),
+            &parse_run_request(request).await?,
+            &Step::default(),
+        )
+        .await?;
         Ok(response(StatusCode::OK, "text/plain", runs))
     }
 
     async fn run(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
-        let order = read(request).await?;
+        let order = parse_run_request(request).await?;
         Ok(response(
             StatusCode::OK,
             "application/json",
-            page::news(&self.live.program().run(&order).await?)?,
+            page::run_response_json(&self.live.program().run(&order).await?)?,
         ))
     }
 }
 
-async fn read(request: Request<Incoming>) -> io::Result<RunRequest> {
-    let body =
-        Limited::new(request.into_body(), BODY_MAX).collect().await.map_err(io::Error::other)?;
+async fn parse_run_request(request: Request<Incoming>) -> io::Result<RunRequest> {
+    let body = Limited::new(request.into_body(), REQUEST_BODY_BYTES_MAX)
+        .collect()
+        .await
+        .map_err(io::Error::other)?;
     Ok(serde_json::from_slice(&body.to_bytes())?)
 }
 
@@ -188,7 +203,7 @@ fn answer(
     Response::builder()
         .status(status)
         .header(header::CONTENT_TYPE, kind)
-        .header(header::CONTENT_SECURITY_POLICY, POLICY)
+        .header(header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY_VALUE)
         .header(header::CACHE_CONTROL, "no-store")
         .header(header::REFERRER_POLICY, "no-referrer")
         .header(header::X_CONTENT_TYPE_OPTIONS, "nosniff")

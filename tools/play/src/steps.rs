@@ -26,7 +26,7 @@ pub(crate) struct Step {
 
 impl Step {
     /// Returns the time of the step's earliest line, in milliseconds on the run's clock.
-    pub(crate) fn begins_ms(&self) -> u64 {
+    pub(crate) fn start_time_ms(&self) -> u64 {
         let schedule = Schedule::read(&self.schedule).unwrap_or_default();
         let moments = schedule
             .decisions()
@@ -37,7 +37,7 @@ impl Step {
 }
 
 /// Parses a file. A file without step markers is a single step.
-pub(crate) fn read(file: &str) -> Step {
+pub(crate) fn parse_schedule_steps(file: &str) -> Step {
     let mut steps = vec![(0, Step::default())];
     for line in file.split_inclusive('\n') {
         let marked = line.strip_prefix('#').filter(|marked| marked.starts_with('>'));
@@ -84,13 +84,13 @@ mod tests {
         let file = "#> a. Of\n#> two lines.\nx: lost\n#>> b\ny: lost\n#>>> c\n#>> d\n# a comment\nz: lost\n";
         let (c, d) = (step("c", "", vec![]), step("d", "# a comment\nz: lost\n", vec![]));
         let b = step("b", "y: lost\n", vec![c]);
-        assert_eq!(read(file), step("a. Of two lines.", "x: lost\n", vec![b, d]));
+        assert_eq!(parse_schedule_steps(file), step("a. Of two lines.", "x: lost\n", vec![b, d]));
     }
 
     #[test]
     fn a_file_without_markers_is_a_single_step() {
         for file in ["", "# by hand\nx: lost\n"] {
-            assert_eq!(read(file), step("", file, vec![]));
+            assert_eq!(parse_schedule_steps(file), step("", file, vec![]));
         }
     }
 }

@@ -16,15 +16,15 @@ const TYPESCRIPT: &str = "typescript@5.9.3";
 
 /// The folders of the scripts, which together form one program: first the diagram's scripts, then
 /// those of `lab play`.
-const FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "src/page"];
+const SCRIPT_FOLDERS: [&str; 2] = ["../../tests/framework/trace/src/diagram", "src/page"];
 
 #[test]
 fn the_scripts_pass_the_type_check() {
-    let Some(compiler) = compiler() else { return };
+    let Some(compiler) = typescript_compiler() else { return };
     let mut check = Command::new(compiler);
     check.args(["--noEmit", "--allowJs", "--checkJs", "--pretty", "false"]);
     check.args(["--target", "es2023", "--lib", "es2023,dom,dom.iterable"]);
-    for folder in FOLDERS {
+    for folder in SCRIPT_FOLDERS {
         let files =
             fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(folder)).expect("it is there");
         let files = files.map(|file| file.expect("it is there").path());
@@ -36,7 +36,7 @@ fn the_scripts_pass_the_type_check() {
 
 /// Returns the path of the TypeScript compiler, which npm installs once into cargo's temporary
 /// folder for tests. Returns `None` if it cannot be installed.
-fn compiler() -> Option<PathBuf> {
+fn typescript_compiler() -> Option<PathBuf> {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join(TYPESCRIPT);
     let program = folder.join("node_modules/.bin/tsc");
     if program.exists() {

@@ -15,12 +15,16 @@ pub(crate) struct Activity {
 }
 
 /// Returns the activity of a process group.
-pub(crate) fn of(group: Pid) -> Activity {
-    if Path::new("/proc/self").exists() { from_proc(group) } else { from_ps(group) }
+pub(crate) fn process_group_activity(group: Pid) -> Activity {
+    if Path::new("/proc/self").exists() {
+        activity_from_proc(group)
+    } else {
+        activity_from_ps(group)
+    }
 }
 
 /// Gets the activity of a process group from `ps`, for systems without `/proc` such as macOS.
-fn from_ps(group: Pid) -> Activity {
+fn activity_from_ps(group: Pid) -> Activity {
     let mut activity = Activity::default();
     let Ok(table) =
         Command::new("ps").args(["-A", "-o", "pgid=", "-o", "state=", "-o", "time="]).output()
@@ -42,15 +46,16 @@ fn from_ps(group: Pid) -> Activity {
 }
 
 /// Reads the activity of a process group from `/proc`.
-fn from_proc(group: Pid) -> Activity {
+fn activity_from_proc(group: Pid) -> Activity {
     let (mut activity, mut ticks) = (Activity::default(), 0);
-    for process in folders(Path::new("/proc")) {
-        let Some(stat) = stat(&process).filter(|stat| stat.group == group.as_raw()) else {
+    for process in numbered_subfolders(Path::new("/proc")) {
+        let Some(stat) = read_process_stat(&process).filter(|stat| stat.group == group.as_raw())
+        else {
             continue;
         };
         ticks += stat.ticks;
         activity.is_runnable |=
-            folders(&process.join("task")).iter().any(|thread| is_runnable(thread));
+            numbered_subfolders(&process.join("task")).iter().any(|thread| is_runnable(thread));
     }
     let per_second = sysconf(SysconfVar::CLK_TCK).ok().flatten().unwrap_or(100);
     activity.used = Duration::from_secs_f64(ticks as f64 / per_second as f64);
@@ -58,7 +63,7 @@ fn from_proc(group: Pid) -> Activity {
 }
 
 /// Returns the entries with numeric names in a folder of `/proc`. Each is a process or a thread.
-fn folders(of: &Path) -> Vec<std::path::PathBuf> {
+fn numbered_subfolders(of: &Path) -> Vec<std::path::PathBuf> {
     let entries = fs::read_dir(of).into_iter().flatten().flatten();
     entries
         .filter(|entry| entry.file_name().as_encoded_bytes().iter().all(u8::is_ascii_digit))
@@ -67,23 +72,23 @@ fn folders(of: &Path) -> Vec<std::path::PathBuf> {
 }
 
 fn is_runnable(thread: &Path) -> bool {
-    stat(thread).is_some_and(|stat| stat.state == "R")
+    read_process_stat(thread).is_some_and(|stat| stat.state == "R")
 }
 
 /// The state, process group and CPU time (in clock ticks) of a process or thread.
-struct Stat {
+struct ProcessStat {
     state: String,
     group: i32,
     ticks: u64,
 }
 
 /// Parses the file `stat` in the `/proc` folder of a process or thread.
-fn stat(folder: &Path) -> Option<Stat> {
+fn read_process_stat(folder: &Path) -> Option<ProcessStat> {
     let text = fs::read_to_string(folder.join("stat")).ok()?;
     // Split at the last parenthesis, because the process name may contain one too.
     let fields: Vec<&str> = text.rsplit_once(") ")?.1.split(' ').collect();
     let ticks = |field: usize| fields.get(field)?.parse::<u64>().ok();
-    Some(Stat {
+    Some(ProcessStat {
         state: (*fields.first()?).to_owned(),
         group: fields.get(2)?.parse().ok()?,
         ticks: ticks(11)? + ticks(12)?,
@@ -106,10 +111,12 @@ mod tests {
             let is_seen = |activity: Activity| {
                 activity.is_runnable == works && (!works || activity.used > Duration::ZERO)
             };
-            while !is_seen(of(group)) && start.elapsed() < Duration::from_secs(60) {
+            while !is_seen(process_group_activity(group))
+                && start.elapsed() < Duration::from_secs(60)
+            {
                 thread::sleep(Duration::from_millis(10));
             }
-            let activity = of(group);
+            let activity = process_group_activity(group);
             child.kill().expect("it is ours");
             child.wait().expect("it is ours");
             assert!(is_seen(activity), "{script}: {activity:?}");

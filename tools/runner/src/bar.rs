@@ -10,14 +10,15 @@ use indicatif::{HumanDuration, ProgressBar, ProgressDrawTarget, ProgressState, P
 
 use crate::output::note;
 
-/// The bar's template. indicatif and [`left`] fill in the braces, and `UNIT` names what is counted.
+/// The bar's template. indicatif and [`format_remaining_time`] fill in the braces, and `UNIT` names
+/// what is counted.
 const TEMPLATE: &str = "{bar:30} {pos}/{len} UNIT  {msg}  {elapsed}{left}";
 
 /// The template of the counter that is shown when the total number of items is unknown.
-const COUNTED: &str = "{spinner} {pos} UNIT  {elapsed}";
+const COUNTER_TEMPLATE: &str = "{spinner} {pos} UNIT  {elapsed}";
 
 /// The interval between progress lines if standard error is not a terminal.
-const SILENCE_MAX: Duration = Duration::from_secs(30);
+const PROGRESS_LINE_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Shows the progress of a long task.
 pub struct Bar {
@@ -34,24 +35,24 @@ impl Bar {
 
     /// Creates a bar that counts up to `length` items of the given unit.
     pub fn of(length: u64, unit: &str) -> Self {
-        Self::drawn(Some(length), TEMPLATE, unit)
+        Self::visible_from_template(Some(length), TEMPLATE, unit)
     }
 
     /// Creates a counter for items whose total is unknown.
     pub fn counting(unit: &str) -> Self {
-        Self::drawn(None, COUNTED, unit)
+        Self::visible_from_template(None, COUNTER_TEMPLATE, unit)
     }
 
     /// Creates a visible bar from `template`. `length` is the total number of items, if it is
     /// known.
-    fn drawn(length: Option<u64>, template: &str, unit: &str) -> Self {
+    fn visible_from_template(length: Option<u64>, template: &str, unit: &str) -> Self {
         // Draws nothing unless standard error is a terminal.
         let bar = ProgressBar::with_draw_target(length, ProgressDrawTarget::stderr());
         let style = ProgressStyle::with_template(&template.replace("UNIT", unit));
         let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
         bar.set_style(style.with_key("left", |state: &ProgressState, text: &mut dyn Write| {
             // Ignore errors, because the bar has nowhere to report them.
-            text.write_str(&left(state.pos(), state.eta())).unwrap_or_default();
+            text.write_str(&format_remaining_time(state.pos(), state.eta())).unwrap_or_default();
         }));
         // Redraw every second, so that the elapsed time advances while one item takes minutes.
         bar.enable_steady_tick(Duration::from_secs(1));
@@ -64,7 +65,7 @@ impl Bar {
         self.bar.set_position(done);
         let Some((unit, last)) = &self.text else { return self.bar.set_message(message) };
         let mut last = last.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.elapsed() >= SILENCE_MAX {
+        if last.elapsed() >= PROGRESS_LINE_INTERVAL {
             *last = Instant::now();
             let of = self.bar.length().map_or_else(String::new, |length| format!(" of {length}"));
             let message = if message.is_empty() { message } else { format!(", {message}") };
@@ -87,7 +88,7 @@ impl Bar {
 }
 
 /// Formats the estimated remaining time, which is unknown until the first item has finished.
-fn left(done: u64, estimate: Duration) -> String {
+fn format_remaining_time(done: u64, estimate: Duration) -> String {
     if done == 0 { String::new() } else { format!(" (eta {:#})", HumanDuration(estimate)) }
 }
 
@@ -97,7 +98,7 @@ mod tests {
 
     #[test]
     fn no_time_estimate_is_shown_before_the_first_item_is_done() {
-        assert_eq!(left(0, Duration::ZERO), "");
-        assert_eq!(left(1, Duration::from_secs(40)), " (eta 40s)");
+        assert_eq!(format_remaining_time(0, Duration::ZERO), "");
+        assert_eq!(format_remaining_time(1, Duration::from_secs(40)), " (eta 40s)");
     }
 }

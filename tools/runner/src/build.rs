@@ -36,7 +36,7 @@ pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
 /// # Errors
 /// If cargo cannot be started.
 pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
-    folder_of(cargo(root, &arguments(programs))).await
+    build_and_return_folder(cargo(root, &arguments(programs))).await
 }
 
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
@@ -53,7 +53,7 @@ pub async fn of_copy(
 ) -> io::Result<Option<PathBuf>> {
     let mut command = cargo(root, &arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
-    folder_of(command).await
+    build_and_return_folder(command).await
 }
 
 /// Like `of_copy`, but builds the unit tests of the crate in `folder` with all its features, and
@@ -71,7 +71,7 @@ pub async fn unit_tests(
     let arguments = ["test", "--no-run", "--lib", "--all-features", "--manifest-path", &manifest];
     let mut command = cargo(root, &arguments);
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
-    program_of(command).await
+    build_and_return_executable(command).await
 }
 
 /// Builds these programs with full debug information, and our own crates without optimization. The
@@ -88,7 +88,7 @@ pub async fn for_debugger(
     let mut command = cargo(root, &arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
-    folder_of(command).await
+    build_and_return_folder(command).await
 }
 
 /// Cargo's output for a build that failed.
@@ -129,12 +129,14 @@ fn cargo(root: &Path, arguments: &[&str]) -> Command {
 }
 
 /// Runs a build and returns the folder of its executables.
-async fn folder_of(command: Command) -> io::Result<Option<PathBuf>> {
-    Ok(program_of(command).await?.and_then(|program| program.parent().map(Path::to_owned)))
+async fn build_and_return_folder(command: Command) -> io::Result<Option<PathBuf>> {
+    Ok(build_and_return_executable(command)
+        .await?
+        .and_then(|program| program.parent().map(Path::to_owned)))
 }
 
 /// Runs a build and returns the path of the last executable.
-async fn program_of(mut command: Command) -> io::Result<Option<PathBuf>> {
+async fn build_and_return_executable(mut command: Command) -> io::Result<Option<PathBuf>> {
     // The JSON messages give the paths of the executables. Errors are still rendered as text.
     command.arg(JSON_MESSAGES);
     // Use `spawn`, because `output` would capture the errors instead of showing them.

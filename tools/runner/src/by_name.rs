@@ -40,7 +40,7 @@ macro_rules! official {
 /// Runs an official test once, and panics with its report if it fails.
 pub fn run(program: &str, part: &str, identifier: &str) {
     let cases = cases(program);
-    let name = name(identifier);
+    let name = test_name_from_identifier(identifier);
     let case = cases.iter().find(|case| case.part == part && case.name == name);
     let case = case.unwrap_or_else(|| panic!("there is no test {part}/{name}"));
     let (seed, clock) = (seed_of_environment(), clock_of_environment());
@@ -67,8 +67,10 @@ pub fn run(program: &str, part: &str, identifier: &str) {
 
 /// Panics unless `here` lists exactly the program's official tests.
 pub fn compare(program: &str, here: &[(&str, &str)]) {
-    let here: Vec<(&str, String)> =
-        here.iter().map(|(part, identifier)| (*part, name(identifier))).collect();
+    let here: Vec<(&str, String)> = here
+        .iter()
+        .map(|(part, identifier)| (*part, test_name_from_identifier(identifier)))
+        .collect();
     let cases = cases(program);
     let official = cases.iter().filter(|case| case.kind == Kind::Official);
     let there: Vec<(&str, String)> =
@@ -80,7 +82,7 @@ pub fn compare(program: &str, here: &[(&str, &str)]) {
 }
 
 /// Converts a Rust identifier to the test's name, by replacing underscores with spaces.
-fn name(identifier: &str) -> String {
+fn test_name_from_identifier(identifier: &str) -> String {
     identifier.replace('_', " ")
 }
 

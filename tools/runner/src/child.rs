@@ -21,15 +21,15 @@ use crate::{
     family::{self, Group},
     machine::{oom_kill_count, peak_child_memory},
     source::{Output, Source},
-    verdict::{Exit, Inbox, judge, not_started},
+    verdict::{Exit, ReceivedMessages, final_run_record, start_failure_record},
 };
 
 /// A guard thread inside the run's process normally ends the run at its time limit. If that thread
 /// stops sending heartbeats, the parent kills the run this long after the limit.
-const GUARD_DELAY: Duration = Duration::from_secs(3);
+const KILL_DELAY_AFTER_TIME_LIMIT: Duration = Duration::from_secs(3);
 /// On a busy machine a run needs more wall time to use up its CPU time, and the heartbeats of its
 /// guard thread extend our deadline. We wait at most this many times the run's limit.
-const BUSY_MAX: u32 = 40;
+const TIME_LIMIT_EXTENSION_FACTOR_MAX: u32 = 40;
 /// How long a process may take to exit after reporting its result or being killed. If the process
 /// is waiting for a CPU, this is measured in CPU time.
 const EXIT_TIME_MAX: Duration = Duration::from_secs(5);
@@ -64,7 +64,7 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
     let mut process = match Process::start(command, spec) {
         Ok(process) => process,
         Err(error) => {
-            return Ended { record: not_started(spec, &error), output: Output::default() };
+            return Ended { record: start_failure_record(spec, &error), output: Output::default() };
         }
     };
     let mut exit = process.watch(spec, live).await;
@@ -72,7 +72,10 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
         exit = Exit::OutOfMemory(peak_child_memory());
     }
     let Process { inbox, output, .. } = process;
-    Ended { record: judge(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()), output }
+    Ended {
+        record: final_run_record(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()),
+        output,
+    }
 }
 
 /// The child process of a run, with its socket, its pipes and everything received from it so far.
@@ -83,7 +86,7 @@ struct Process {
     socket: Source<UnixStream>,
     stdout: Source<ChildStdout>,
     stderr: Source<ChildStderr>,
-    inbox: Inbox,
+    inbox: ReceivedMessages,
     /// Whether the result has arrived, so that the process only has to exit.
     reported: bool,
     output: Output,
@@ -108,7 +111,11 @@ impl Process {
             .process_group(0)
             .kill_on_drop(true);
         let (mut child, group) = family::start(&mut command)?;
-        let missing = || io::Error::other("a pipe to the run is missing");
+        let missing = || {
+            io::Error::other(
+                "the pipe for the test process's standard output or standard error is missing",
+            )
+        };
         let stdout = child.stdout.take().ok_or_else(missing)?;
         let stderr = child.stderr.take().ok_or_else(missing)?;
         ours.set_nonblocking(true)?;
@@ -116,7 +123,7 @@ impl Process {
             socket: Source::new(UnixStream::from_std(ours)?),
             stdout: Source::new(stdout),
             stderr: Source::new(stderr),
-            inbox: Inbox::default(),
+            inbox: ReceivedMessages::default(),
             reported: false,
             output: Output::default(),
             child,
@@ -126,8 +133,8 @@ impl Process {
 
     /// Reads the process's messages and output until it exits or is killed.
     async fn watch(&mut self, spec: &RunSpec, live: Option<&Live>) -> Exit {
-        let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + GUARD_DELAY;
-        let last = Instant::now() + limit * BUSY_MAX;
+        let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
+        let last = Instant::now() + limit * TIME_LIMIT_EXTENSION_FACTOR_MAX;
         let deadline = sleep(limit);
         let (mut heartbeats, mut used) = (0, None);
         tokio::pin!(deadline);
@@ -142,7 +149,7 @@ impl Process {
                     // The process may be late only because it has not been given a CPU.
                     let is_starved = is_runnable && now.saturating_sub(*used.get_or_insert(now)) < EXIT_TIME_MAX;
                     if !is_starved || Instant::now() >= last {
-                        break self.overdue().await;
+                        break self.kill_after_deadline().await;
                     }
                     deadline.as_mut().reset((Instant::now() + EXIT_TIME_MAX).min(last));
                 }
@@ -152,7 +159,7 @@ impl Process {
                 deadline.as_mut().reset((Instant::now() + limit).min(last));
             }
             // After reporting its result, the process only has to exit, so shorten the deadline.
-            if self.inbox.finished() && !self.reported {
+            if self.inbox.has_result() && !self.reported {
                 self.reported = true;
                 let earlier = deadline.deadline().min(Instant::now() + EXIT_TIME_MAX);
                 deadline.as_mut().reset(earlier);
@@ -169,7 +176,7 @@ impl Process {
 
     /// Kills a process that has missed its deadline, unless it has already exited. Returns how it
     /// ended.
-    async fn overdue(&mut self) -> Exit {
+    async fn kill_after_deadline(&mut self) -> Exit {
         // The parent process itself may have been stalled, so check whether the run has already
         // exited.
         if let Ok(Some(status)) = self.child.try_wait() {

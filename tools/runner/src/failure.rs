@@ -19,10 +19,10 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
     text += &fail_line(name, failure.seconds);
     text += &message(failure);
     if failure.kind != FailureKind::Check {
-        text += &format!("    kind: {}\n", explained(failure));
+        text += &format!("    kind: {}\n", describe_failure_kind(failure));
     }
     if !failure.step.is_empty() {
-        text += &format!("    during: {}\n", first_steps(&failure.step));
+        text += &format!("    during: {}\n", shorten_step_list(&failure.step));
     }
     if is_to_be_written(failure) {
         // The servers' state is irrelevant to an unimplemented function.
@@ -32,10 +32,10 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
 }
 
 /// Shortens the list of the steps that were in progress, which has one step for each client.
-fn first_steps(steps: &str) -> String {
-    const SHOWN: usize = 2;
+fn shorten_step_list(steps: &str) -> String {
+    const STEPS_SHOWN_MAX: usize = 2;
     let steps: Vec<&str> = steps.split("; ").collect();
-    match steps.split_at_checked(SHOWN) {
+    match steps.split_at_checked(STEPS_SHOWN_MAX) {
         Some((shown, rest)) if !rest.is_empty() => {
             format!("{}; and {} more", shown.join("; "), rest.len())
         }
@@ -82,7 +82,7 @@ pub fn name(kind: FailureKind) -> &'static str {
 }
 
 /// Returns the name of the failure's kind, followed by an explanation in parentheses.
-fn explained(failure: &Failure) -> String {
+fn describe_failure_kind(failure: &Failure) -> String {
     let meaning = match failure.kind {
         FailureKind::Panic if is_to_be_written(failure) => {
             "you have not written this function yet; HANDOUT.md lists all such functions"

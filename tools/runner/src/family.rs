@@ -42,7 +42,7 @@ pub struct Group(Option<Pid>);
 impl Group {
     /// Samples the activity of the group's processes.
     pub(crate) fn activity(&self) -> Activity {
-        self.0.map(activity::of).unwrap_or_default()
+        self.0.map(activity::process_group_activity).unwrap_or_default()
     }
 
     /// Kills all processes in the group.

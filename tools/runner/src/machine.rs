@@ -71,7 +71,7 @@ impl Limit {
 
     /// Returns a shell command that raises the limit. It uses `sudo` only if the hard limit is too
     /// low.
-    fn raise(&self, hard: u64, is_root: bool) -> String {
+    fn command_to_raise_limit(&self, hard: u64, is_root: bool) -> String {
         let [short, long] = self.options;
         let within = |proposed: u64| if hard < self.needed { proposed } else { proposed.min(hard) };
         let proposed = self.proposed.map(within);
@@ -86,7 +86,7 @@ impl Limit {
 
 /// The OS error codes that indicate a lack of resources, as they appear in the standard library's
 /// messages.
-const ERRORS: [(Errno, Lack); 7] = [
+const SHORTAGE_ERROR_CODES: [(Errno, Lack); 7] = [
     (Errno::EAGAIN, Lack::Processes),
     (Errno::EMFILE, Lack::Files),
     (Errno::ENFILE, Lack::Files),
@@ -100,7 +100,7 @@ const ERRORS: [(Errno, Lack); 7] = [
 pub(crate) const KILLED_FOR_MEMORY: &str = "the kernel killed the process because memory ran out";
 
 /// Messages without an error code, from the standard library, the dynamic loader and the kernel.
-const MESSAGES: [(&str, Lack); 5] = [
+const SHORTAGE_MESSAGES: [(&str, Lack); 5] = [
     (KILLED_FOR_MEMORY, Lack::Memory),
     ("memory allocation of ", Lack::Memory),
     ("cannot allocate memory", Lack::Memory),
@@ -116,9 +116,10 @@ impl Lack {
             text.contains(&format!("(os error {number})"))
                 || text.contains(&format!("Os {{ code: {number},"))
         };
-        let numbered = ERRORS.iter().find(|(error, _)| has(*error as i32));
-        let worded =
-            || MESSAGES.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack);
+        let numbered = SHORTAGE_ERROR_CODES.iter().find(|(error, _)| has(*error as i32));
+        let worded = || {
+            SHORTAGE_MESSAGES.iter().find(|(words, _)| text.contains(words)).map(|(_, lack)| *lack)
+        };
         let lack = numbered.map(|(_, lack)| *lack).or_else(worded)?;
         // A thread without memory for its stack fails with the same error as a thread that exceeds
         // the process limit.
@@ -142,7 +143,7 @@ impl Lack {
         match self {
             // The process limit does not apply to root.
             Self::Processes if geteuid().is_root() => false,
-            Self::Disk if full_folder().is_some() => true,
+            Self::Disk if folder_short_of_space().is_some() => true,
             _ => self.low_limit().is_some(),
         }
     }
@@ -163,10 +164,12 @@ impl Lack {
         let limit = if self == Self::Files { self.limits().next() } else { self.low_limit() };
         if let Some(limit) = limit {
             let hard = getrlimit(limit.resource).map_or(u64::MAX, |(_, hard)| hard);
-            return limit.raise(hard, geteuid().is_root());
+            return limit.command_to_raise_limit(hard, geteuid().is_root());
         }
         let fix = match self {
-            Self::Disk if full_folder().is_some_and(|folder| folder == env::temp_dir()) => {
+            Self::Disk
+                if folder_short_of_space().is_some_and(|folder| folder == env::temp_dir()) =>
+            {
                 "export TMPDIR=/var/tmp"
             }
             Self::Disk => "cargo clean",
@@ -176,7 +179,7 @@ impl Lack {
     }
 
     /// Returns two lines that name the missing resource and the fix.
-    fn explained(self, error: &str) -> String {
+    fn describe_with_fix(self, error: &str) -> String {
         format!("the machine lacks {}: {error}\nfix: {}", self.name(), self.fix())
     }
 }
@@ -192,7 +195,7 @@ pub fn free_bytes(folder: &Path) -> io::Result<f64> {
 }
 
 /// Returns the temporary folder or the current folder, if it is short of space.
-fn full_folder() -> Option<PathBuf> {
+fn folder_short_of_space() -> Option<PathBuf> {
     let has_no_room =
         |folder: &PathBuf| free_bytes(folder).is_ok_and(|free| free < DISK_MIN as f64);
     [env::temp_dir(), PathBuf::from(".")].into_iter().find(has_no_room)
@@ -216,16 +219,16 @@ pub(crate) fn peak_child_memory() -> u64 {
 /// If an error is caused by a lack of resources, describes the lack and its fix.
 pub fn lack_of(error: &io::Error) -> Option<String> {
     let text = error.to_string();
-    Lack::shown_by(&text).map(|lack| lack.explained(&text))
+    Lack::shown_by(&text).map(|lack| lack.describe_with_fix(&text))
 }
 
 /// Like `lack_of`, for the text of a run's failure. `before_test_started` means that none of the
 /// code under test had run yet.
-pub(crate) fn lack_in(text: &str, before_test_started: bool) -> Option<String> {
+pub(crate) fn describe_shortage_in_output(text: &str, before_test_started: bool) -> Option<String> {
     let lack = Lack::shown_by(text)?;
     let is_line = |line: &&str| Lack::shown_by(line).is_some();
     let line = text.lines().find(is_line).unwrap_or_default().trim();
-    (before_test_started || lack.is_scarce()).then(|| lack.explained(line))
+    (before_test_started || lack.is_scarce()).then(|| lack.describe_with_fix(line))
 }
 
 /// Installs a panic hook that explains panics caused by a lack of resources, and exits with the
@@ -236,7 +239,7 @@ pub fn explain_panics() {
         let text = info.payload_as_str().unwrap_or_default();
         match Lack::shown_by(text) {
             Some(lack) => {
-                note(&format!("error: {}", lack.explained(text)));
+                note(&format!("error: {}", lack.describe_with_fix(text)));
                 std::process::exit(HARNESS_FAULT.into());
             }
             None => usual(info),
@@ -250,7 +253,7 @@ mod tests {
 
     #[test]
     fn a_shortage_is_recognized_in_an_error_message() {
-        for (error, lack) in ERRORS {
+        for (error, lack) in SHORTAGE_ERROR_CODES {
             let error = io::Error::from_raw_os_error(error as i32);
             assert_eq!(
                 Lack::shown_by(&format!("cannot do it: {error}; sorry")),
@@ -275,8 +278,11 @@ mod tests {
             "ulimit -n 256",
             "sudo prlimit --pid $$ --nofile=1024",
         ];
-        assert_eq!([4096, 512, 256, 255].map(|hard| files.raise(hard, false)), fixes);
-        assert_eq!(files.raise(255, true), "ulimit -n 1024");
+        assert_eq!(
+            [4096, 512, 256, 255].map(|hard| files.command_to_raise_limit(hard, false)),
+            fixes
+        );
+        assert_eq!(files.command_to_raise_limit(255, true), "ulimit -n 1024");
     }
 
     /// On a machine with enough resources, a leak is the fault of the code under test.
@@ -287,8 +293,8 @@ mod tests {
             !Lack::Files.is_scarce(),
             "this machine's limit on open files is too low for this test"
         );
-        assert_eq!(lack_in(text, false), None);
-        let lack = lack_in(text, true).expect("it is a lack");
+        assert_eq!(describe_shortage_in_output(text, false), None);
+        let lack = describe_shortage_in_output(text, true).expect("it is a lack");
         assert!(lack.starts_with("the machine lacks open files: accept: Too many"), "{lack}");
         assert!(lack.contains("\nfix: ulimit -n 1024") || lack.contains("prlimit"), "{lack}");
     }

@@ -17,7 +17,7 @@ pub const HISTORY_PAGE: &str =
 
 /// How many bytes at the start of a file are searched for the text that identifies it as earlier
 /// output.
-const TOP_BYTES: u64 = 1024;
+const MARKER_SEARCH_BYTES: u64 = 1024;
 
 /// Checks that a result may be written to `file`. That is the case if the file does not exist, is
 /// empty, is not a regular file (`/dev/null`), or has `mark` near its start.
@@ -35,12 +35,14 @@ pub fn may_replace(file: &Path, mark: &str) -> io::Result<()> {
         return Ok(());
     }
     let mut top = Vec::new();
-    File::open(file).and_then(|file| file.take(TOP_BYTES).read_to_end(&mut top)).map_err(cannot)?;
+    File::open(file)
+        .and_then(|file| file.take(MARKER_SEARCH_BYTES).read_to_end(&mut top))
+        .map_err(cannot)?;
     if top.is_empty() || top.windows(mark.len()).any(|part| part == mark.as_bytes()) {
         return Ok(());
     }
     let message = format!(
-        "{} already exists and is not earlier output of this kind, so it is not overwritten; choose another \
+        "{} already exists and does not look like earlier output of this command, so it is not overwritten; choose another \
          file",
         file.display()
     );

@@ -85,14 +85,14 @@ pub fn select(
     extra: bool,
 ) -> Result<Vec<TestCase>, Unmatched> {
     if patterns.is_empty() {
-        let of_labs = all.iter().filter(|case| !is_foundation(case));
+        let of_labs = all.iter().filter(|case| !tests_provided_code(case));
         let edition = of_labs.map(|case| edition_of(case.part)).min().unwrap_or_default();
-        let found = of_part(all, edition.year(), extra);
+        let found = match_by_part(all, edition.year(), extra);
         return Ok(found.into_iter().map(|index| all[index]).collect());
     }
     let mut wanted = vec![false; all.len()];
     for pattern in patterns {
-        for index in matching(all, pattern, extra)? {
+        for index in indices_matching_pattern(all, pattern, extra)? {
             wanted[index] = true;
         }
     }
@@ -104,7 +104,7 @@ pub fn select(
 /// # Errors
 /// If the expression is invalid or matches none of the tests.
 pub fn filter_by_name(cases: &[TestCase], expression: &str) -> Result<Vec<TestCase>, Unmatched> {
-    let found = of_expression(cases, expression)?;
+    let found = match_by_regex(cases, expression)?;
     if found.is_empty() {
         return Err(Unmatched::Filtered { expression: expression.to_owned(), parts: parts(cases) });
     }
@@ -118,44 +118,48 @@ fn last_segment(path: &str) -> &str {
 
 /// Returns whether this test is selected when the user names its part, such as `2A`. `extra` is the
 /// option `--extra`.
-fn in_part(case: &TestCase, extra: bool) -> bool {
+fn is_selected_with_its_part(case: &TestCase, extra: bool) -> bool {
     matches!(case.kind, Kind::Official | Kind::Threaded)
         || (extra && matches!(case.kind, Kind::Extra | Kind::Scenario))
 }
 
 /// Returns the indices of the tests that one pattern matches. The first interpretation that matches
 /// wins: a part, a test name, a pattern within a part, a function name, or a regular expression.
-fn matching(all: &[TestCase], pattern: &str, extra: bool) -> Result<Vec<usize>, Unmatched> {
-    let found = of_part(all, pattern, extra);
+fn indices_matching_pattern(
+    all: &[TestCase],
+    pattern: &str,
+    extra: bool,
+) -> Result<Vec<usize>, Unmatched> {
+    let found = match_by_part(all, pattern, extra);
     if !found.is_empty() {
         return Ok(found);
     }
-    for interpretation in [of_name, within_part, of_function] {
+    for interpretation in [match_by_exact_name, match_within_part, match_by_function_name] {
         let found = interpretation(all, pattern, extra);
         if !found.is_empty() {
-            return Ok(in_first_edition(all, found));
+            return Ok(keep_oldest_edition(all, found));
         }
     }
-    let found = in_first_edition(all, of_expression(all, pattern)?);
-    if found.is_empty() { Err(nothing(all, pattern)) } else { Ok(found) }
+    let found = keep_oldest_edition(all, match_by_regex(all, pattern)?);
+    if found.is_empty() { Err(no_match_error(all, pattern)) } else { Ok(found) }
 }
 
 /// Returns whether the test belongs to the provided code that all labs build on, such as labgob and
 /// labrpc.
-fn is_foundation(case: &TestCase) -> bool {
+fn tests_provided_code(case: &TestCase) -> bool {
     *course::lab_of(case.part) == FOUNDATION
 }
 
 /// Keeps only the matches from the oldest edition of the course that has any, so that adding a
 /// newer edition never changes what a pattern selects.
-fn in_first_edition(all: &[TestCase], mut found: Vec<usize>) -> Vec<usize> {
+fn keep_oldest_edition(all: &[TestCase], mut found: Vec<usize>) -> Vec<usize> {
     let first = found.iter().map(|&index| edition_of(all[index].part)).min();
     found.retain(|&index| Some(edition_of(all[index].part)) == first);
     found
 }
 
 /// Returns the indices of the tests that satisfy `condition`.
-fn indices(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<usize> {
+fn indices_where(all: &[TestCase], condition: impl Fn(&TestCase) -> bool) -> Vec<usize> {
     (0..all.len()).filter(|index| condition(&all[*index])).collect()
 }
 
@@ -166,32 +170,32 @@ fn belongs_to(case: &TestCase, name: &str) -> bool {
 }
 
 /// Returns the indices of the tests of the part, lab or edition that `pattern` names.
-fn of_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
+fn match_by_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     // A pattern that names an edition also selects the tests of the provided code, such as labrpc.
     let is_edition = Edition::ALL.map(Edition::year).contains(&pattern);
     let is_named =
-        |case: &TestCase| belongs_to(case, pattern) || (is_edition && is_foundation(case));
-    let found = indices(all, |case| is_named(case) && in_part(case, extra));
+        |case: &TestCase| belongs_to(case, pattern) || (is_edition && tests_provided_code(case));
+    let found = indices_where(all, |case| is_named(case) && is_selected_with_its_part(case, extra));
     // If a part has only extra tests, its name selects those tests.
     if found.is_empty() {
-        indices(all, |case| is_named(case) && in_part(case, true))
+        indices_where(all, |case| is_named(case) && is_selected_with_its_part(case, true))
     } else {
         found
     }
 }
 
 /// Returns the indices of the tests whose name equals `pattern`.
-fn of_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
-    indices(all, |case| case.name == pattern)
+fn match_by_exact_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
+    indices_where(all, |case| case.name == pattern)
 }
 
 /// Matches patterns such as `4A/TestBasic` and `3/Linearizable`. They are needed because the course
 /// uses some names twice, and a fragment of a name may match in several labs.
-fn within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
+fn match_within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
     let Some((part, rest)) = pattern.split_once('/') else { return Vec::new() };
-    let there = indices(all, |case| belongs_to(case, part));
+    let there = indices_where(all, |case| belongs_to(case, part));
     let cases: Vec<TestCase> = there.iter().map(|&index| all[index]).collect();
-    matching(&cases, rest, extra)
+    indices_matching_pattern(&cases, rest, extra)
         .unwrap_or_default()
         .into_iter()
         .map(|index| there[index])
@@ -199,29 +203,29 @@ fn within_part(all: &[TestCase], pattern: &str, extra: bool) -> Vec<usize> {
 }
 
 /// Returns the indices of the tests whose Rust function `pattern` names. Fixtures never match.
-fn of_function(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
+fn match_by_function_name(all: &[TestCase], pattern: &str, _extra: bool) -> Vec<usize> {
     let wanted = last_segment(pattern);
-    indices(all, |case| case.kind != Kind::Fixture && case.function_name() == wanted)
+    indices_where(all, |case| case.kind != Kind::Fixture && case.function_name() == wanted)
 }
 
 /// Matches a regular expression. As with `go test -run` and Cargo, the expression may match
 /// anywhere in a name.
-fn of_expression(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatched> {
+fn match_by_regex(all: &[TestCase], pattern: &str) -> Result<Vec<usize>, Unmatched> {
     let bad = |error: regex_lite::Error| Unmatched::BadExpression {
         pattern: pattern.to_owned(),
         reason: error.to_string(),
     };
     let expression = Regex::new(pattern).map_err(bad)?;
-    Ok(indices(all, |case| case.kind != Kind::Fixture && expression.is_match(case.name)))
+    Ok(indices_where(all, |case| case.kind != Kind::Fixture && expression.is_match(case.name)))
 }
 
 /// Builds the error for a pattern that matches no test, with suggestions of similar names.
-fn nothing(all: &[TestCase], pattern: &str) -> Unmatched {
+fn no_match_error(all: &[TestCase], pattern: &str) -> Unmatched {
     // Suggest names from all parts, because the test may be in another part than the one given.
     let name = pattern.split_once('/').map_or(pattern, |(_, rest)| rest);
     Unmatched::Nothing {
         pattern: pattern.to_owned(),
-        nearest: nearest(all, name),
+        nearest: most_similar_names(all, name),
         parts: parts(all),
     }
 }
@@ -229,7 +233,7 @@ fn nothing(all: &[TestCase], pattern: &str) -> Unmatched {
 /// Returns the names of the parts that have tests, without duplicates.
 fn parts(all: &[TestCase]) -> Vec<String> {
     let mut parts: Vec<String> = Vec::new();
-    for case in all.iter().filter(|case| in_part(case, true)) {
+    for case in all.iter().filter(|case| is_selected_with_its_part(case, true)) {
         if !parts.iter().any(|part| part == case.part) {
             parts.push(case.part.to_owned());
         }
@@ -239,8 +243,8 @@ fn parts(all: &[TestCase]) -> Vec<String> {
 
 /// Returns the names of the parts, tests and functions that are most similar to `pattern`, best
 /// first.
-fn nearest(all: &[TestCase], pattern: &str) -> Vec<String> {
-    let cases = || all.iter().filter(|case| in_part(case, true));
+fn most_similar_names(all: &[TestCase], pattern: &str) -> Vec<String> {
+    let cases = || all.iter().filter(|case| is_selected_with_its_part(case, true));
     let score = |name: &str| (similarity(name, pattern), name.to_owned());
     // Suggest a test's official name or its function name, whichever is more similar. In a tie, use
     // the official name.
@@ -317,7 +321,7 @@ mod tests {
     }
 
     /// The sample tests from which the tests below select.
-    const ALL: [TestCase; 9] = [
+    const SAMPLE_TESTS: [TestCase; 9] = [
         case("labrpc", Kind::Official, "TestBasic", "suite::basic"),
         case("2A", Kind::Official, "TestInitialElection2A", "basic_2a::initial_election_2a"),
         case("2A", Kind::Extra, "TestVotes2A", "basic_2a::votes_2a"),
@@ -330,13 +334,13 @@ mod tests {
     ];
 
     /// Returns the names of the sample tests that `patterns` select.
-    fn names(patterns: &[&str], extra: bool) -> Result<Vec<&'static str>, Unmatched> {
+    fn selected_names(patterns: &[&str], extra: bool) -> Result<Vec<&'static str>, Unmatched> {
         let patterns: Vec<String> = patterns.iter().map(|&pattern| pattern.to_owned()).collect();
-        Ok(select(&ALL, &patterns, extra)?.iter().map(|case| case.name).collect())
+        Ok(select(&SAMPLE_TESTS, &patterns, extra)?.iter().map(|case| case.name).collect())
     }
 
     fn assert_selects(pattern: &str, expected: &[&str]) {
-        assert_eq!(names(&[pattern], false).as_deref(), Ok(expected), "{pattern}");
+        assert_eq!(selected_names(&[pattern], false).as_deref(), Ok(expected), "{pattern}");
     }
 
     #[test]
@@ -349,10 +353,10 @@ mod tests {
 
     #[test]
     fn extra_tests_are_selected_on_request_or_if_a_part_has_no_others() {
-        assert_eq!(names(&["2A"], true), Ok(vec!["TestInitialElection2A", "TestVotes2A"]));
+        assert_eq!(selected_names(&["2A"], true), Ok(vec!["TestInitialElection2A", "TestVotes2A"]));
         assert_selects("sim", &["TestCarelessCode"]);
-        assert_eq!(names(&[], true).map(|all| all.len()), Ok(8));
-        assert_eq!(names(&[], false).map(|all| all.len()), Ok(6));
+        assert_eq!(selected_names(&[], true).map(|all| all.len()), Ok(8));
+        assert_eq!(selected_names(&[], false).map(|all| all.len()), Ok(6));
     }
 
     #[test]
@@ -368,7 +372,7 @@ mod tests {
         assert_selects("4a/TestBasic", &["TestBasic"]);
         // This is the pattern that `make test-4A TEST=4A/TestBasic` produces.
         assert_selects("4A/4A/TestBasic", &["TestBasic"]);
-        assert!(names(&["2A/TestBasic"], false).is_err());
+        assert!(selected_names(&["2A/TestBasic"], false).is_err());
     }
 
     /// A search within one part must not match a similar name in another part.
@@ -380,15 +384,15 @@ mod tests {
             "2/Figure8|Votes",
             &["TestVotes2A", "TestFigure82C", "TestFigure8Unreliable2C"],
         );
-        assert!(names(&["3A/Figure8"], false).is_err());
+        assert!(selected_names(&["3A/Figure8"], false).is_err());
     }
 
     #[test]
     fn the_default_edition_wins_unless_a_part_is_named() {
         let all = [
-            ALL[0],
-            ALL[5],
-            ALL[6],
+            SAMPLE_TESTS[0],
+            SAMPLE_TESTS[5],
+            SAMPLE_TESTS[6],
             case("rsm1", Kind::Official, "TestBasic4A", "rsm::basic_4a"),
             case("raft1", Kind::Official, "TestBasic3A", "raft::basic_3a"),
         ];
@@ -411,8 +415,9 @@ mod tests {
 
     #[test]
     fn a_filter_reads_its_pattern_only_as_a_regular_expression() {
-        let count =
-            |expression| filter_by_name(&ALL[..7], expression).map(|cases| cases.len()).ok();
+        let count = |expression| {
+            filter_by_name(&SAMPLE_TESTS[..7], expression).map(|cases| cases.len()).ok()
+        };
         // Like `go test -run`, the filter ignores parts and function names, and is case-sensitive.
         let expressions = ["Basic", "^TestBasic$", "2A|3A", "4A", "basic_3a", "unreliable", "("];
         assert_eq!(expressions.map(count), [Some(3), Some(2), Some(3), None, None, None, None]);
@@ -422,7 +427,10 @@ mod tests {
     fn a_function_name_may_include_its_module_path() {
         assert_selects("figure8_2c", &["TestFigure82C"]);
         assert_selects("tests::raft_suite::persist_2c::figure8_2c", &["TestFigure82C"]);
-        assert!(names(&["spin"], true).is_err(), "only its official name selects a fixture");
+        assert!(
+            selected_names(&["spin"], true).is_err(),
+            "only its official name selects a fixture"
+        );
     }
 
     #[test]
@@ -431,24 +439,28 @@ mod tests {
         assert_selects("Figure8", &["TestFigure82C", "TestFigure8Unreliable2C"]);
         assert_selects("Election|Basic.A", &["TestInitialElection2A", "TestBasic3A"]);
         assert_selects("^TestFigure8.C$", &["TestFigure82C"]);
-        assert!(names(&["TestFixture"], true).is_err());
-        assert!(names(&["ixtureSp"], true).is_err());
+        assert!(selected_names(&["TestFixture"], true).is_err());
+        assert!(selected_names(&["ixtureSp"], true).is_err());
     }
 
     #[test]
     fn several_patterns_select_their_union_in_course_order() {
-        assert_eq!(names(&["2C", "2A", "TestFigure82C"], false), names(&["2"], false));
+        assert_eq!(
+            selected_names(&["2C", "2A", "TestFigure82C"], false),
+            selected_names(&["2"], false)
+        );
     }
 
     #[test]
     fn every_pattern_must_match() {
-        let error = names(&["2A", "TestFigure9"], false).expect_err("there is no such test");
+        let error =
+            selected_names(&["2A", "TestFigure9"], false).expect_err("there is no such test");
         assert!(error.to_string().starts_with("no test matches `TestFigure9`"), "{error}");
     }
 
     /// Returns the names that are suggested for a pattern that matches no test.
     fn suggestions(pattern: &str) -> Vec<String> {
-        match names(&[pattern], false) {
+        match selected_names(&[pattern], false) {
             Err(Unmatched::Nothing { nearest, .. }) => nearest,
             other => panic!("{pattern}: {other:?}"),
         }
@@ -467,7 +479,7 @@ mod tests {
     #[test]
     fn an_invalid_regular_expression_is_reported() {
         for pattern in ["Test(", "a)|(b"] {
-            let error = names(&[pattern], false).expect_err("it does not parse");
+            let error = selected_names(&[pattern], false).expect_err("it does not parse");
             assert!(matches!(&error, Unmatched::BadExpression { .. }), "{error}");
         }
     }

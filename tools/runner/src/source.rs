@@ -71,12 +71,12 @@ impl Tail {
         // Trim only at twice the limit, so that each byte is moved once on average, not on every
         // push.
         if self.bytes.len() > 2 * KEPT_BYTES_MAX {
-            self.cut();
+            self.drop_oldest_bytes();
         }
     }
 
     /// Drops all but the last `KEPT_BYTES_MAX` bytes.
-    fn cut(&mut self) {
+    fn drop_oldest_bytes(&mut self) {
         let excess = self.bytes.len().saturating_sub(KEPT_BYTES_MAX);
         self.bytes.drain(..excess);
         self.dropped += excess as u64;
@@ -90,7 +90,7 @@ impl Tail {
     /// Returns the kept bytes as text that ends with a line break, preceded by a note if earlier
     /// bytes were dropped.
     pub fn text(mut self, name: &str) -> String {
-        self.cut();
+        self.drop_oldest_bytes();
         let mut text = String::new();
         if self.dropped > 0 {
             text = format!("[{} earlier bytes of {name} dropped]\n", self.dropped);

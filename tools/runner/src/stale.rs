@@ -13,12 +13,12 @@ pub(crate) fn newer_source(program: &Path) -> Option<PathBuf> {
     let is_newer = |source: &PathBuf| {
         fs::metadata(source).and_then(|file| file.modified()).is_ok_and(|changed| changed > built)
     };
-    sources(&list).into_iter().find(is_newer)
+    parse_dep_info_sources(&list).into_iter().find(is_newer)
 }
 
 /// Returns the source files that a dep-info file (`program: a.rs b.rs`) lists. Spaces in names are
 /// escaped with a backslash.
-fn sources(list: &str) -> Vec<PathBuf> {
+fn parse_dep_info_sources(list: &str) -> Vec<PathBuf> {
     let Some((_, files)) = list.lines().next().and_then(|line| line.split_once(": ")) else {
         return Vec::new();
     };
@@ -44,8 +44,11 @@ mod tests {
     #[test]
     fn names_may_contain_spaces() {
         let list = "/t/x-suite: /a/b.rs /c\\ d/e.rs\n";
-        assert_eq!(sources(list), [PathBuf::from("/a/b.rs"), PathBuf::from("/c d/e.rs")]);
-        assert!(sources("").is_empty());
+        assert_eq!(
+            parse_dep_info_sources(list),
+            [PathBuf::from("/a/b.rs"), PathBuf::from("/c d/e.rs")]
+        );
+        assert!(parse_dep_info_sources("").is_empty());
     }
 
     #[test]

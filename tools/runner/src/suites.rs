@@ -71,7 +71,7 @@ pub struct Suite {
     /// The list of tests that the program printed.
     pub listing: Listing,
     location: PathBuf,
-    image: Image,
+    image: OpenExecutable,
 }
 
 impl Suite {
@@ -93,19 +93,19 @@ impl Suite {
 }
 
 /// A suite's executable, kept open so that it can still be run after a build has replaced it.
-struct Image {
+struct OpenExecutable {
     path: PathBuf,
     file: File,
 }
 
-impl Image {
-    fn open(location: &Path) -> io::Result<Image> {
+impl OpenExecutable {
+    fn open(location: &Path) -> io::Result<OpenExecutable> {
         let file = File::open(location)?;
         // On Linux, this path refers to the open file even after the original is replaced or
         // deleted.
         let open = PathBuf::from(format!("/proc/{}/fd/{}", std::process::id(), file.as_raw_fd()));
         let path = if open.exists() { open } else { location.to_owned() };
-        Ok(Image { path, file })
+        Ok(OpenExecutable { path, file })
     }
 
     /// Without `/proc`, a rebuild replaces the program for all later runs. This function prints a
@@ -186,7 +186,7 @@ pub fn in_folder(folder: &Path) -> Vec<Suite> {
 /// the resources to start one, in which case the process exits.
 fn report_unusable(location: &Path, error: &str) {
     note(&format!("note: {} cannot list its tests: {error}", location.display()));
-    if let Some(lack) = machine::lack_in(error, true) {
+    if let Some(lack) = machine::describe_shortage_in_output(error, true) {
         note(&format!("error: {lack}"));
         std::process::exit(HARNESS_FAULT.into());
     }
@@ -214,13 +214,13 @@ fn name(path: &Path) -> String {
 
 /// A running process that was asked to list its tests.
 struct PendingListing {
-    image: Image,
+    image: OpenExecutable,
     child: std::process::Child,
 }
 
 /// Starts the suite at `location` with the argument that makes it list its tests.
 fn request_listing(location: &Path) -> io::Result<PendingListing> {
-    let image = Image::open(location)?;
+    let image = OpenExecutable::open(location)?;
     let mut command = Command::new(&image.path);
     command.arg(LIST_ARGUMENT).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     // Disable backtraces, because any error output is joined into one line.

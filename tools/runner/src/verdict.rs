@@ -29,7 +29,7 @@ impl Exit {
 
 /// The messages that a run has sent so far.
 #[derive(Default)]
-pub(crate) struct Inbox {
+pub(crate) struct ReceivedMessages {
     /// The bytes of the current line, whose line break has not arrived yet.
     line: Vec<u8>,
     begun: Option<String>,
@@ -42,9 +42,9 @@ pub(crate) struct Inbox {
     heartbeats: u32,
 }
 
-impl Inbox {
+impl ReceivedMessages {
     /// Whether the result has arrived.
-    pub(crate) fn finished(&self) -> bool {
+    pub(crate) fn has_result(&self) -> bool {
         self.record.is_some()
     }
 
@@ -63,7 +63,7 @@ impl Inbox {
             if piece.ends_with(b"\n") {
                 // Ignore malformed lines, because the code under test can write to any open file.
                 let message = Message::from_line(&self.line).ok();
-                messages.extend(message.and_then(|message| self.note(message, spec)));
+                messages.extend(message.and_then(|message| self.record_message(message, spec)));
             }
             if piece.ends_with(b"\n") || self.line.len() > LINE_BYTES_MAX {
                 self.line.clear();
@@ -74,7 +74,7 @@ impl Inbox {
 
     /// Records a message. Returns it if it marks the start or end of a section, and `None` for a
     /// heartbeat or a result.
-    fn note(&mut self, message: Message, spec: &RunSpec) -> Option<Message> {
+    fn record_message(&mut self, message: Message, spec: &RunSpec) -> Option<Message> {
         match &message {
             Message::Begin(title) => self.begun = Some(title.clone()),
             Message::Passed(section) => self.sections.push(section.clone()),
@@ -83,7 +83,7 @@ impl Inbox {
                 return None;
             }
             Message::Done(record) => {
-                self.accept(record, spec);
+                self.store_result_if_authentic(record, spec);
                 return None;
             }
         }
@@ -92,7 +92,7 @@ impl Inbox {
 
     /// Stores the first result whose secret, test and seed match `spec`. A result that does not
     /// match is noted as forged.
-    fn accept(&mut self, record: &RunRecord, spec: &RunSpec) {
+    fn store_result_if_authentic(&mut self, record: &RunRecord, spec: &RunSpec) {
         let ours =
             record.nonce == spec.nonce && record.test == spec.test && record.seed == spec.seed;
         if !ours {
@@ -104,7 +104,7 @@ impl Inbox {
 
     /// Builds the record of a failure that the parent process detected, such as a crash. The only
     /// known location is the section of the test that was running.
-    fn failed(
+    fn into_failure_record(
         self,
         kind: FailureKind,
         message: String,
@@ -118,14 +118,19 @@ impl Inbox {
         let message = if self.forged { message + "; it sent a forged result" } else { message };
         let step = running.map(|title| format!("{title} ...")).unwrap_or_default();
         let failure = Failure { step, ..Failure::new(kind, message, seconds) };
-        RunRecord { failure: Some(failure), sections: self.sections, seconds, ..blank(spec, wall) }
+        RunRecord {
+            failure: Some(failure),
+            sections: self.sections,
+            seconds,
+            ..empty_record(spec, wall)
+        }
     }
 }
 
 /// Returns the final result of a run. A lack of resources is blamed on the machine, not the code.
-pub(crate) fn judge(
+pub(crate) fn final_run_record(
     spec: &RunSpec,
-    inbox: Inbox,
+    inbox: ReceivedMessages,
     exit: &Exit,
     printed: &str,
     wall: Duration,
@@ -134,7 +139,7 @@ pub(crate) fn judge(
     if let Some(failure) = &mut record.failure {
         let before_test_started = failure.kind == FailureKind::Machine;
         let text = format!("{}\n{printed}", failure.message);
-        if let Some(lack) = machine::lack_in(&text, before_test_started) {
+        if let Some(lack) = machine::describe_shortage_in_output(&text, before_test_started) {
             failure.message =
                 if before_test_started { lack } else { format!("{lack}\n{}", failure.message) };
             failure.kind = FailureKind::Machine;
@@ -148,10 +153,15 @@ pub(crate) fn judge(
 
 /// Checks a run's record against its exit status. Neither proves success alone, so a run passes
 /// only if it reported success and its process then exited cleanly.
-fn verified_record(spec: &RunSpec, mut inbox: Inbox, exit: &Exit, wall: Duration) -> RunRecord {
+fn verified_record(
+    spec: &RunSpec,
+    mut inbox: ReceivedMessages,
+    exit: &Exit,
+    wall: Duration,
+) -> RunRecord {
     let Some(record) = inbox.record.take() else {
         let (kind, message) = failure_without_result(exit, wall);
-        return inbox.failed(kind, message, spec, wall);
+        return inbox.into_failure_record(kind, message, spec, wall);
     };
     let problem = match exit {
         Exit::Ended(Ok(status)) if status.success() => None,
@@ -167,9 +177,12 @@ fn verified_record(spec: &RunSpec, mut inbox: Inbox, exit: &Exit, wall: Duration
         }
     };
     match problem {
-        Some((kind, problem)) if record.failure.is_none() => {
-            inbox.failed(kind, format!("the test passed, but afterwards {problem}"), spec, wall)
-        }
+        Some((kind, problem)) if record.failure.is_none() => inbox.into_failure_record(
+            kind,
+            format!("the test passed, but afterwards {problem}"),
+            spec,
+            wall,
+        ),
         _ => record,
     }
 }
@@ -197,20 +210,20 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
 /// used at least `MEMORY_MIN`. Otherwise the machine has too little memory.
 fn out_of_memory(held: u64) -> (FailureKind, String) {
     let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
-    (kind, format!("{KILLED_FOR_MEMORY}; it was using up to {} MB", held >> 20))
+    (kind, format!("{KILLED_FOR_MEMORY}; the process was using up to {} MB", held >> 20))
 }
 
 /// Returns the record of a run that could not be started.
-pub(crate) fn not_started(spec: &RunSpec, error: &io::Error) -> RunRecord {
+pub(crate) fn start_failure_record(spec: &RunSpec, error: &io::Error) -> RunRecord {
     let (kind, message) = match machine::lack_of(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be started; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be started: {error}")),
     };
-    Inbox::default().failed(kind, message, spec, Duration::ZERO)
+    ReceivedMessages::default().into_failure_record(kind, message, spec, Duration::ZERO)
 }
 
 /// Returns a record for the run of `spec`, without a failure and without sections.
-fn blank(spec: &RunSpec, wall: Duration) -> RunRecord {
+fn empty_record(spec: &RunSpec, wall: Duration) -> RunRecord {
     RunRecord {
         nonce: spec.nonce.clone(),
         part: spec.part.clone(),
@@ -235,7 +248,7 @@ mod tests {
     use protocol::{Clock, Play, TraceMode};
 
     /// The wall time of every run in these tests.
-    const WALL: Duration = Duration::from_secs(1);
+    const WALL_TIME: Duration = Duration::from_secs(1);
 
     fn spec() -> RunSpec {
         RunSpec {
@@ -253,33 +266,36 @@ mod tests {
     }
 
     /// Returns the `Exit` of a process that ended with this raw wait status.
-    fn ended(raw: i32) -> Exit {
+    fn exit_with_raw_status(raw: i32) -> Exit {
         Exit::Ended(Ok(ExitStatus::from_raw(raw)))
     }
 
     /// Judges a run that sent `messages` and ended with `exit`. Returns the kind of its failure, or
     /// `None` if it passed.
     fn verdict(messages: &[Message], exit: &Exit) -> Option<FailureKind> {
-        let (spec, mut inbox) = (spec(), Inbox::default());
+        let (spec, mut inbox) = (spec(), ReceivedMessages::default());
         for message in messages {
             inbox.receive(&message.to_line(), &spec);
         }
-        judge(&spec, inbox, exit, "", WALL).failure.map(|failure| failure.kind)
+        final_run_record(&spec, inbox, exit, "", WALL_TIME).failure.map(|failure| failure.kind)
     }
 
     /// Returns the message that reports a passed run, after `change` has modified its record.
-    fn done(change: impl FnOnce(&mut RunRecord)) -> Message {
-        let mut record = blank(&spec(), WALL);
+    fn result_message(change: impl FnOnce(&mut RunRecord)) -> Message {
+        let mut record = empty_record(&spec(), WALL_TIME);
         change(&mut record);
         Message::Done(Box::new(record))
     }
 
     #[test]
     fn a_pass_needs_a_record_and_a_clean_exit() {
-        assert_eq!(verdict(&[done(|_| ())], &ended(0)), None);
-        assert_eq!(verdict(&[], &ended(0)), Some(FailureKind::Died));
-        assert_eq!(verdict(&[done(|_| ())], &ended(6)), Some(FailureKind::Died));
-        assert_eq!(verdict(&[done(|_| ())], &Exit::Killed), Some(FailureKind::Hang));
+        assert_eq!(verdict(&[result_message(|_| ())], &exit_with_raw_status(0)), None);
+        assert_eq!(verdict(&[], &exit_with_raw_status(0)), Some(FailureKind::Died));
+        assert_eq!(
+            verdict(&[result_message(|_| ())], &exit_with_raw_status(6)),
+            Some(FailureKind::Died)
+        );
+        assert_eq!(verdict(&[result_message(|_| ())], &Exit::Killed), Some(FailureKind::Hang));
         assert_eq!(verdict(&[], &Exit::Killed), Some(FailureKind::Hang));
     }
 
@@ -292,35 +308,41 @@ mod tests {
     #[test]
     fn a_record_with_the_wrong_secret_test_or_seed_is_rejected() {
         for forgery in [
-            done(|record| record.nonce = "guess".into()),
-            done(|record| record.test = "TestY".into()),
-            done(|record| record.seed = 8),
+            result_message(|record| record.nonce = "guess".into()),
+            result_message(|record| record.test = "TestY".into()),
+            result_message(|record| record.seed = 8),
         ] {
-            assert_eq!(verdict(&[forgery], &ended(0)), Some(FailureKind::Died));
+            assert_eq!(verdict(&[forgery], &exit_with_raw_status(0)), Some(FailureKind::Died));
         }
     }
 
     #[test]
     fn a_reported_failure_is_kept_whatever_the_exit_status() {
-        let failure = not_started(&spec(), &io::Error::other("x")).failure.map(|mut failure| {
-            failure.kind = FailureKind::Check;
-            failure
-        });
-        for exit in [ended(0), ended(256), ended(9), Exit::Killed] {
-            let failed = done(|record| record.failure.clone_from(&failure));
+        let failure =
+            start_failure_record(&spec(), &io::Error::other("x")).failure.map(|mut failure| {
+                failure.kind = FailureKind::Check;
+                failure
+            });
+        for exit in [
+            exit_with_raw_status(0),
+            exit_with_raw_status(256),
+            exit_with_raw_status(9),
+            Exit::Killed,
+        ] {
+            let failed = result_message(|record| record.failure.clone_from(&failure));
             assert_eq!(verdict(&[failed], &exit), Some(FailureKind::Check));
         }
     }
 
     #[test]
     fn split_lines_are_joined_and_malformed_lines_are_ignored() {
-        let (spec, mut inbox) = (spec(), Inbox::default());
+        let (spec, mut inbox) = (spec(), ReceivedMessages::default());
         let begin = Message::Begin("Test: x".into()).to_line();
         let (first, second) = begin.split_at(5);
         assert!(inbox.receive(b"rubbish\n", &spec).is_empty());
         assert!(inbox.receive(first, &spec).is_empty());
         assert_eq!(inbox.receive(second, &spec).len(), 1);
-        let record = judge(&spec, inbox, &ended(6), "", WALL);
+        let record = final_run_record(&spec, inbox, &exit_with_raw_status(6), "", WALL_TIME);
         assert_eq!(record.failure.map(|failure| failure.step).as_deref(), Some("Test: x ..."));
     }
 }

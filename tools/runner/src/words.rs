@@ -3,8 +3,7 @@
 use protocol::{Clock, Section};
 
 /// The line that introduces the warning of a single run that passed. `lab watch` looks for it.
-pub const WARNED_RUN: &str =
-    "warning: 1 run passed, but a check beyond the course's found a problem\n";
+pub const WARNED_RUN: &str = "warning: 1 run passed, but an extra check, which the course's tests do not make, found a problem\n";
 
 /// Returns a clock's name, for messages.
 pub fn clock_name(clock: Clock) -> &'static str {
@@ -41,11 +40,11 @@ pub fn pass_line(title: &str, name: &str, seconds: f64) -> String {
 
 /// The package name used for Lab 1. The course tests it with a script, whose last lines differ from
 /// Go's.
-const SCRIPT: &str = "6.824/mr";
+const LAB_1_PACKAGE: &str = "6.824/mr";
 
 /// Returns the lines that end a package's tests. `whole` means that all its official tests ran.
 pub fn package_end(package: &str, seconds: f64, failed: bool, whole: bool) -> String {
-    if package == SCRIPT {
+    if package == LAB_1_PACKAGE {
         return match (failed, whole) {
             (true, _) => "*** FAILED SOME TESTS\n".into(),
             (false, true) => "*** PASSED ALL TESTS\n".into(),
@@ -72,7 +71,7 @@ mod tests {
     #[test]
     fn rare_messages_keep_the_wording_of_the_course() {
         assert_eq!(
-            [true, false].map(|whole| package_end(SCRIPT, 1.0, false, whole)),
+            [true, false].map(|whole| package_end(LAB_1_PACKAGE, 1.0, false, whole)),
             ["*** PASSED ALL TESTS\n", ""]
         );
         let (warning, line) = ("warning: term changed".into(), "  ... Passed".into());

@@ -15,12 +15,12 @@ struct Cli {
 enum Command {
     /// Build and run tests whenever a source file is saved, starting with the last failure
     #[command(after_help = AFTER_HELP)]
-    Watch(Watch),
+    Watch(WatchArgs),
 }
 
 /// The arguments of `lab watch`.
 #[derive(Args)]
-pub(crate) struct Watch {
+pub(crate) struct WatchArgs {
     /// Parts, test names or regular expressions, as for `lab test`
     #[arg(value_name = "PATTERN")]
     pub(crate) patterns: Vec<String>,
@@ -39,7 +39,7 @@ pub(crate) struct Watch {
 }
 
 /// Parses the command line, or exits with clap's message (status 0 for help, 2 for bad usage).
-pub(crate) fn parse() -> Watch {
+pub(crate) fn parse() -> WatchArgs {
     let command = Cli::command().mut_subcommand("watch", usage::without_empty_variables);
     let Command::Watch(args) = usage::parse::<Cli>(command).command;
     args

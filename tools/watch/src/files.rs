@@ -14,11 +14,11 @@ use tokio::{task::spawn_blocking, time::sleep};
 use xtask::files::{is_build_folder, is_debris};
 
 /// The shortest pause between two scans. Saves that are closer together count as one.
-const PAUSE: Duration = Duration::from_millis(150);
+const SCAN_PAUSE_MIN: Duration = Duration::from_millis(150);
 /// On a slow file system, the pause grows to this many times the duration of a scan.
-const PAUSE_PER_SCAN: u32 = 10;
+const PAUSE_TO_SCAN_TIME_RATIO: u32 = 10;
 /// The longest pause between two scans.
-const PAUSE_MAX: Duration = Duration::from_secs(2);
+const SCAN_PAUSE_MAX: Duration = Duration::from_secs(2);
 
 /// The kinds of file that a build reads.
 const EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
@@ -46,15 +46,16 @@ impl Saved {
     /// Waits until a source file is saved, added or removed, and returns its path.
     /// If the future is dropped, the next call still reports the change.
     pub async fn next(&mut self) -> PathBuf {
-        let (mut previous, mut pause) = (self.known.clone(), PAUSE);
+        let (mut previous, mut pause) = (self.known.clone(), SCAN_PAUSE_MIN);
         loop {
             sleep(pause).await;
             let (root, start) = (self.root.clone(), Instant::now());
             let Ok(current) = spawn_blocking(move || scan(&root)).await else { continue };
-            pause = (start.elapsed() * PAUSE_PER_SCAN).clamp(PAUSE, PAUSE_MAX);
+            pause =
+                (start.elapsed() * PAUSE_TO_SCAN_TIME_RATIO).clamp(SCAN_PAUSE_MIN, SCAN_PAUSE_MAX);
             if current != previous {
                 // An editor saves in several steps, so wait until two scans agree.
-                (previous, pause) = (current, PAUSE);
+                (previous, pause) = (current, SCAN_PAUSE_MIN);
             } else if let Some(file) = first_difference(&self.known, &current) {
                 self.known = current;
                 return file;

@@ -29,14 +29,14 @@ impl Keyboard {
     }
 
     /// Waits for Enter. Never returns if standard input is closed.
-    pub(super) async fn enter(&mut self) {
+    pub(super) async fn wait_for_enter(&mut self) {
         if self.0.recv().await.is_none() {
             std::future::pending::<()>().await;
         }
     }
 
     /// Discards everything that has been typed so far.
-    pub(super) fn forget(&mut self) {
+    pub(super) fn discard_typed_input(&mut self) {
         while self.0.try_recv().is_ok() {}
     }
 }

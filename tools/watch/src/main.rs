@@ -9,7 +9,7 @@
 //! | `round` | chooses the order and the seeds of the runs |
 //!
 //! This is a separate program so that the first `make test-2A` need not compile it. It leaves
-//! running and reporting to `lab`. Start reading at `Watch::run_rounds`.
+//! running and reporting to `lab`. Start reading at `Watch::build_and_test_after_each_save`.
 
 mod cli;
 mod keyboard;
@@ -44,7 +44,7 @@ fn main() -> ExitCode {
 }
 
 /// Watches until the user presses Ctrl-C.
-fn watch(args: cli::Watch) -> io::Result<u8> {
+fn watch(args: cli::WatchArgs) -> io::Result<u8> {
     let Some(root) = workspace::find() else {
         note("error: there is no workspace of the labs in the current folder or above it");
         return Ok(USAGE);
@@ -52,7 +52,7 @@ fn watch(args: cli::Watch) -> io::Result<u8> {
     Builder::new_current_thread().enable_all().build()?.block_on(watch_until_signal(args, root))
 }
 
-async fn watch_until_signal(args: cli::Watch, root: PathBuf) -> io::Result<u8> {
+async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u8> {
     let mut signals = Signals::new()?;
     let mut saved = Saved::below(&root)?;
     let programs =
@@ -60,16 +60,16 @@ async fn watch_until_signal(args: cli::Watch, root: PathBuf) -> io::Result<u8> {
     let mut watch =
         Watch { args, root, programs, memory: FailureMemory::default(), keyboard: Keyboard::new() };
     tokio::select! {
-        // When a signal arrives, `run_rounds` is dropped, which kills the processes that it has
-        // started.
+        // When a signal arrives, `build_and_test_after_each_save` is dropped, which kills the
+        // processes that it has started.
         code = signals.next() => Ok(code),
-        code = watch.run_rounds(&mut saved) => code,
+        code = watch.build_and_test_after_each_save(&mut saved) => code,
     }
 }
 
 /// The state of `lab watch` that is kept from one build to the next.
 struct Watch {
-    args: cli::Watch,
+    args: cli::WatchArgs,
     root: PathBuf,
     programs: Vec<&'static str>,
     memory: FailureMemory,
@@ -78,7 +78,7 @@ struct Watch {
 
 impl Watch {
     /// Builds and tests after every save. Returns only if no test matches the patterns.
-    async fn run_rounds(&mut self, saved: &mut Saved) -> io::Result<u8> {
+    async fn build_and_test_after_each_save(&mut self, saved: &mut Saved) -> io::Result<u8> {
         loop {
             // The coming build includes all changes saved so far, so only later changes should
             // trigger another build.
@@ -86,7 +86,7 @@ impl Watch {
             print_status("building");
             if let Some(folder) = build::build(&self.root, &self.programs).await? {
                 tokio::select! {
-                    result = self.round(&folder) => if let Some(code) = result? { return Ok(code) },
+                    result = self.run_tests_until_failure(&folder) => if let Some(code) = result? { return Ok(code) },
                     file = saved.next() => {
                         self.print_saved(&file);
                         continue;
@@ -101,7 +101,7 @@ impl Watch {
     /// Waits until a file is saved. Meanwhile, each Enter shows the next level of the failed test's
     /// hint.
     async fn wait(&mut self, saved: &mut Saved) -> io::Result<PathBuf> {
-        self.keyboard.forget();
+        self.keyboard.discard_typed_input();
         let Some(test) = self.memory.failing().map(|run| run.test.clone()) else {
             print_status("waiting for a file to be saved; Ctrl-C quits");
             return Ok(saved.next().await);
@@ -110,25 +110,25 @@ impl Watch {
         for level in 1..=programs::HINT_LEVELS {
             tokio::select! {
                 file = saved.next() => return Ok(file),
-                () = self.keyboard.enter() => line(&report(&programs::hint(&self.root, &test, level).await?))?,
+                () = self.keyboard.wait_for_enter() => line(&stdout_and_stderr(&programs::hint(&self.root, &test, level).await?))?,
             }
         }
         Ok(saved.next().await)
     }
 
     /// Runs tests until one fails. Returns an exit code if no test matches.
-    async fn round(&mut self, folder: &Path) -> io::Result<Option<u8>> {
-        let tests = match programs::tests(folder, &self.args).await? {
+    async fn run_tests_until_failure(&mut self, folder: &Path) -> io::Result<Option<u8>> {
+        let tests = match programs::list_selected_tests(folder, &self.args).await? {
             Ok(tests) => tests,
             Err(error_output) => return Ok(Some(forward_error(&error_output))),
         };
-        let runs = self.memory.round(&tests, self.args.seed.unwrap_or_else(seed::random));
+        let runs = self.memory.plan_runs(&tests, self.args.seed.unwrap_or_else(seed::random));
         let (mut skipped, mut warned) = (BTreeSet::new(), BTreeSet::new());
         for run in &runs {
             let output = programs::run(&self.root, folder, run, self.args.clock.name()).await?;
             let name = format!("{} (seed {})", run.test, run.seed);
             if !self.memory.record_result(run, output.status.success()) {
-                line(&format!("FAIL  {name}\n{}", report(&output)))?;
+                line(&format!("FAIL  {name}\n{}", stdout_and_stderr(&output)))?;
                 return Ok(None);
             }
             if let Some(why) = programs::why_skipped(run, &output) {
@@ -172,7 +172,7 @@ impl Watch {
 }
 
 /// Returns the standard output of a `lab` command, followed by its standard error.
-fn report(output: &Output) -> String {
+fn stdout_and_stderr(output: &Output) -> String {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
     format!("{}\n{}", text(&output.stdout), text(&output.stderr)).trim_end().to_owned()
 }

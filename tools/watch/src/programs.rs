@@ -21,14 +21,14 @@ const EXPLORE_SECONDS: &str = "10";
 pub(super) const HINT_LEVELS: usize = 3;
 
 /// Returns a command that runs the `lab` in this program's folder, with the suites in `folder`.
-fn lab(folder: &Path) -> io::Result<Command> {
-    let mut command = plain_lab()?;
+fn lab_command_with_suites(folder: &Path) -> io::Result<Command> {
+    let mut command = lab_command()?;
     suites::elsewhere(&mut command, folder);
     Ok(command)
 }
 
 /// Returns a command that runs the `lab` in this program's folder, with its default suites.
-fn plain_lab() -> io::Result<Command> {
+fn lab_command() -> io::Result<Command> {
     let mut command = Command::new(env::current_exe()?.with_file_name("lab"));
     command.stdin(Stdio::null()).kill_on_drop(true);
     Ok(command)
@@ -36,7 +36,7 @@ fn plain_lab() -> io::Result<Command> {
 
 /// Runs `lab hint` for one level of a test's hint.
 pub(super) async fn hint(root: &Path, test: &str, level: usize) -> io::Result<Output> {
-    plain_lab()?
+    lab_command()?
         .args(["hint", "--level", &level.to_string(), "--", test])
         .current_dir(root)
         .output()
@@ -44,11 +44,11 @@ pub(super) async fn hint(root: &Path, test: &str, level: usize) -> io::Result<Ou
 }
 
 /// Returns the selected tests of the new build, or the output of `lab list` if that failed.
-pub(super) async fn tests(
+pub(super) async fn list_selected_tests(
     folder: &Path,
-    args: &cli::Watch,
+    args: &cli::WatchArgs,
 ) -> io::Result<Result<Vec<String>, Output>> {
-    let mut command = lab(folder)?;
+    let mut command = lab_command_with_suites(folder)?;
     command.args(["list", "--format", "jsonl"]);
     if args.extra {
         command.arg("--extra");
@@ -71,7 +71,7 @@ pub(super) async fn tests(
 pub(super) async fn explore(
     root: &Path,
     folder: &Path,
-    args: &cli::Watch,
+    args: &cli::WatchArgs,
 ) -> io::Result<Option<String>> {
     // Explore only when whole parts are watched. A user who watches single tests is interested only
     // in those tests.
@@ -81,7 +81,7 @@ pub(super) async fn explore(
     if parts.is_empty() || args.run.is_some() {
         return Ok(None);
     }
-    let mut command = lab(folder)?;
+    let mut command = lab_command_with_suites(folder)?;
     command.args(["explore", "--seconds", EXPLORE_SECONDS, "--"]).args(parts);
     let output = command.current_dir(root).output().await?;
     let has_found = output.status.code() == Some(FAILED.into());
@@ -90,7 +90,7 @@ pub(super) async fn explore(
 
 /// Executes one run. Dropping the future kills it.
 pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> io::Result<Output> {
-    let mut command = lab(folder)?;
+    let mut command = lab_command_with_suites(folder)?;
     command.args([
         "test",
         "--runs=1",

@@ -17,7 +17,7 @@ pub(super) struct FailureMemory {
 impl FailureMemory {
     /// Returns the runs to perform after a build. The run that failed comes first, with its old
     /// seed, to show whether it is fixed. All tests follow in the course's order.
-    pub(super) fn round(&self, tests: &[String], seed: u64) -> Vec<Run> {
+    pub(super) fn plan_runs(&self, tests: &[String], seed: u64) -> Vec<Run> {
         let again = self.failing.iter().filter(|run| tests.contains(&run.test)).cloned();
         let all = tests.iter().map(|test| Run { test: test.clone(), seed });
         let mut runs: Vec<Run> = again.collect();
@@ -58,7 +58,7 @@ mod tests {
 
     #[test]
     fn without_an_earlier_failure_all_tests_run_in_order() {
-        let runs = FailureMemory::default().round(&tests(), 7);
+        let runs = FailureMemory::default().plan_runs(&tests(), 7);
         assert_eq!(runs, [run("2A/A", 7), run("2A/B", 7), run("2A/C", 7)]);
     }
 
@@ -68,10 +68,10 @@ mod tests {
         assert!(memory.record_result(&run("2A/A", 7), true));
         assert!(!memory.record_result(&run("2A/B", 7), false), "no run may follow a failure");
         assert_eq!(
-            memory.round(&tests(), 8),
+            memory.plan_runs(&tests(), 8),
             [run("2A/B", 7), run("2A/A", 8), run("2A/B", 8), run("2A/C", 8)]
         );
-        assert_eq!(memory.round(&tests(), 7), [run("2A/B", 7), run("2A/A", 7), run("2A/C", 7)]);
+        assert_eq!(memory.plan_runs(&tests(), 7), [run("2A/B", 7), run("2A/A", 7), run("2A/C", 7)]);
     }
 
     #[test]
@@ -79,15 +79,15 @@ mod tests {
         let mut memory = FailureMemory::default();
         memory.record_result(&run("2A/B", 7), false);
         memory.record_result(&run("2A/B", 8), true);
-        assert_eq!(memory.round(&tests(), 8)[0], run("2A/B", 7));
+        assert_eq!(memory.plan_runs(&tests(), 8)[0], run("2A/B", 7));
         memory.record_result(&run("2A/B", 7), true);
-        assert_eq!(memory.round(&tests(), 9)[0], run("2A/A", 9));
+        assert_eq!(memory.plan_runs(&tests(), 9)[0], run("2A/A", 9));
     }
 
     #[test]
     fn a_failed_test_that_no_longer_exists_is_not_run_again() {
         let mut memory = FailureMemory::default();
         memory.record_result(&run("2A/Old", 7), false);
-        assert_eq!(memory.round(&tests(), 8)[0], run("2A/A", 8));
+        assert_eq!(memory.plan_runs(&tests(), 8)[0], run("2A/A", 8));
     }
 }

@@ -27,18 +27,18 @@ use tempfile::TempDir;
 const TIME_LIMIT: Duration = Duration::from_secs(30);
 
 /// The UID of the user `nobody`, who owns no files.
-const NOBODY: u32 = 65534;
+const NOBODY_UID: u32 = 65534;
 
 /// A mock cargo. It fails if the source file contains `broken`, and otherwise reports an existing
 /// suite as built.
-const CARGO: &str = r#"#!/bin/sh
+const MOCK_CARGO_SCRIPT: &str = r#"#!/bin/sh
 if [ "$(cat raft/src/rules.rs)" = broken ]; then echo 'error: it does not compile' >&2; exit 101; fi
 echo '{"reason":"compiler-artifact","target":{"name":"ground-suite"},"executable":"'"$SUITES"'/ground-suite"}'
 "#;
 
 /// A mock `lab`. One test fails if the source file contains `red`, and tests print warnings if it
 /// contains `warned`. Most other commands go to the real `lab`.
-const LAB: &str = r#"#!/bin/sh
+const MOCK_LAB_SCRIPT: &str = r#"#!/bin/sh
 if [ "$1" = list ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$1" = hint ]; then exec "$REAL_LAB" "$@"; fi
 if [ "$1" = explore ]; then exec "$REAL_LAB" explore TestWorldCounter --jobs=1; fi
@@ -53,12 +53,12 @@ fi
 "#;
 
 /// A running `lab watch` and its temporary workspace.
-struct Watched {
+struct WatchProcess {
     folder: TempDir,
     child: Child,
 }
 
-impl Watched {
+impl WatchProcess {
     /// Starts to watch `pattern` in a workspace whose source file contains `state`.
     fn begin(pattern: &str, state: &str) -> Self {
         Self::begin_with(pattern, state, |_, _| {})
@@ -77,8 +77,8 @@ impl Watched {
         fs::write(root.join("Cargo.toml"), "").expect("it can be written");
         fs::write(root.join("labrpc/Cargo.toml"), "").expect("it can be written");
         fs::write(root.join("raft/src/rules.rs"), state).expect("it can be written");
-        script(&root.join("cargo"), CARGO);
-        script(&root.join("bin/lab"), LAB);
+        write_executable_script(&root.join("cargo"), MOCK_CARGO_SCRIPT);
+        write_executable_script(&root.join("bin/lab"), MOCK_LAB_SCRIPT);
         let program = root.join("bin/lab-watch");
         // Copy with `cp`. If this process opened the file for writing, children of other tests
         // could inherit the descriptor, and the program could not be started (ETXTBSY).
@@ -115,7 +115,7 @@ impl Watched {
 
     /// Waits until the command is idle for the `count`th time, and returns its output so far.
     #[track_caller]
-    fn waiting(&self, count: usize) -> String {
+    fn wait_until_idle(&self, count: usize) -> String {
         self.wait_for_count("waiting for a file", count)
     }
 
@@ -140,7 +140,7 @@ impl Watched {
     }
 
     /// Sends Ctrl-C (SIGINT) to the command, and returns its exit status.
-    fn end(mut self) -> Option<i32> {
+    fn interrupt_and_wait(mut self) -> Option<i32> {
         let process =
             Pid::from_raw(i32::try_from(self.child.id()).expect("process numbers are small"));
         kill(process, Signal::SIGINT).expect("it is still alive");
@@ -149,21 +149,21 @@ impl Watched {
 }
 
 /// Writes an executable script.
-fn script(file: &Path, text: &str) {
+fn write_executable_script(file: &Path, text: &str) {
     fs::write(file, text).expect("it can be written");
     fs::set_permissions(file, Permissions::from_mode(0o755)).expect("it is ours");
 }
 
 /// Returns the lines that report a run's result.
-fn runs(text: &str) -> Vec<&str> {
+fn run_result_lines(text: &str) -> Vec<&str> {
     text.lines().filter(|line| line.starts_with("ok  ") || line.starts_with("FAIL  ")).collect()
 }
 
 #[test]
 fn the_failed_test_runs_first_until_it_is_fixed() {
-    let watched = Watched::begin("labgob", "red");
-    let first = watched.waiting(1);
-    let [passed, failed] = runs(&first)[..] else {
+    let watched = WatchProcess::begin("labgob", "red");
+    let first = watched.wait_until_idle(1);
+    let [passed, failed] = run_result_lines(&first)[..] else {
         panic!("expected one passed and one failed run:\n{first}")
     };
     assert!(passed.starts_with("ok    labgob/TestGOB "), "{first}");
@@ -172,36 +172,40 @@ fn the_failed_test_runs_first_until_it_is_fixed() {
     assert!(first.contains("--- FAIL: TestCapital"), "the report is shown:\n{first}");
 
     watched.save("raft/src/rules.rs", "broken");
-    let second = watched.waiting(2);
+    let second = watched.wait_until_idle(2);
     assert!(second.contains("saved: raft/src/rules.rs"), "{second}");
     assert!(second.contains("error: it does not compile"), "{second}");
-    assert_eq!(runs(&second).len(), 2, "no test may run after a failed build:\n{second}");
+    assert_eq!(
+        run_result_lines(&second).len(),
+        2,
+        "no test may run after a failed build:\n{second}"
+    );
 
     watched.save("raft/src/rules.rs", "green");
-    let third = watched.waiting(3);
-    let after: Vec<&str> = runs(&third).split_off(2);
+    let third = watched.wait_until_idle(3);
+    let after: Vec<&str> = run_result_lines(&third).split_off(2);
     assert_eq!(after[0], format!("ok    {failed}"), "the same seed again:\n{third}");
     let all = ["TestGOB", "TestCapital", "TestDefault"];
     for (line, name) in after[1..].iter().zip(all) {
         assert!(line.starts_with(&format!("ok    labgob/{name} (seed ")), "{third}");
     }
     assert!(third.contains("all green: 3 of 3"), "{third}");
-    assert_eq!(watched.end(), Some(130));
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
 #[test]
 fn warnings_of_passing_tests_are_shown() {
-    let watched = Watched::begin("labgob", "warned");
-    let printed = watched.waiting(1);
+    let watched = WatchProcess::begin("labgob", "warned");
+    let printed = watched.wait_until_idle(1);
     let first = "  labgob/TestCapital: a rule is broken\n    make test-labgob SEED=1\nok  ";
     let summary = "--- 3 of 3 tests passed, 2 with a warning\n";
     test_support::contains(&printed, &[first, "), with a warning\n", summary]);
-    assert_eq!(watched.end(), Some(130));
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
 #[test]
 fn a_skipped_test_is_not_counted_as_passed() {
-    let printed = Watched::begin("2A/TestFixtureSkipped2A", "green").waiting(1);
+    let printed = WatchProcess::begin("2A/TestFixtureSkipped2A", "green").wait_until_idle(1);
     let why = "): this test needs the optional method Raft::status()\n";
     test_support::contains(
         &printed,
@@ -212,29 +216,29 @@ fn a_skipped_test_is_not_counted_as_passed() {
 /// After a failure, each Enter shows the next level of the hint. After a pass, no hint is offered.
 #[test]
 fn enter_shows_a_hint() {
-    let mut watched = Watched::begin_with("labgob", "red", |_, command| {
+    let mut watched = WatchProcess::begin_with("labgob", "red", |_, command| {
         command.stdin(Stdio::piped());
     });
     let mut keyboard = watched.child.stdin.take().expect("it is a pipe");
     let mut enter = || keyboard.write_all(b"\n").expect("it is read");
-    assert!(watched.waiting(1).contains("Enter shows a hint"), "{}", watched.output());
+    assert!(watched.wait_until_idle(1).contains("Enter shows a hint"), "{}", watched.output());
     enter();
     watched.wait_for("1. what it checks");
     enter();
     watched.wait_for("2. what is usually broken");
     watched.save("raft/src/rules.rs", "green");
-    let printed = watched.waiting(2);
+    let printed = watched.wait_until_idle(2);
     let printed = printed.split("all green").nth(1).expect("nothing fails any more");
     assert!(!printed.contains("Enter"), "no hint may be offered after a pass:\n{printed}");
-    assert_eq!(watched.end(), Some(130));
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
 /// After all tests of a part have passed, `lab explore` runs. In this test it finds the bug in a
 /// fixture.
 #[test]
 fn a_fault_search_runs_after_all_tests_pass() {
-    let watched = Watched::begin("2A", "green");
-    let printed = watched.waiting(1);
+    let watched = WatchProcess::begin("2A", "green");
+    let printed = watched.wait_until_idle(1);
     let (_, found) = printed.split_once("all green: 3 of 3").expect("the tests come first");
     for part in [
         "but `lab explore`, which injects faults, found a failure",
@@ -243,25 +247,25 @@ fn a_fault_search_runs_after_all_tests_pass() {
     ] {
         assert!(found.contains(part), "`{part}` is missing in:\n{printed}");
     }
-    assert_eq!(watched.end(), Some(130));
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
 #[test]
 fn build_output_does_not_trigger_a_rebuild() {
-    let watched = Watched::begin("labgob/TestGOB", "green");
-    watched.waiting(1);
+    let watched = WatchProcess::begin("labgob/TestGOB", "green");
+    watched.wait_until_idle(1);
     watched.save("target/debug/made.rs", "x");
     watched.save("Cargo.lock", "x");
     thread::sleep(Duration::from_millis(800));
     assert_eq!(watched.output().matches("building").count(), 1, "{}", watched.output());
-    assert_eq!(watched.end(), Some(130));
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
 /// Editors' temporary files, broken links and unreadable folders neither stop the command nor
 /// trigger a rebuild.
 #[test]
 fn temporary_and_unreadable_files_are_ignored() {
-    let watched = Watched::begin_with("labgob/TestGOB", "green", |root, command| {
+    let watched = WatchProcess::begin_with("labgob/TestGOB", "green", |root, command| {
         let link = |to: &str, name: &str| symlink(to, root.join(name)).expect("a link can be made");
         link("me@here.1:2", "raft/src/.#rules.rs");
         link("nowhere.rs", "raft/src/gone.rs");
@@ -274,20 +278,20 @@ fn temporary_and_unreadable_files_are_ignored() {
         if Uid::effective().is_root() {
             fs::set_permissions(root, Permissions::from_mode(0o755)).expect("it is ours");
             // Root can read folders that have no permissions, so run as another user.
-            command.uid(NOBODY);
+            command.uid(NOBODY_UID);
         }
     });
-    watched.waiting(1);
+    watched.wait_until_idle(1);
     for debris in
         ["raft/src/rules.rs~", "raft/src/#rules.rs#", "raft/src/.rules.rs.swp", "raft/src/4913"]
     {
         watched.save(debris, "x");
     }
     watched.save("raft/src/rules.rs", "broken");
-    let printed = watched.waiting(2);
+    let printed = watched.wait_until_idle(2);
     assert!(printed.contains("saved: raft/src/rules.rs\n"), "{printed}");
     assert_eq!(printed.matches("building").count(), 2, "{printed}");
-    assert_eq!(watched.end(), Some(130));
+    assert_eq!(watched.interrupt_and_wait(), Some(130));
 }
 
 #[test]
@@ -306,7 +310,7 @@ fn watching_outside_a_workspace_is_refused() {
 
 #[test]
 fn an_unknown_name_exits_with_4() {
-    let mut watched = Watched::begin("TestGOBB", "green");
+    let mut watched = WatchProcess::begin("TestGOBB", "green");
     assert_eq!(watched.child.wait().expect("it ends").code(), Some(4));
     assert!(watched.output().contains("did you mean: TestGOB"), "{}", watched.output());
 }

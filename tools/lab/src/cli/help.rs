@@ -1,7 +1,7 @@
 //! The text that `--help` prints after the options.
 
 /// The end of `lab --help` and of `lab test --help`.
-pub(super) const EXIT_CODES: &str = "\
+pub(super) const EXIT_CODES_HELP: &str = "\
 Exit codes:
   0    all runs passed
   1    some runs failed
@@ -12,7 +12,7 @@ Exit codes:
   130  interrupted by Ctrl-C (128 + the number of any other signal; 141 for a closed output pipe)";
 
 /// The explanation of test patterns in `lab list --help` and `lab test --help`.
-pub(super) const PATTERNS: &str = "\
+pub(super) const PATTERNS_HELP: &str = "\
 Patterns:
   2A, kvsrv1, labrpc    the official tests of a part; with --extra, also its extra tests
   2                     all parts of Lab 2 of Spring 2022
@@ -29,7 +29,7 @@ corresponding options. An empty variable counts as unset.
 ";
 
 /// The end of `lab logs --help`.
-pub(super) const LOGS: &str = "\
+pub(super) const LOGS_HELP: &str = "\
 Colours are turned off if the output is not a terminal, or if NO_COLOR=1 is set. To keep them in a
 pager: `CLICOLOR_FORCE=1 lab logs FILE | less -RS`.
 
@@ -52,7 +52,7 @@ Exit codes:
   2    the file is not a trace of this version, or the page cannot be written";
 
 /// The end of `lab why --help`.
-pub(super) const WHY: &str = "\
+pub(super) const WHY_HELP: &str = "\
 The answer is based on the messages between the servers, so it works for any Raft whose RPCs have
 the fields of Figure 2.
 
@@ -64,7 +64,7 @@ Exit codes: 0 answered; 2 wrong usage, or the run has no such server or time; ot
 `lab test`.";
 
 /// The end of `lab hint --help`.
-pub(super) const HINTS: &str = "\
+pub(super) const HINT_HELP: &str = "\
 Try level 1 first, because it is often enough to know what the test does. No level contains code.
 
   lab hint TestBackup2B                what it checks
@@ -76,7 +76,7 @@ Try level 1 first, because it is often enough to know what the test does. No lev
 Exit codes: 0 success, 2 wrong usage, 4 no official test matched.";
 
 /// The end of `lab doctor --help`.
-pub(super) const DOCTOR: &str = "\
+pub(super) const DOCTOR_HELP: &str = "\
 Each line starts with `ok`, `missing` (the labs need it) or `optional`. Every problem is followed
 by a command that fixes it. Two short test runs confirm that tests pass on this machine, and that
 a seed always gives the same run.
@@ -84,7 +84,7 @@ a seed always gives the same run.
 Exit codes: 0 the machine is ready, 1 something is missing.";
 
 /// The end of `lab scenario --help`.
-pub(super) const SCENARIOS: &str = "\
+pub(super) const SCENARIO_HELP: &str = "\
 Each scenario is a short test on the virtual clock, which fails if the servers do not behave as the
 answer says. The run is saved as a trace for `lab logs`, and as a diagram.
 
@@ -100,7 +100,7 @@ Exit codes:
   5    the test framework failed";
 
 /// The end of `lab debug --help`.
-pub(super) const DEBUGGING: &str = "\
+pub(super) const DEBUG_HELP: &str = "\
 The test runs in the process that the debugger starts, without a time limit. The virtual clock
 stops at a breakpoint, so the run has the same events as without a debugger. The environment
 variable DEBUGGER names the debugger; the default is the first of rust-gdb, rust-lldb, gdb and lldb

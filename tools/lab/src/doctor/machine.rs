@@ -14,27 +14,27 @@ use super::Finding;
 const GIB: f64 = 1024.0 * 1024.0 * 1024.0;
 /// The free disk space, in bytes, that is needed to build everything, including tests and
 /// benchmarks.
-const DISK_MIN: f64 = 6.0 * GIB;
+const FREE_DISK_BYTES_MIN: f64 = 6.0 * GIB;
 
 /// Checks the disk space, the temporary folder, the resource limits and the clock.
-pub(super) fn all() -> Vec<Finding> {
+pub(super) fn check_machine() -> Vec<Finding> {
     vec![
-        disk(),
-        temporary(),
-        limit("open files", Lack::Files),
-        limit("processes", Lack::Processes),
-        clock(),
+        check_disk_space(),
+        check_temporary_folder(),
+        check_resource_limit("open files", Lack::Files),
+        check_resource_limit("processes", Lack::Processes),
+        check_clock(),
     ]
 }
 
 /// Checks that the volume of cargo's target folder has enough free space.
-fn disk() -> Finding {
-    let folder = nearest_existing(&target());
+fn check_disk_space() -> Finding {
+    let folder = nearest_existing(&cargo_target_folder());
     let place = folder.display();
     match free_bytes(&folder) {
         Ok(free) => {
             let note = format!("{:.1} GiB free in {place}", free / GIB);
-            if free >= DISK_MIN {
+            if free >= FREE_DISK_BYTES_MIN {
                 Finding::ok("disk", note)
             } else {
                 Finding::optional(
@@ -53,7 +53,7 @@ fn disk() -> Finding {
 }
 
 /// Returns cargo's target folder, or the current folder if cargo cannot tell.
-fn target() -> PathBuf {
+fn cargo_target_folder() -> PathBuf {
     runner::build::directories(Path::new(".")).map_or_else(|_| ".".into(), |found| found.target_dir)
 }
 
@@ -63,7 +63,7 @@ fn nearest_existing(path: &Path) -> PathBuf {
 }
 
 /// Checks that files can be created in the temporary folder.
-fn temporary() -> Finding {
+fn check_temporary_folder() -> Finding {
     let folder = env::temp_dir();
     match timestamp_of_new_file(&folder) {
         Ok(_) => Finding::ok("temporary", format!("files can be made in {}", folder.display())),
@@ -79,7 +79,7 @@ fn temporary() -> Finding {
 }
 
 /// Checks that the system's limit on a resource is high enough. `what` labels the result.
-fn limit(what: &'static str, lack: Lack) -> Finding {
+fn check_resource_limit(what: &'static str, lack: Lack) -> Finding {
     match lack.limits().next().map_or((u64::MAX, 0), |limit| (limit.allowed(), limit.needed)) {
         (u64::MAX, _) => Finding::ok(what, "no limit"),
         (allowed, needed) if lack.is_scarce() => {
@@ -91,7 +91,7 @@ fn limit(what: &'static str, lack: Lack) -> Finding {
 
 /// Checks for two problems that make people doubt their code: a clock that jumps or stops, and file
 /// timestamps in the future, which make cargo miss changes.
-fn clock() -> Finding {
+fn check_clock() -> Finding {
     let pause = Duration::from_millis(20);
     let (started, wall) = (Instant::now(), SystemTime::now());
     thread::sleep(pause);
@@ -103,7 +103,7 @@ fn clock() -> Finding {
         );
         return Finding::missing("clock", note, "sudo timedatectl set-ntp true");
     }
-    match file_offset() {
+    match file_timestamp_skew() {
         Some(offset) if offset > Duration::from_secs(2) => {
             let note = format!(
                 "file timestamps differ from the clock by {offset:?}, so cargo may miss changes"
@@ -118,8 +118,8 @@ fn clock() -> Finding {
 }
 
 /// Returns how far a new file's timestamp is from the current time.
-fn file_offset() -> Option<Duration> {
-    let dated = timestamp_of_new_file(&nearest_existing(&target())).ok()?;
+fn file_timestamp_skew() -> Option<Duration> {
+    let dated = timestamp_of_new_file(&nearest_existing(&cargo_target_folder())).ok()?;
     let now = SystemTime::now();
     Some(now.duration_since(dated).unwrap_or_else(|early| early.duration()))
 }

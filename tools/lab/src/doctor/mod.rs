@@ -19,7 +19,7 @@ use runner::{
 
 /// The result of one check.
 struct Finding {
-    state: State,
+    state: CheckStatus,
     what: &'static str,
     /// What was found, or what the missing item is needed for.
     note: String,
@@ -29,7 +29,7 @@ struct Finding {
 
 /// Whether a check passed, and if not, how serious the problem is.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum State {
+enum CheckStatus {
     Ok,
     /// Something is missing that the labs require.
     Missing,
@@ -39,29 +39,30 @@ enum State {
 
 impl Finding {
     fn ok(what: &'static str, note: impl Into<String>) -> Self {
-        Self { state: State::Ok, what, note: note.into(), fix: None }
+        Self { state: CheckStatus::Ok, what, note: note.into(), fix: None }
     }
 
     fn missing(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { state: State::Missing, what, note: note.into(), fix: Some(fix.into()) }
+        Self { state: CheckStatus::Missing, what, note: note.into(), fix: Some(fix.into()) }
     }
 
     fn optional(what: &'static str, note: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { state: State::Optional, what, note: note.into(), fix: Some(fix.into()) }
+        Self { state: CheckStatus::Optional, what, note: note.into(), fix: Some(fix.into()) }
     }
 
     /// Downgrades a missing item to an optional one.
-    fn or_optional(self) -> Self {
-        let state = if self.state == State::Missing { State::Optional } else { self.state };
+    fn downgrade_to_optional(self) -> Self {
+        let state =
+            if self.state == CheckStatus::Missing { CheckStatus::Optional } else { self.state };
         Self { state, ..self }
     }
 
     /// Formats the result as a line of output, followed by a line with the fix if there is one.
     fn line(&self) -> String {
         let state = match self.state {
-            State::Ok => "ok",
-            State::Missing => "missing",
-            State::Optional => "optional",
+            CheckStatus::Ok => "ok",
+            CheckStatus::Missing => "missing",
+            CheckStatus::Optional => "optional",
         };
         let mut line = format!("{state:8}  {:12}  {}\n", self.what, self.note);
         if let Some(fix) = &self.fix {
@@ -73,24 +74,28 @@ impl Finding {
 
 /// Runs all checks, prints a line for each as it finishes, and finally says whether the machine is
 /// ready.
-pub(super) fn examine() -> io::Result<u8> {
-    let checks: [fn() -> Vec<Finding>; 4] =
-        [programs::all, machine::all, platform::all, trial::all];
+pub(super) fn run_all_checks() -> io::Result<u8> {
+    let checks: [fn() -> Vec<Finding>; 4] = [
+        programs::check_programs,
+        machine::check_machine,
+        platform::check_platform,
+        trial::check_trial_runs,
+    ];
     let mut missing = 0;
     let mut out = io::stdout();
     for finding in checks.into_iter().flat_map(|check| check()) {
-        missing += usize::from(finding.state == State::Missing);
+        missing += usize::from(finding.state == CheckStatus::Missing);
         out.write_all(finding.line().as_bytes())?;
         out.flush()?;
     }
-    out.write_all(verdict(missing).as_bytes())?;
+    out.write_all(readiness_summary(missing).as_bytes())?;
     Ok(if missing == 0 { PASSED } else { FAILED })
 }
 
 /// Returns the last line of the output, given the number of required items that are missing.
-fn verdict(missing: usize) -> String {
+fn readiness_summary(missing: usize) -> String {
     match missing {
-        0 => format!("this machine is ready; begin with: make {}\n", first_target()),
+        0 => format!("this machine is ready; begin with: make {}\n", first_make_target()),
         1 => "one thing is missing, see above\n".to_owned(),
         _ => format!("{missing} things are missing, see above\n"),
     }
@@ -98,7 +103,7 @@ fn verdict(missing: usize) -> String {
 
 /// Returns the `make` target that the user should run first. In a handout, this is the first test
 /// target that `HANDOUT.md` mentions.
-fn first_target() -> String {
+fn first_make_target() -> String {
     let page = workspace::find().and_then(|root| fs::read_to_string(root.join("HANDOUT.md")).ok());
     let page = page.unwrap_or_default();
     let mut targets =

@@ -13,15 +13,14 @@ const SHARED_FILE_SYSTEMS: [&str; 7] =
 
 /// Checks the operating system, the file system, the Rust version and each lab's tokio dependency.
 /// Only problems are returned.
-pub(super) fn all() -> Vec<Finding> {
-    let mut findings = Vec::from_iter(operating_system());
+pub(super) fn check_platform() -> Vec<Finding> {
+    let mut findings = Vec::from_iter(check_operating_system());
     if let Some(root) = workspace::find() {
         let read = |file: &Path| fs::read_to_string(root.join(file)).unwrap_or_default();
-        findings.extend(shared_folder(&root, &read("/proc/self/mounts".as_ref())));
-        findings.extend(
-            rustc_version()
-                .and_then(|rustc| toolchain(&read("rust-toolchain.toml".as_ref()), &rustc)),
-        );
+        findings.extend(check_for_shared_folder(&root, &read("/proc/self/mounts".as_ref())));
+        findings.extend(rustc_version().and_then(|rustc| {
+            check_pinned_toolchain(&read("rust-toolchain.toml".as_ref()), &rustc)
+        }));
         let manifests = LABS
             .iter()
             // The 2022 and 2026 editions of the course share some crates, so check each crate only
@@ -30,13 +29,15 @@ pub(super) fn all() -> Vec<Finding> {
             .map(|lab| {
                 (lab.solution_folder, read(&Path::new(lab.solution_folder).join("Cargo.toml")))
             });
-        findings.extend(manifests.filter_map(|(name, manifest)| plain_tokio(name, &manifest)));
+        findings.extend(
+            manifests.filter_map(|(name, manifest)| check_tokio_dependency(name, &manifest)),
+        );
     }
     findings
 }
 
 /// Reports the features that are unavailable, if the system is not Linux.
-fn operating_system() -> Option<Finding> {
+fn check_operating_system() -> Option<Finding> {
     let limits = "these features require Linux: ISOLATE=1, stack traces of endless loops, and the preemption tests";
     (!cfg!(target_os = "linux")).then(|| {
         Finding::optional("system", limits, "use a Linux virtual machine if you need them")
@@ -45,7 +46,7 @@ fn operating_system() -> Option<Finding> {
 
 /// Reports a workspace in a folder that a virtual machine or container shares with its host.
 /// `mounts` is the kernel's mount table.
-fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
+fn check_for_shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
     let mounts = mounts.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace(r"\040", " "), fields.next()?))
@@ -53,8 +54,8 @@ fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
     let (_, kind) =
         mounts.filter(|(point, _)| root.starts_with(point)).max_by_key(|(point, _)| point.len())?;
     let note = format!(
-        "the workspace is shared with the host ({kind}): builds are slow, `make watch` reacts late, \
-         and the grading sandbox may not work"
+        "the workspace is shared with the host (its file system is {kind}): builds are slow, \
+         `make watch` reacts late, and the grading sandbox may not work"
     );
     SHARED_FILE_SYSTEMS
         .contains(&kind)
@@ -62,7 +63,7 @@ fn shared_folder(root: &Path, mounts: &str) -> Option<Finding> {
 }
 
 /// Reports a compiler that is not the one in `rust-toolchain.toml`.
-fn toolchain(file: &str, rustc: &str) -> Option<Finding> {
+fn check_pinned_toolchain(file: &str, rustc: &str) -> Option<Finding> {
     let pinned = file.lines().find(|line| line.starts_with("channel"))?.split('"').nth(1)?;
     let is_other = pinned.starts_with("1.") && rustc.split(' ').nth(1) != Some(pinned);
     let note = format!(
@@ -73,7 +74,7 @@ fn toolchain(file: &str, rustc: &str) -> Option<Finding> {
 }
 
 /// Reports a lab in which `cargo add tokio@1` has replaced the workspace's wrapper around tokio.
-fn plain_tokio(name: &str, manifest: &str) -> Option<Finding> {
+fn check_tokio_dependency(name: &str, manifest: &str) -> Option<Finding> {
     let is_plain = |line: &str| {
         line.starts_with("tokio =") && !line.contains("workspace") && !line.contains("known-tokio")
     };
@@ -89,7 +90,7 @@ mod tests {
     #[test]
     fn the_innermost_mount_decides_whether_a_folder_is_shared() {
         let mounts = "/dev/sdc / ext4 rw 0 0\nC: /mnt/my\\040c 9p rw 0 0\ntmpfs /mnt/my\\040c/ram tmpfs rw 0 0\n";
-        let is_shared = |root: &str| shared_folder(Path::new(root), mounts).is_some();
+        let is_shared = |root: &str| check_for_shared_folder(Path::new(root), mounts).is_some();
         assert_eq!(
             ["/home/labs", "/mnt/my c/labs", "/mnt/my c/ram/labs"].map(is_shared),
             [false, true, false]
@@ -99,9 +100,9 @@ mod tests {
     #[test]
     fn a_compiler_other_than_the_pinned_version_is_reported() {
         let file = "[toolchain]\nchannel = \"1.95.0\"\n";
-        assert!(toolchain(file, "rustc 1.95.0 (59807616e 2026-04-14)").is_none());
-        assert!(toolchain(file, "rustc 1.96.0").is_some());
-        assert!(toolchain("channel = \"stable\"", "rustc 1.96.0").is_none());
+        assert!(check_pinned_toolchain(file, "rustc 1.95.0 (59807616e 2026-04-14)").is_none());
+        assert!(check_pinned_toolchain(file, "rustc 1.96.0").is_some());
+        assert!(check_pinned_toolchain("channel = \"stable\"", "rustc 1.96.0").is_none());
     }
 
     #[test]
@@ -112,7 +113,7 @@ mod tests {
             "tokio = \"1\"",
         ];
         assert_eq!(
-            manifests.map(|manifest| plain_tokio("raft", manifest).is_some()),
+            manifests.map(|manifest| check_tokio_dependency("raft", manifest).is_some()),
             [false, false, true]
         );
     }

@@ -10,26 +10,35 @@ use std::{
 use super::Finding;
 
 /// The minimum Rust version, from Cargo.toml.
-const RUST_MIN: &str = env!("CARGO_PKG_RUST_VERSION");
+const RUST_VERSION_MIN: &str = env!("CARGO_PKG_RUST_VERSION");
 
 /// Checks every required and optional program.
-pub(super) fn all() -> Vec<Finding> {
+pub(super) fn check_programs() -> Vec<Finding> {
     vec![
-        rust(),
-        tool("cargo", "cargo", "builds everything", RUSTUP),
-        tool("rustfmt", "rustfmt", "for make verify", "rustup component add rustfmt").or_optional(),
-        tool("clippy", "cargo-clippy", "for make verify", "rustup component add clippy")
-            .or_optional(),
-        linker(),
-        make(),
-        tool("git", "git", "for version control", &install("git")).or_optional(),
-        tool("python3", "python3", "for make docs", &install("python3")).or_optional(),
-        chromium(),
+        check_rustc(),
+        check_tool_starts("cargo", "cargo", "builds everything", RUSTUP_INSTALL_COMMAND),
+        check_tool_starts("rustfmt", "rustfmt", "for make verify", "rustup component add rustfmt")
+            .downgrade_to_optional(),
+        check_tool_starts(
+            "clippy",
+            "cargo-clippy",
+            "for make verify",
+            "rustup component add clippy",
+        )
+        .downgrade_to_optional(),
+        check_linker(),
+        check_gnu_make(),
+        check_tool_starts("git", "git", "for version control", &install_command("git"))
+            .downgrade_to_optional(),
+        check_tool_starts("python3", "python3", "for make docs", &install_command("python3"))
+            .downgrade_to_optional(),
+        check_chromium(),
     ]
 }
 
 /// The command that installs Rust.
-const RUSTUP: &str = "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
+const RUSTUP_INSTALL_COMMAND: &str =
+    "curl --proto '=https' --tlsv1.2 -sSf https://sh.rustup.rs | sh";
 
 /// Returns the first line of `rustc --version`.
 pub(super) fn rustc_version() -> Option<String> {
@@ -37,31 +46,31 @@ pub(super) fn rustc_version() -> Option<String> {
 }
 
 /// Checks that `rustc` is installed and recent enough.
-fn rust() -> Finding {
+fn check_rustc() -> Finding {
     let Some(version) = rustc_version() else {
         return Finding::missing(
             "rust",
-            format!("rustc not found; {RUST_MIN} or later is needed"),
-            RUSTUP,
+            format!("rustc not found; {RUST_VERSION_MIN} or later is needed"),
+            RUSTUP_INSTALL_COMMAND,
         );
     };
-    if is_at_least(&version, RUST_MIN) {
-        return Finding::ok("rust", format!("{version} ({RUST_MIN} or later is needed)"));
+    if is_at_least(&version, RUST_VERSION_MIN) {
+        return Finding::ok("rust", format!("{version} ({RUST_VERSION_MIN} or later is needed)"));
     }
     Finding::missing(
         "rust",
-        format!("{version}, but {RUST_MIN} or later is needed"),
+        format!("{version}, but {RUST_VERSION_MIN} or later is needed"),
         "rustup update stable",
     )
 }
 
 /// Checks that a C compiler is installed, because Rust uses it as the linker.
-fn linker() -> Finding {
+fn check_linker() -> Finding {
     let wanted = env::var_os("CC").map_or_else(|| PathBuf::from("cc"), PathBuf::from);
     let fix = if cfg!(target_os = "macos") {
         "xcode-select --install".to_owned()
     } else {
-        install("gcc")
+        install_command("gcc")
     };
     match version_line(&wanted) {
         Some(version) => Finding::ok("cc", version),
@@ -72,18 +81,20 @@ fn linker() -> Finding {
 }
 
 /// Checks that GNU make is installed.
-fn make() -> Finding {
+fn check_gnu_make() -> Finding {
     match version_line(Path::new("make")) {
         Some(version) if version.contains("GNU Make") => Finding::ok("make", version),
-        Some(version) => {
-            Finding::missing("make", format!("{version}, which is not GNU make"), install("make"))
-        }
-        None => Finding::missing("make", "not found", install("make")),
+        Some(version) => Finding::missing(
+            "make",
+            format!("{version}, which is not GNU make"),
+            install_command("make"),
+        ),
+        None => Finding::missing("make", "not found", install_command("make")),
     }
 }
 
 /// Looks for the browser in the same places as the tests of the HTML pages do.
-fn chromium() -> Finding {
+fn check_chromium() -> Finding {
     let named = env::var_os("CHROMIUM").map(PathBuf::from);
     let usual = ["chromium", "chromium-browser", "google-chrome"].map(PathBuf::from);
     match named.into_iter().chain(usual).find_map(|program| version_line(&program)) {
@@ -91,14 +102,14 @@ fn chromium() -> Finding {
         None => Finding::optional(
             "chromium",
             "not found, so some tests of HTML pages are skipped",
-            install("chromium"),
+            install_command("chromium"),
         ),
     }
 }
 
 /// Checks that `program` can be started. `what` labels the result, and `purpose` and `fix` are
 /// shown if the program is missing.
-fn tool(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding {
+fn check_tool_starts(what: &'static str, program: &str, purpose: &str, fix: &str) -> Finding {
     match version_line(Path::new(program)) {
         Some(version) => Finding::ok(what, version),
         None => Finding::missing(what, format!("not found ({purpose})"), fix),
@@ -114,16 +125,17 @@ fn version_line(program: &Path) -> Option<String> {
 }
 
 /// Returns the command that installs a package on this machine.
-pub(super) fn install(package: &str) -> String {
+pub(super) fn install_command(package: &str) -> String {
     /// The known package managers, each with its install command.
-    const MANAGERS: [(&str, &str); 5] = [
+    const PACKAGE_MANAGERS: [(&str, &str); 5] = [
         ("apt-get", "sudo apt-get install -y"),
         ("dnf", "sudo dnf install -y"),
         ("pacman", "sudo pacman -S"),
         ("apk", "sudo apk add"),
         ("brew", "brew install"),
     ];
-    let found = MANAGERS.iter().find(|(program, _)| version_line(Path::new(program)).is_some());
+    let found =
+        PACKAGE_MANAGERS.iter().find(|(program, _)| version_line(Path::new(program)).is_some());
     found
         .map_or_else(|| format!("install {package}"), |(_, command)| format!("{command} {package}"))
 }

@@ -12,12 +12,12 @@ use runner::suites;
 use super::Finding;
 
 /// Checks that a few tests pass, and that a run is deterministic.
-pub(super) fn all() -> Vec<Finding> {
-    vec![foundation_tests(), determinism()]
+pub(super) fn check_trial_runs() -> Vec<Finding> {
+    vec![check_provided_code_passes(), check_runs_are_deterministic()]
 }
 
 /// Runs tests of the codec and the network with one seed each, if they have been built.
-fn foundation_tests() -> Finding {
+fn check_provided_code_passes() -> Finding {
     let started = Instant::now();
     let is_built = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
@@ -40,7 +40,7 @@ fn foundation_tests() -> Finding {
 
 /// Checks that code which uses the system's randomness gives the same events in two runs with the
 /// same seed.
-fn determinism() -> Finding {
+fn check_runs_are_deterministic() -> Finding {
     if suites::all().iter().any(|suite| !suite.listing.seedable) {
         let note =
             "hash maps and rand::rng() do not follow the seed on this system; replays may differ";

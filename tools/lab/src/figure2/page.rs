@@ -3,10 +3,10 @@
 
 use html_escape::encode_text;
 
-use super::{Row, Run, State};
+use super::{FailedRun, RuleResults, RuleState};
 
 /// The start of the HTML page, including its style sheet.
-const HEAD: &str = r#"<!DOCTYPE html>
+const HTML_HEAD: &str = r#"<!DOCTYPE html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
@@ -28,20 +28,20 @@ code { user-select: all; }
 "#;
 
 /// Returns the whole page. `count` is the line that summarizes the rows.
-pub(super) fn page(rows: &[Row], count: &str) -> String {
-    let mut page = format!("{HEAD}<h1>{count}</h1>\n<main>\n");
-    for rows in rows.chunk_by(|a, b| heading(a) == heading(b)) {
-        let sentences: String = rows.iter().map(sentence).collect();
+pub(super) fn page(rows: &[RuleResults], count: &str) -> String {
+    let mut page = format!("{HTML_HEAD}<h1>{count}</h1>\n<main>\n");
+    for rows in rows.chunk_by(|a, b| figure_box_name(a) == figure_box_name(b)) {
+        let sentences: String = rows.iter().map(rule_as_html).collect();
         page += &format!(
             "<section>\n<h2>{}</h2>\n{sentences}</section>\n",
-            encode_text(heading(&rows[0]))
+            encode_text(figure_box_name(&rows[0]))
         );
     }
     page + "</main>\n"
 }
 
 /// Returns a rule's box in the figure, such as `RequestVote` for `Figure 2, RequestVote 2; §5.2`.
-fn heading(row: &Row) -> &str {
+fn figure_box_name(row: &RuleResults) -> &str {
     let place = &row.sentence.place;
     let place = place.split_once(", ").map_or(place.as_str(), |(_figure, rest)| rest);
     place
@@ -52,16 +52,16 @@ fn heading(row: &Row) -> &str {
 }
 
 /// Renders one rule and its state as an HTML paragraph.
-fn sentence(row: &Row) -> String {
-    let details = |run: &Run| {
+fn rule_as_html(row: &RuleResults) -> String {
+    let details = |run: &FailedRun| {
         let command = run.stage.as_ref().unwrap_or(&run.replay);
         format!("<q>{}</q><code>{}</code>", encode_text(&run.message), encode_text(command))
     };
     let (class, state, details) = match row.state() {
-        State::Obeyed(times) => ("kept", format!("kept {times} ×"), String::new()),
-        State::Untested => ("unmet", "untested".to_owned(), String::new()),
-        State::Broken(run) => ("broken", "broken".to_owned(), details(run)),
-        State::Suspected(run) => ("broken", "suspected".to_owned(), details(run)),
+        RuleState::Obeyed(times) => ("kept", format!("kept {times} ×"), String::new()),
+        RuleState::Untested => ("unmet", "untested".to_owned(), String::new()),
+        RuleState::Broken(run) => ("broken", "broken".to_owned(), details(run)),
+        RuleState::Suspected(run) => ("broken", "suspected".to_owned(), details(run)),
     };
     let (says, place) = (encode_text(&row.sentence.says), encode_text(&row.sentence.place));
     format!("<p class=\"{class}\">{says}<small><b>{state}</b> · {place}</small>{details}</p>\n")

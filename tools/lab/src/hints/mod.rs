@@ -39,7 +39,7 @@ pub(super) struct Hint {
 }
 
 /// The heading of each level.
-const HEADINGS: [&str; 3] = [
+const LEVEL_HEADINGS: [&str; 3] = [
     "what it checks",
     "what is usually broken (if the report names a rule, start with that rule)",
     "where to read about it",
@@ -48,17 +48,17 @@ const HEADINGS: [&str; 3] = [
 /// All hints, in the course's order.
 static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| {
     let mut hints = Vec::new();
-    for (heading, paragraphs) in entries(include_str!("hints.txt")) {
+    for (heading, paragraphs) in parse_hint_file(include_str!("hints.txt")) {
         // The names of Lab 1's tests contain spaces, so split the heading at its last space.
         let (test, function) = heading.rsplit_once(' ').expect("a heading ends with a function");
         hints.push(Hint { function, ..Hint::new(test, paragraphs) });
     }
-    let entries_2026: Vec<_> = entries(include_str!("hints-2026.txt")).collect();
+    let entries_2026: Vec<_> = parse_hint_file(include_str!("hints-2026.txt")).collect();
     let shared: Vec<_> =
         entries_2026.iter().filter_map(|(heading, _)| heading.split_once(" = ")).collect();
     for (heading, paragraphs) in entries_2026 {
         let hint = match heading.split_once(" = ") {
-            Some((test, original)) => Hint::shared(test, original, &hints, &shared),
+            Some((test, original)) => Hint::adapted_from(test, original, &hints, &shared),
             None => Hint::new(heading, paragraphs),
         };
         hints.push(hint);
@@ -67,7 +67,7 @@ static HINTS: LazyLock<Vec<Hint>> = LazyLock::new(|| {
 });
 
 /// Splits a file of hints into headings, each with the paragraphs that follow it.
-fn entries(text: &'static str) -> impl Iterator<Item = (&'static str, Vec<String>)> {
+fn parse_hint_file(text: &'static str) -> impl Iterator<Item = (&'static str, Vec<String>)> {
     text.trim_start_matches("# ").split("\n# ").map(|entry| {
         let mut paragraphs = entry.trim_end().split("\n\n");
         (paragraphs.next().unwrap_or_default(), paragraphs.map(str::to_owned).collect())
@@ -87,12 +87,12 @@ pub(super) fn cases() -> Vec<TestCase> {
 
 /// Returns a pattern that matches only this test. It also considers tests outside this build, so
 /// that it works in any build.
-pub(super) fn pattern(case: &TestCase) -> String {
+pub(super) fn unique_pattern(case: &TestCase) -> String {
     select::pattern(case, cases().iter().chain(&suites::cases()))
 }
 
 /// Returns whether there is a hint for `case`.
-pub(super) fn is_hinted(case: &TestCase) -> bool {
+pub(super) fn has_hint(case: &TestCase) -> bool {
     find(case).is_some()
 }
 
@@ -110,7 +110,12 @@ impl Hint {
     /// Creates the hint for `test` from the hint of `original`, a test with the same steps in
     /// another edition of the course. `shared` lists all such pairs of tests, so that test names in
     /// the hint's text can be replaced too.
-    fn shared(test: &'static str, original: &str, hints: &[Hint], shared: &[(&str, &str)]) -> Self {
+    fn adapted_from(
+        test: &'static str,
+        original: &str,
+        hints: &[Hint],
+        shared: &[(&str, &str)],
+    ) -> Self {
         let original = hints.iter().find(|hint| (hint.part, hint.name) == part_and_name(original));
         let original = original.unwrap_or_else(|| panic!("{test} refers to an unknown hint"));
         let page = |part| format!("Lab {} page", course::lab_of(part).number);
@@ -140,17 +145,19 @@ impl Hint {
 }
 
 /// Prints the requested hints. A closed pipe is not an error.
-pub(super) fn show(args: &cli::Hint) -> io::Result<u8> {
+pub(super) fn show(args: &cli::HintArgs) -> io::Result<u8> {
     let found = match select(&cases(), &args.patterns, false) {
         Ok(found) => found,
         Err(unmatched) => {
-            let Some(goal) = goal(&args.patterns) else { return Ok(refuse(&unmatched)) };
+            let Some(goal) = extra_test_hint(&args.patterns) else {
+                return Ok(report_missing_hint(&unmatched));
+            };
             return io::stdout().write_all(goal.text().as_bytes()).map(|()| PASSED);
         }
     };
     let mut text: String =
-        found.iter().filter_map(find).map(|hint| text_of(hint, args.level)).collect();
-    text += &text::next(&found, &args.patterns, args.level);
+        found.iter().filter_map(find).map(|hint| format_hint(hint, args.level)).collect();
+    text += &text::next_command_line(&found, &args.patterns, args.level);
     match io::stdout().write_all(text.as_bytes()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(error),
         _ => Ok(PASSED),
@@ -158,24 +165,24 @@ pub(super) fn show(args: &cli::Hint) -> io::Result<u8> {
 }
 
 /// Returns the hint of an extra test, if `patterns` is a single pattern that names one.
-fn goal(patterns: &[String]) -> Option<ours::ExtraTestHint> {
+fn extra_test_hint(patterns: &[String]) -> Option<ours::ExtraTestHint> {
     let [pattern] = patterns else { return None };
     ours::find(&workspace::find()?, pattern)
 }
 
 /// Formats the test's name and the requested levels of its hint.
-fn text_of(hint: &Hint, level: Level) -> String {
+fn format_hint(hint: &Hint, level: Level) -> String {
     let mut text = format!("{} {}\n", hint.part, hint.name);
-    for (index, (heading, paragraph)) in HEADINGS.iter().zip(&hint.levels).enumerate() {
+    for (index, (heading, paragraph)) in LEVEL_HEADINGS.iter().zip(&hint.levels).enumerate() {
         if level.includes(index + 1) {
-            text += &format!("  {}. {heading}\n{}", index + 1, text::wrapped(paragraph));
+            text += &format!("  {}. {heading}\n{}", index + 1, text::wrap_and_indent(paragraph));
         }
     }
     text + "\n"
 }
 
 /// Prints why there is no hint, and returns the exit status.
-fn refuse(unmatched: &Unmatched) -> u8 {
+fn report_missing_hint(unmatched: &Unmatched) -> u8 {
     let Unmatched::Nothing { pattern, nearest, parts } = unmatched else {
         note(&format!("error: {unmatched}"));
         return USAGE;
@@ -204,7 +211,7 @@ mod tests {
     use super::*;
 
     /// The maximum length of a level in characters, so that a hint can be read at a glance.
-    const CHARS_MAX: usize = 420;
+    const LEVEL_CHARS_MAX: usize = 420;
 
     #[test]
     fn every_hint_level_is_prose_of_limited_length() {
@@ -212,7 +219,7 @@ mod tests {
             for paragraph in &hint.levels {
                 let chars = paragraph.chars().count();
                 assert!(
-                    (40..=CHARS_MAX).contains(&chars),
+                    (40..=LEVEL_CHARS_MAX).contains(&chars),
                     "{}/{}: {chars}: {paragraph}",
                     hint.part,
                     hint.name

@@ -26,8 +26,9 @@ impl ExtraTestHint {
     /// Formats the hint for `lab hint`.
     pub(super) fn text(&self) -> String {
         let ExtraTestHint { part, name, function, file, description } = self;
-        let description =
-            super::text::wrapped(&description.replace(" Error: ", " One error that it detects: "));
+        let description = super::text::wrap_and_indent(
+            &description.replace(" Error: ", " One error that it detects: "),
+        );
         format!(
             "{part} {name} (an extra test, which has only this one hint)\n{description}  in {}, fn {function}\n",
             file.display()
@@ -44,7 +45,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
         r#""([^"]+)",?\s+(?:Threaded|Extra|Scenario)[\w\s]*,?\s+(?:"({name})",?\s+(\w+)|"([^"]+)",?\s+({name}))\b"#
     );
     let case = Regex::new(&case).ok()?;
-    let sources = sources(&root.join("tests"));
+    let sources = rust_files_below(&root.join("tests"));
     sources.iter().find_map(|list| {
         let text = fs::read_to_string(list).ok()?;
         // Skip files without a list of tests (nearly all files), because the regular expression is
@@ -84,9 +85,9 @@ fn documentation(text: &str, function: &str) -> Option<String> {
 }
 
 /// Returns all Rust files below a folder, sorted by name.
-fn sources(folder: &Path) -> Vec<PathBuf> {
+fn rust_files_below(folder: &Path) -> Vec<PathBuf> {
     let paths = workspace::sources(folder).unwrap_or_default();
-    let below = |path: PathBuf| if path.is_dir() { sources(&path) } else { vec![path] };
+    let below = |path: PathBuf| if path.is_dir() { rust_files_below(&path) } else { vec![path] };
     let all = paths.into_iter().flat_map(below);
     all.filter(|path| path.extension().is_some_and(|extension| extension == "rs")).collect()
 }

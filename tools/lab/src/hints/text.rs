@@ -9,7 +9,7 @@ const WIDTH_MAX: usize = 88;
 const INDENT: &str = "     ";
 
 /// Wraps `words` into indented lines.
-pub(super) fn wrapped(words: &str) -> String {
+pub(super) fn wrap_and_indent(words: &str) -> String {
     let mut lines = String::new();
     let mut line = String::from(INDENT);
     for word in words.split_whitespace() {
@@ -29,10 +29,10 @@ pub(super) fn wrapped(words: &str) -> String {
 
 /// Returns the `next:` line after a hint. It suggests the command that shows the next level or,
 /// after the last level, `make explore`.
-pub(super) fn next(found: &[TestCase], patterns: &[String], level: Level) -> String {
+pub(super) fn next_command_line(found: &[TestCase], patterns: &[String], level: Level) -> String {
     let Some(next) = level.next() else { return explore_command(found) };
     let wanted = match found {
-        [case] => super::pattern(case),
+        [case] => super::unique_pattern(case),
         _ => patterns.join(" "),
     };
     format!("next: make hint TEST={} LEVEL={next}\n", shell::word(&wanted))
@@ -55,12 +55,12 @@ mod tests {
 
     #[test]
     fn wrapped_lines_are_indented_and_fit_the_width() {
-        let text = wrapped(&"word ".repeat(60));
+        let text = wrap_and_indent(&"word ".repeat(60));
         assert!(
             text.lines().all(|line| line.starts_with(INDENT) && line.len() <= WIDTH_MAX),
             "{text}"
         );
         assert_eq!(text.split_whitespace().count(), 60);
-        assert_eq!(wrapped("x"), format!("{INDENT}x\n"));
+        assert_eq!(wrap_and_indent("x"), format!("{INDENT}x\n"));
     }
 }

@@ -12,7 +12,7 @@ use crate::cli;
 const TIME_WIDTH: usize = 12;
 
 /// The minimum width of a server's column. A narrower column would be unreadable.
-const COLUMN_MIN: usize = 20;
+const COLUMN_WIDTH_MIN: usize = 20;
 
 /// The width to use if the output is not a terminal.
 const WIDTH_PIPED: usize = 160;
@@ -37,7 +37,7 @@ pub(super) struct TooNarrow {
 impl fmt::Display for TooNarrow {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let TooNarrow { width, servers } = self;
-        let needed = TIME_WIDTH + servers * COLUMN_MIN;
+        let needed = TIME_WIDTH + servers * COLUMN_WIDTH_MIN;
         write!(
             f,
             "{servers} server columns need a width of {needed} characters, but the width is {width}. Choose \
@@ -57,13 +57,13 @@ impl<'a> Layout<'a> {
     pub(super) fn new(
         trace: &'a Trace,
         servers: &[String],
-        question: &cli::Logs,
+        question: &cli::LogsArgs,
     ) -> Result<Self, TooNarrow> {
         let piped = !Term::stdout().features().is_attended();
         let terminal = if piped { WIDTH_PIPED } else { Term::stdout().size().1.into() };
         let width = question.width.unwrap_or(terminal);
         let column = width.saturating_sub(TIME_WIDTH) / servers.len().max(1);
-        let fits = column >= COLUMN_MIN;
+        let fits = column >= COLUMN_WIDTH_MIN;
         // With `--first-bad`, fall back to a list if the columns do not fit. But if the user gave a
         // `--width` that is too narrow, report an error.
         let list = question.list || (question.first_bad && question.width.is_none() && !fits);
@@ -97,16 +97,16 @@ impl<'a> Layout<'a> {
     }
 
     /// Returns a highlighted line.
-    pub(super) fn marked(&self, text: &str) -> String {
+    pub(super) fn highlight(&self, text: &str) -> String {
         Style::new().red().bold().apply_to(text).to_string()
     }
 
     /// Formats an event, or the count of folded events.
-    pub(super) fn row_of(&self, trace: &Trace, row: &Row) -> String {
+    pub(super) fn format_row(&self, trace: &Trace, row: &Row) -> String {
         match row {
-            Row::Event(index) => self.row(&trace.events[*index]),
+            Row::Event(index) => self.format_event(&trace.events[*index]),
             Row::Folded(folded) => {
-                let time = time_of(&trace.events[row.first()]);
+                let time = format_event_time(&trace.events[row.first()]);
                 let text = format!("⋮ {} (--unfolded shows them)", folded.text);
                 format!("{time}  {}\n", Style::new().dim().apply_to(text))
             }
@@ -114,8 +114,8 @@ impl<'a> Layout<'a> {
     }
 
     /// Formats one event in its server's column, on as many lines as it needs.
-    pub(super) fn row(&self, event: &Event) -> String {
-        let time = time_of(event);
+    pub(super) fn format_event(&self, event: &Event) -> String {
+        let time = format_event_time(event);
         let of_message = self.messages.of(event).and_then(|message| event.message_line(message));
         let (server, text) = of_message.unwrap_or_else(|| (event.server(), event.log_line()));
         let style = cell::style(event.topic());
@@ -142,7 +142,7 @@ impl<'a> Layout<'a> {
 }
 
 /// Formats an event's time in seconds, right-aligned for the time column.
-fn time_of(event: &Event) -> String {
+fn format_event_time(event: &Event) -> String {
     format!("{:>width$.6}", event.micros() as f64 / 1e6, width = TIME_WIDTH - 2)
 }
 

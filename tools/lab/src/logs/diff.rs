@@ -5,11 +5,11 @@ use std::io::{self, Write};
 use runner::exit::PASSED;
 use trace::{Event, Name, Trace};
 
-use super::{AFTER, BEFORE, FOUND, cell};
+use super::{CONTEXT_LINES_AFTER, CONTEXT_LINES_BEFORE, EXIT_PROBLEM_FOUND, cell};
 use crate::cli;
 
 /// Shows the first event that differs, with its context in both traces.
-pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Result<u8> {
+pub(super) fn show(one: &Trace, other: &Trace, question: &cli::LogsArgs) -> io::Result<u8> {
     let mut out = io::stdout().lock();
     if one.header != other.header {
         let name = |trace: &Trace| {
@@ -25,8 +25,8 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
         return Ok(PASSED);
     };
     writeln!(out, "the first {first} events are the same; the last of these events are:")?;
-    for event in &one.events[first.saturating_sub(BEFORE / 2)..first] {
-        writeln!(out, "  {}", line(event))?;
+    for event in &one.events[first.saturating_sub(CONTEXT_LINES_BEFORE / 2)..first] {
+        writeln!(out, "  {}", format_event_line(event))?;
     }
     let other_name =
         question.diff.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
@@ -34,19 +34,20 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::Logs) -> io::Resu
         [(question.file.display().to_string(), one, '<'), (other_name, other, '>')]
     {
         writeln!(out, "{sign} {name} continues with:")?;
-        let next: Vec<&Event> = trace.events.iter().skip(first).take(1 + AFTER).collect();
+        let next: Vec<&Event> =
+            trace.events.iter().skip(first).take(1 + CONTEXT_LINES_AFTER).collect();
         if next.is_empty() {
             writeln!(out, "{sign} (it ends here)")?;
         }
         for event in next {
-            writeln!(out, "{sign} {}", line(event))?;
+            writeln!(out, "{sign} {}", format_event_line(event))?;
         }
     }
-    Ok(FOUND)
+    Ok(EXIT_PROBLEM_FOUND)
 }
 
 /// Formats an event as one coloured line with its time and server.
-fn line(event: &Event) -> String {
+fn format_event_line(event: &Event) -> String {
     let server = event.text(Name::Server).map(|name| format!("{name}: ")).unwrap_or_default();
     let text = format!("{:>10.6}  {server}{}", event.micros() as f64 / 1e6, event.log_line());
     cell::style(event.topic()).apply_to(text).to_string()

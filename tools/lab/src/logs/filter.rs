@@ -45,7 +45,7 @@ impl Filter {
     ///
     /// # Errors
     /// Fails if a requested server is not in the trace.
-    pub(super) fn new(question: &cli::Logs, trace: &Trace) -> Result<Filter, UnknownServer> {
+    pub(super) fn new(question: &cli::LogsArgs, trace: &Trace) -> Result<Filter, UnknownServer> {
         let known = trace.servers();
         if let Some(unknown) = question.server.iter().find(|name| !known.contains(name)) {
             return Err(UnknownServer { name: unknown.clone(), known });
@@ -72,19 +72,22 @@ impl Filter {
     /// rows, except for the events whose indices are in `keys`.
     pub(super) fn rows(&self, trace: &Trace, keys: &[usize]) -> Vec<Row> {
         if self.unfolded {
-            let shown = trace.events.iter().enumerate().filter(|(_, event)| self.shows(event));
+            let shown =
+                trace.events.iter().enumerate().filter(|(_, event)| self.matches_event(event));
             return shown.map(|(index, _)| Row::Event(index)).collect();
         }
-        fold::rows(&trace.events.iter().collect::<Vec<_>>(), keys, |event| self.shows(event))
+        fold::rows(&trace.events.iter().collect::<Vec<_>>(), keys, |event| {
+            self.matches_event(event)
+        })
     }
 
     /// Returns the note to print when no event is shown.
-    pub(super) fn why_empty(&self, trace: &Trace) -> String {
+    pub(super) fn empty_result_note(&self, trace: &Trace) -> String {
         let there: BTreeSet<&str> = trace.events.iter().map(Event::topic).collect();
         let there = there.into_iter().collect::<Vec<_>>().join(", ");
         if trace.events.is_empty() {
             "note: this trace has no events".to_owned()
-        } else if trace.events.iter().any(|event| self.topic(event)) {
+        } else if trace.events.iter().any(|event| self.matches_topic(event)) {
             "note: no event of this run matches the options".to_owned()
         } else {
             format!(
@@ -95,17 +98,17 @@ impl Filter {
     }
 
     /// Returns whether the event satisfies all conditions.
-    fn shows(&self, event: &Event) -> bool {
-        self.topic(event)
-            && self.server(event)
-            && self.index(event)
-            && self.term(event)
-            && self.time(event)
+    fn matches_event(&self, event: &Event) -> bool {
+        self.matches_topic(event)
+            && self.matches_server(event)
+            && self.matches_index(event)
+            && self.matches_term(event)
+            && self.matches_time_window(event)
     }
 
     /// Returns whether the event matches `--topic`. Network messages make up 90 % of a trace, so
     /// they match only if the user asks for them.
-    fn topic(&self, event: &Event) -> bool {
+    fn matches_topic(&self, event: &Event) -> bool {
         if self.topics.is_empty() {
             self.messages || !event.is_of_message()
         } else {
@@ -114,7 +117,7 @@ impl Filter {
     }
 
     /// Returns whether the event matches `--server`.
-    fn server(&self, event: &Event) -> bool {
+    fn matches_server(&self, event: &Event) -> bool {
         let concerns = |name: &String| {
             [Name::Server, Name::From, Name::To]
                 .iter()
@@ -126,7 +129,7 @@ impl Filter {
     }
 
     /// Returns whether the event matches `--index`.
-    fn index(&self, event: &Event) -> bool {
+    fn matches_index(&self, event: &Event) -> bool {
         let Some(wanted) = self.index else { return true };
         let last = [Name::To, Name::LastLogIndex, Name::Index]
             .into_iter()
@@ -138,7 +141,7 @@ impl Filter {
     }
 
     /// Returns whether the event matches `--term`.
-    fn term(&self, event: &Event) -> bool {
+    fn matches_term(&self, event: &Event) -> bool {
         self.term.is_none_or(|wanted| {
             [Name::Term, Name::CandidateTerm, Name::EntryTerm]
                 .iter()
@@ -147,7 +150,7 @@ impl Filter {
     }
 
     /// Returns whether the event is within the period given by `--around` and `--window`.
-    fn time(&self, event: &Event) -> bool {
+    fn matches_time_window(&self, event: &Event) -> bool {
         self.micros.as_ref().is_none_or(|range| range.contains(&event.micros()))
     }
 }

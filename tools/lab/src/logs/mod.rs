@@ -23,15 +23,15 @@ use trace::{
 use super::cli;
 
 /// The number of lines shown before the first bad event.
-const BEFORE: usize = 20;
+const CONTEXT_LINES_BEFORE: usize = 20;
 /// The number of lines shown after the first bad event.
-const AFTER: usize = 5;
+const CONTEXT_LINES_AFTER: usize = 5;
 
 /// The exit status if a difference or a bad event was found.
-const FOUND: u8 = 1;
+const EXIT_PROBLEM_FOUND: u8 = 1;
 
 /// Shows a trace, or says why it cannot.
-pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
+pub(super) fn show(question: &cli::LogsArgs) -> io::Result<u8> {
     let Some(trace) = read(&question.file) else { return Ok(exit::USAGE) };
     if let Some(other) = &question.diff {
         let Some(other) = read(other) else { return Ok(exit::USAGE) };
@@ -42,34 +42,34 @@ pub(super) fn show(question: &cli::Logs) -> io::Result<u8> {
             .write_all(trace::history::cause(&trace).as_bytes())
             .map(|()| exit::PASSED);
     }
-    if let Some(subject) = subject::of(question) {
+    if let Some(subject) = subject::requested_subject(question) {
         return subject::show(&trace, &subject, &mut io::stdout().lock());
     }
     let filter = match Filter::new(question, &trace) {
         Ok(filter) => filter,
-        Err(error) => return Ok(usage(&error.to_string())),
+        Err(error) => return Ok(report_usage_error(&error.to_string())),
     };
     let sheet = match Layout::new(&trace, &filter.servers(&trace), question) {
         Ok(sheet) => sheet,
-        Err(error) => return Ok(usage(&error.to_string())),
+        Err(error) => return Ok(report_usage_error(&error.to_string())),
     };
     let mut out = io::stdout().lock();
     if question.first_bad {
-        return first_bad(&trace, &filter, &sheet, &mut out);
+        return show_first_bad_event(&trace, &filter, &sheet, &mut out);
     }
     write!(out, "{}", sheet.heading())?;
     let rows = filter.rows(&trace, &[]);
     if rows.is_empty() {
-        output::note(&filter.why_empty(&trace));
+        output::note(&filter.empty_result_note(&trace));
     }
     for row in &rows {
-        write!(out, "{}", sheet.row_of(&trace, row))?;
+        write!(out, "{}", sheet.format_row(&trace, row))?;
     }
     Ok(exit::PASSED)
 }
 
 /// Prints `message` as an error, and returns the exit status for wrong usage.
-pub(super) fn usage(message: &str) -> u8 {
+pub(super) fn report_usage_error(message: &str) -> u8 {
     output::note(&format!("error: {message}"));
     exit::USAGE
 }
@@ -96,7 +96,7 @@ pub(super) fn read(path: &Path) -> Option<Trace> {
 
 /// Returns whether `row` may be relevant to the event `bad`. If both are client events, it is
 /// relevant only if both use the same key.
-fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
+fn is_relevant_to_bad_event(trace: &Trace, row: &Row, bad: &Event) -> bool {
     let Row::Event(index) = row else { return true };
     let event = &trace.events[*index];
     let are_clients = event.topic() == "CLIENT" && bad.topic() == "CLIENT";
@@ -104,7 +104,7 @@ fn concerns(trace: &Trace, row: &Row, bad: &Event) -> bool {
 }
 
 /// Shows the first bad event and the events that led to it.
-fn first_bad(
+fn show_first_bad_event(
     trace: &Trace,
     filter: &Filter,
     sheet: &Layout<'_>,
@@ -123,24 +123,24 @@ fn first_bad(
         }
         return Ok(exit::PASSED);
     };
-    if let Some(code) = subject::first_bad(trace, &found, sheet, out)? {
+    if let Some(code) = subject::show_history_of_first_bad_event(trace, &found, sheet, out)? {
         return Ok(code);
     }
     let Finding { event: bad, why } = suspect::at_its_cause(trace, found);
     let rows = filter
         .rows(trace, &[bad])
         .into_iter()
-        .filter(|row| concerns(trace, row, &trace.events[bad]));
+        .filter(|row| is_relevant_to_bad_event(trace, row, &trace.events[bad]));
     let (before, after): (Vec<Row>, Vec<Row>) = rows.partition(|row| row.first() < bad);
     write!(out, "{}", sheet.heading())?;
-    for row in &before[before.len().saturating_sub(BEFORE)..] {
-        write!(out, "{}", sheet.row_of(trace, row))?;
+    for row in &before[before.len().saturating_sub(CONTEXT_LINES_BEFORE)..] {
+        write!(out, "{}", sheet.format_row(trace, row))?;
     }
-    writeln!(out, "{}", sheet.marked(&format!(">>> {why} (line {})", trace.events[bad].line)))?;
-    write!(out, "{}", sheet.row(&trace.events[bad]))?;
-    for row in after.iter().filter(|row| row.first() > bad).take(AFTER) {
-        write!(out, "{}", sheet.row_of(trace, row))?;
+    writeln!(out, "{}", sheet.highlight(&format!(">>> {why} (line {})", trace.events[bad].line)))?;
+    write!(out, "{}", sheet.format_event(&trace.events[bad]))?;
+    for row in after.iter().filter(|row| row.first() > bad).take(CONTEXT_LINES_AFTER) {
+        write!(out, "{}", sheet.format_row(trace, row))?;
     }
     write!(out, "{}", trace::history::cause(trace))?;
-    Ok(FOUND)
+    Ok(EXIT_PROBLEM_FOUND)
 }

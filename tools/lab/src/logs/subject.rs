@@ -13,14 +13,14 @@ use trace::{
     invariants::suspect::Finding,
 };
 
-use super::{BEFORE, FOUND, columns::Layout, usage};
+use super::{CONTEXT_LINES_BEFORE, EXIT_PROBLEM_FOUND, columns::Layout, report_usage_error};
 use crate::cli;
 
 /// The maximum number of names that are suggested for an unknown name.
-const NAMES_MAX: usize = 12;
+const SUGGESTED_NAMES_MAX: usize = 12;
 
 /// Returns the requested key, shard or client, if there is one.
-pub(super) fn of(question: &cli::Logs) -> Option<Subject> {
+pub(super) fn requested_subject(question: &cli::LogsArgs) -> Option<Subject> {
     let client = |name: &String| {
         let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
         Subject::Client(if is_number { format!("client {name}") } else { name.clone() })
@@ -36,7 +36,7 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
     let history = History::new(trace);
     let lines = history.lines(subject);
     if lines.is_empty() {
-        return Ok(usage(&unknown(trace, subject)));
+        return Ok(report_usage_error(&unknown_subject_message(trace, subject)));
     }
     write!(out, "{}", history.heading(subject))?;
     for line in &lines {
@@ -51,7 +51,7 @@ pub(super) fn show(trace: &Trace, subject: &Subject, out: &mut impl Write) -> io
 /// If the first bad event is about a key or shard, prints the history of that key or shard across
 /// all groups, and returns the exit status. Returns `None` for other events, and for runs without
 /// shards.
-pub(super) fn first_bad(
+pub(super) fn show_history_of_first_bad_event(
     trace: &Trace,
     Finding { event: bad, why }: &Finding,
     sheet: &Layout<'_>,
@@ -66,7 +66,7 @@ pub(super) fn first_bad(
     let (before, after): (Vec<&Line>, Vec<&Line>) =
         lines.iter().partition(|line| line.event < *bad);
     write!(out, "{}", history.heading(&subject))?;
-    let hidden = before.len().saturating_sub(BEFORE);
+    let hidden = before.len().saturating_sub(CONTEXT_LINES_BEFORE);
     if hidden > 0 {
         let option = match &subject {
             Subject::Key(key) => format!("--key {key}"),
@@ -75,15 +75,20 @@ pub(super) fn first_bad(
         };
         writeln!(out, "            ⋮ {hidden} other lines ({option} shows them)")?;
     }
-    shortened(&before, BEFORE).iter().try_for_each(|line| write!(out, "{}", line.printed()))?;
-    writeln!(out, "{}", sheet.marked(&format!(">>> {why} (line {})", trace.events[*bad].line)))?;
-    after.iter().take(super::AFTER).try_for_each(|line| write!(out, "{}", line.printed()))?;
+    shortened(&before, CONTEXT_LINES_BEFORE)
+        .iter()
+        .try_for_each(|line| write!(out, "{}", line.printed()))?;
+    writeln!(out, "{}", sheet.highlight(&format!(">>> {why} (line {})", trace.events[*bad].line)))?;
+    after
+        .iter()
+        .take(super::CONTEXT_LINES_AFTER)
+        .try_for_each(|line| write!(out, "{}", line.printed()))?;
     write!(out, "{}", cause(trace))?;
-    Ok(Some(FOUND))
+    Ok(Some(EXIT_PROBLEM_FOUND))
 }
 
 /// Returns the error message for a key, shard or client that has no events in the trace.
-fn unknown(trace: &Trace, subject: &Subject) -> String {
+fn unknown_subject_message(trace: &Trace, subject: &Subject) -> String {
     let calls = || {
         trace.events.iter().filter_map(|event| match event.what() {
             What::Calls { client, key, .. } => Some((client, key)),
@@ -91,8 +96,11 @@ fn unknown(trace: &Trace, subject: &Subject) -> String {
         })
     };
     let names = |names: BTreeSet<&str>| {
-        let dots = if names.len() > NAMES_MAX { ", …" } else { "" };
-        format!("{}{dots}", names.into_iter().take(NAMES_MAX).collect::<Vec<_>>().join(", "))
+        let dots = if names.len() > SUGGESTED_NAMES_MAX { ", …" } else { "" };
+        format!(
+            "{}{dots}",
+            names.into_iter().take(SUGGESTED_NAMES_MAX).collect::<Vec<_>>().join(", ")
+        )
     };
     match subject {
         _ if calls().next().is_none() => {

@@ -26,21 +26,22 @@ use trace::{Event, Trace, What, seconds};
 
 use self::questions::{QUESTIONS, Question};
 use super::{
-    attempt::attempt,
+    attempt::execute_job,
     cli, failure,
-    plan::{Plan, Refusal},
+    plan::{Plan, RequestError},
     report::Outcome,
     session::Session,
     view,
 };
 
 /// Plays the requested scenario, or lists them all.
-pub(super) fn show(question: &cli::Scenario) -> io::Result<u8> {
+pub(super) fn show(question: &cli::ScenarioArgs) -> io::Result<u8> {
     let Some(name) = &question.name else {
-        return io::stdout().write_all(list().as_bytes()).map(|()| PASSED);
+        return io::stdout().write_all(format_scenario_list().as_bytes()).map(|()| PASSED);
     };
-    let Some(found) = known().find(|known| known.name == name || known.test == name) else {
-        note(&unknown(name, known()));
+    let Some(found) = available_questions().find(|known| known.name == name || known.test == name)
+    else {
+        note(&unknown_scenario_message(name, available_questions()));
         return Ok(NOTHING_MATCHED);
     };
     let seed = question.seed.unwrap_or(found.seed);
@@ -48,24 +49,27 @@ pub(super) fn show(question: &cli::Scenario) -> io::Result<u8> {
         .out
         .clone()
         .unwrap_or_else(|| trace::folder().join(format!("scenario-{}", found.name)));
-    let files = Files { trace: base.with_extension("jsonl"), page: base.with_extension("html") };
+    let files =
+        OutputFiles { trace: base.with_extension("jsonl"), page: base.with_extension("html") };
     play(found, seed, &files)
 }
 
 /// Returns the questions whose test is in this build.
-fn known() -> impl Iterator<Item = &'static Question> {
+fn available_questions() -> impl Iterator<Item = &'static Question> {
     let all = suites::cases();
     QUESTIONS.iter().filter(move |question| all.iter().any(|case| case.name == question.test))
 }
 
 /// Formats one line per available scenario, with its name and its question.
-fn list() -> String {
-    let width = known().map(|question| question.name.len()).max().unwrap_or(0);
-    known().map(|question| format!("{:width$}  {}\n", question.name, question.question)).collect()
+fn format_scenario_list() -> String {
+    let width = available_questions().map(|question| question.name.len()).max().unwrap_or(0);
+    available_questions()
+        .map(|question| format!("{:width$}  {}\n", question.name, question.question))
+        .collect()
 }
 
 /// Returns the error message for an unknown name.
-fn unknown(name: &str, known: impl Iterator<Item = &'static Question>) -> String {
+fn unknown_scenario_message(name: &str, known: impl Iterator<Item = &'static Question>) -> String {
     let names: Vec<&str> = known.map(|question| question.name).collect();
     let nearest = most_alike(names.iter().copied(), name);
     let hint = nearest.map_or_else(String::new, |name| format!("\n  did you mean: {name}?"));
@@ -78,13 +82,13 @@ fn unknown(name: &str, known: impl Iterator<Item = &'static Question>) -> String
 }
 
 /// The files to which a scenario's trace and HTML page are written.
-struct Files {
+struct OutputFiles {
     trace: PathBuf,
     page: PathBuf,
 }
 
 /// Runs the question's scenario, prints what happened, and returns the exit status.
-fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8> {
+fn play(question: &'static Question, seed: u64, files: &OutputFiles) -> io::Result<u8> {
     if let Some(folder) = files.trace.parent() {
         // Ignore an error here, because `plan` below reports that the trace cannot be written.
         fs::create_dir_all(folder).ok();
@@ -95,7 +99,7 @@ fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8>
     };
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build()?;
     let (text, code) = match runtime.block_on(run(plan))? {
-        Ok(played) => describe(question, &played, files),
+        Ok(played) => write_page_and_describe_run(question, &played, files),
         Err(signal) => return Ok(signal),
     };
     io::stdout().write_all(text.as_bytes())?;
@@ -103,9 +107,13 @@ fn play(question: &'static Question, seed: u64, files: &Files) -> io::Result<u8>
 }
 
 /// Builds a plan that runs the question's test once and writes its trace to `trace`.
-fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
-    Plan::new(cli::Test {
-        choice: cli::Choice { patterns: vec![question.test.to_owned()], extra: true, run: None },
+fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, RequestError> {
+    Plan::new(cli::TestArgs {
+        choice: cli::TestSelectionArgs {
+            patterns: vec![question.test.to_owned()],
+            extra: true,
+            run: None,
+        },
         runs: NonZeroU64::MIN,
         seed: Some(seed),
         jobs: Some(NonZeroUsize::MIN),
@@ -121,7 +129,7 @@ fn plan(question: &Question, seed: u64, trace: &Path) -> Result<Plan, Refusal> {
 }
 
 /// A finished run.
-struct Played {
+struct FinishedScenario {
     outcome: Outcome,
     /// The failure report, which is empty if the run passed.
     report: String,
@@ -129,16 +137,18 @@ struct Played {
 }
 
 /// Executes the plan's only run. If a signal interrupts it, returns the exit status instead.
-async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
+async fn run(plan: Plan) -> io::Result<Result<FinishedScenario, u8>> {
     let mut signals = Signals::new()?;
     let session = Session::new(plan)?;
     let Some(job) = session.plan.job(0) else {
-        return Err(io::Error::other("the plan contains no run"));
+        return Err(io::Error::other(
+            "the scenario cannot be played, because no test was selected for it",
+        ));
     };
     tokio::select! {
-        outcome = attempt(&session, &job, None) => {
+        outcome = execute_job(&session, &job, None) => {
             let report = failure::report(&job, &outcome).screen;
-            Ok(Ok(Played { outcome, report, seed: job.seed }))
+            Ok(Ok(FinishedScenario { outcome, report, seed: job.seed }))
         }
         code = signals.next() => Ok(Err(code)),
     }
@@ -146,7 +156,11 @@ async fn run(plan: Plan) -> io::Result<Result<Played, u8>> {
 
 /// Writes the scenario's HTML page. Returns the text to print (the question, the narration, and the
 /// answer or failure report) and the exit status.
-fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8) {
+fn write_page_and_describe_run(
+    question: &Question,
+    played: &FinishedScenario,
+    files: &OutputFiles,
+) -> (String, u8) {
     let trace = match Trace::read(&files.trace) {
         Ok(trace) => trace,
         Err(refusal) => {
@@ -158,7 +172,7 @@ fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8)
         "{}\n(seed {}, virtual clock)\n\n{}\n",
         question.question,
         played.seed,
-        scenes(&trace)
+        format_narration(&trace)
     );
     let code = match &played.outcome.record.failure {
         None => PASSED,
@@ -172,14 +186,14 @@ fn describe(question: &Question, played: &Played, files: &Files) -> (String, u8)
     } else {
         format!("{}\n", played.report)
     };
-    match view::draw(&trace, &files.page, None) {
-        Ok(()) => (text + &where_to_look(question, played.seed, files), code),
+    match view::write_diagram(&trace, &files.page, None) {
+        Ok(()) => (text + &viewing_instructions(question, played.seed, files), code),
         Err(complaint) => (format!("{text}error: {complaint}\n"), code.max(USAGE)),
     }
 }
 
 /// Formats the scenario's narration: one line for each `Scene` event, with its virtual time.
-fn scenes(trace: &Trace) -> String {
+fn format_narration(trace: &Trace) -> String {
     let line = |event: &Event| match event.what() {
         What::Scene { text } => Some(format!("{:>10}  {text}\n", seconds(event.micros()))),
         _ => None,
@@ -188,7 +202,7 @@ fn scenes(trace: &Trace) -> String {
 }
 
 /// Returns the closing lines, which give the page's path and the commands that show the run.
-fn where_to_look(question: &Question, seed: u64, files: &Files) -> String {
+fn viewing_instructions(question: &Question, seed: u64, files: &OutputFiles) -> String {
     let (trace, page) = (shell::path(&files.trace), files.page.display());
     let stage = format!("make play TEST={} SEED={seed}", question.test);
     format!(

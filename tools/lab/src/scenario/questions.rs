@@ -56,7 +56,7 @@ pub(super) const QUESTIONS: [Question; 6] = [
         name: "duplicate-in-flight",
         test: "ScenarioDuplicateInFlight",
         question: "A duplicate request arrives while the original is still uncommitted. What should the server do?",
-        answer: "Put it into the log too. It is recognized as a duplicate when it is applied.",
+        answer: "Put the duplicate into the log too. The server recognizes the duplicate when it applies that entry.",
         topics: "TEST,CLIENT,LOG,COMMIT,LEADER,NET",
         seed: 1,
     },

@@ -5,39 +5,39 @@ use std::time::Duration;
 use referee::Standing;
 use trace::seconds;
 
-use super::replay::{Election, Outcome, Reachability, Replay};
+use super::replay::{Election, Reachability, Replay, VoteRequestOutcome};
 
 /// The clause for a server that has never been a candidate.
-const NEVER: &str = "it has never stood for election";
+const NEVER_A_CANDIDATE_TEXT: &str = "it has never stood for election";
 
 /// Explains why the server is not the leader at time `at`, in microseconds, or says that it is.
-pub(super) fn answer(replay: &Replay, at: u64) -> String {
-    let standing = replay.standing();
+pub(super) fn explain_why_not_leader(replay: &Replay, at: u64) -> String {
+    let standing = replay.server_state();
     let verb =
         if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
-    let (name, reason) = (replay.name(replay.server), reason(replay, standing));
+    let (name, reason) = (replay.name(replay.server), describe_server_state(replay, standing));
     let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
-    lines.extend(refused_votes(replay, standing));
-    lines.extend(cut_off(replay));
+    lines.extend(describe_refused_votes(replay, standing));
+    lines.extend(describe_disconnection(replay));
     lines.extend(describe_newer_leader(replay, standing));
-    lines.extend(lost_election(replay, standing, at).unwrap_or_default());
+    lines.extend(describe_lost_election(replay, standing, at).unwrap_or_default());
     join_lines(replay, lines)
 }
 
 /// Lists the servers that did not vote for this server, if it is a candidate or recently was one.
-fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
+fn describe_lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<String>> {
     /// How long after a lost election, in microseconds, the answer still mentions it.
-    const RECENT_MICROS: u64 = 1_000_000;
+    const RECENT_ELECTION_MICROS: u64 = 1_000_000;
     let election = replay.election.as_ref().filter(|election| !is_won(replay, election))?;
     match standing {
-        Standing::Stands => Some(voters(replay, election)),
+        Standing::Stands => Some(describe_missing_votes(replay, election)),
         Standing::Follows { .. } | Standing::Voted { .. }
-            if at - election.began < RECENT_MICROS =>
+            if at - election.began < RECENT_ELECTION_MICROS =>
         {
             Some(
                 [
                     vec![format!("  before that, {}", describe_last_election(replay))],
-                    voters(replay, election),
+                    describe_missing_votes(replay, election),
                 ]
                 .concat(),
             )
@@ -48,7 +48,7 @@ fn lost_election(replay: &Replay, standing: Standing, at: u64) -> Option<Vec<Str
 
 /// Returns a line about the votes that the server has refused since it last started, granted a vote
 /// or heard from a leader. Returns `None` if it has refused none.
-fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
+fn describe_refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let (Standing::Follows { last: since, .. }
     | Standing::Voted { at: since, .. }
     | Standing::Started { at: since }) = standing
@@ -60,14 +60,14 @@ fn refused_votes(replay: &Replay, standing: Standing) -> Option<String> {
     let last = seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
     let votes = if later == 1 { "vote" } else { "votes" };
     Some(format!(
-        "  since then it has refused {later} {votes}, most recently at {last}; refusing a vote must not reset its election timer (Followers 2; §5.2)"
+        "  since then it has refused {later} {votes}, most recently at {last}; refusing a vote must not reset its election timer (see the Raft paper: Figure 2, rule 2 for followers; §5.2)"
     ))
 }
 
 /// Returns a line that states since when the server has been disconnected, or `None` if it is
 /// connected or down.
-pub(super) fn cut_off(replay: &Replay) -> Option<String> {
-    let Reachability { down: None, cut: Some(cut) } = replay.reach(replay.server) else {
+pub(super) fn describe_disconnection(replay: &Replay) -> Option<String> {
+    let Reachability { down: None, cut: Some(cut) } = replay.reachability(replay.server) else {
         return None;
     };
     Some(format!("  it has been cut off since {}", seconds(cut)))
@@ -92,31 +92,44 @@ fn unreadable_requests_warning(requests: usize) -> Option<String> {
 }
 
 /// Describes what the server is doing instead of leading.
-pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
-    let not_stood =
-        if replay.election.is_some() { "it has not stood for election since" } else { NEVER };
+pub(super) fn describe_server_state(replay: &Replay, standing: Standing) -> String {
+    let not_stood = if replay.election.is_some() {
+        "it has not stood for election since"
+    } else {
+        NEVER_A_CANDIDATE_TEXT
+    };
     match standing {
-        Standing::Leads { term, since } => format!("it has led term {term} since {}", time(since)),
-        Standing::Down => match replay.reach(replay.server).down {
+        Standing::Leads { term, since } => {
+            format!("it has led term {term} since {}", format_seconds(since))
+        }
+        Standing::Down => match replay.reachability(replay.server).down {
             Some(crashed) => format!("it crashed at {}", seconds(crashed)),
             None => "it has not been started yet".to_owned(),
         },
         Standing::Started { at } => {
-            format!("it started at {}, and has heard from no leader since; {not_stood}", time(at))
+            format!(
+                "it started at {}, and has heard from no leader since; {not_stood}",
+                format_seconds(at)
+            )
         }
         Standing::Deposed { term, newer } => {
-            format!("it led term {term}, and has learned of term {newer} (All Servers 2; §5.1)")
+            format!(
+                "it led term {term}, but has since learned of the newer term {newer} (see the Raft paper: Figure 2, rule 2 for all servers; §5.1)"
+            )
         }
         Standing::Follows { leader, last } => {
             format!(
                 "it follows server {}, and last heard from it at {}; {not_stood}",
                 replay.name(leader),
-                time(last)
+                format_seconds(last)
             )
         }
         Standing::Voted { candidate, term, at } => {
             let candidate = replay.name(candidate);
-            format!("it voted for server {candidate} in term {term} at {}; {not_stood}", time(at))
+            format!(
+                "it voted for server {candidate} in term {term} at {}; {not_stood}",
+                format_seconds(at)
+            )
         }
         Standing::Stands => describe_last_election(replay),
     }
@@ -124,17 +137,17 @@ pub(super) fn reason(replay: &Replay, standing: Standing) -> String {
 
 /// Describes the server's last election and its outcome.
 fn describe_last_election(replay: &Replay) -> String {
-    let Some(election) = &replay.election else { return NEVER.to_owned() };
+    let Some(election) = &replay.election else { return NEVER_A_CANDIDATE_TEXT.to_owned() };
     let (term, began) = (election.term, seconds(election.began));
     if is_won(replay, election) {
         return format!("it won the election of term {term} at {began}");
     }
-    let (votes, servers) = (election.votes(), replay.servers());
+    let (votes, servers) = (election.votes(), replay.server_count());
     format!("it stood for election in term {term} at {began}, and had {votes} of {servers} votes")
 }
 
 fn is_won(replay: &Replay, election: &Election) -> bool {
-    election.votes() > replay.servers() / 2
+    election.votes() > replay.server_count() / 2
 }
 
 /// If this server still acts as the leader, but another server leads a newer term, returns a line
@@ -145,15 +158,15 @@ fn describe_newer_leader(replay: &Replay, standing: Standing) -> Option<String> 
     let name = replay.name(leader);
     Some(format!(
         "  server {name} has led term {newer} since {}, but the old leader has not learned of that term",
-        time(since)
+        format_seconds(since)
     ))
 }
 
 /// Returns a line for each server whose vote is missing.
-fn voters(replay: &Replay, election: &Election) -> Vec<String> {
-    let others = (0..replay.servers()).filter(|&other| other != replay.server);
+fn describe_missing_votes(replay: &Replay, election: &Election) -> Vec<String> {
+    let others = (0..replay.server_count()).filter(|&other| other != replay.server);
     let line = |other| {
-        let said = voter(replay, election.voters.get(&other))?;
+        let said = describe_missing_vote(replay, election.voters.get(&other))?;
         Some(format!("  server {} {said}", replay.name(other)))
     };
     others.filter_map(line).collect()
@@ -161,30 +174,36 @@ fn voters(replay: &Replay, election: &Election) -> Vec<String> {
 
 /// Describes what happened to the vote request that was sent to one server. Returns `None` if that
 /// server's vote was counted.
-fn voter(replay: &Replay, outcome: Option<&Outcome>) -> Option<String> {
+fn describe_missing_vote(replay: &Replay, outcome: Option<&VoteRequestOutcome>) -> Option<String> {
     Some(match outcome {
-        Some(Outcome::Counted) => return None,
-        Some(Outcome::Granted(at)) => {
+        Some(VoteRequestOutcome::Counted) => return None,
+        Some(VoteRequestOutcome::Granted(at)) => {
             format!("granted its vote at {}, but the reply has not arrived", seconds(*at))
         }
-        Some(Outcome::Refused(at, Some((rule, why)))) => {
+        Some(VoteRequestOutcome::Refused(at, Some((rule, why)))) => {
             format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
         }
-        Some(Outcome::Refused(at, None)) => {
+        Some(VoteRequestOutcome::Refused(at, None)) => {
             format!("refused at {}: the messages do not show why", seconds(*at))
         }
-        Some(Outcome::Open(Some((away, reach)))) if *away == replay.server => {
-            format!("was not reached: server {} itself {}", replay.name(*away), apart(*reach))
+        Some(VoteRequestOutcome::Open(Some((away, reach)))) if *away == replay.server => {
+            format!(
+                "was not reached: server {} itself {}",
+                replay.name(*away),
+                describe_unreachability(*reach)
+            )
         }
-        Some(Outcome::Open(Some((_, reach)))) => apart(*reach),
-        Some(Outcome::Open(None)) => "has not answered".to_owned(),
-        Some(Outcome::Lost(at, why)) => format!("has not answered: {why}, at {}", seconds(*at)),
+        Some(VoteRequestOutcome::Open(Some((_, reach)))) => describe_unreachability(*reach),
+        Some(VoteRequestOutcome::Open(None)) => "has not answered".to_owned(),
+        Some(VoteRequestOutcome::Lost(at, why)) => {
+            format!("has not answered: {why}, at {}", seconds(*at))
+        }
         None => "was not asked".to_owned(),
     })
 }
 
 /// Returns a clause, to follow a server's name, that states since when it was down or disconnected.
-pub(super) fn apart(Reachability { down, cut }: Reachability) -> String {
+pub(super) fn describe_unreachability(Reachability { down, cut }: Reachability) -> String {
     match down {
         Some(down) => format!("was down from {} on", seconds(down)),
         None => format!("was cut off from {} on", seconds(cut.unwrap_or(0))),
@@ -192,6 +211,6 @@ pub(super) fn apart(Reachability { down, cut }: Reachability) -> String {
 }
 
 /// Formats a time in seconds, such as `0.201 s`.
-pub(super) fn time(at: Duration) -> String {
+pub(super) fn format_seconds(at: Duration) -> String {
     format!("{:.3} s", at.as_secs_f64())
 }

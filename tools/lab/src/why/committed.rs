@@ -4,13 +4,16 @@ use referee::Standing;
 use trace::seconds;
 
 use super::{
-    answer::{apart, cut_off, join_lines, reason, time},
+    answer::{
+        describe_disconnection, describe_server_state, describe_unreachability, format_seconds,
+        join_lines,
+    },
     replay::{Reachability, Replay},
 };
 
 /// Explains why, at time `at` (in microseconds), the server does not know that the entry at `index`
 /// is committed. If the server does know, the answer states that.
-pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
+pub(super) fn explain_why_not_committed(replay: &Replay, index: u64, at: u64) -> String {
     let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
     let (server, at) = (replay.name(replay.server), seconds(at));
     if is_committed(replay.server) {
@@ -28,77 +31,89 @@ pub(super) fn answer(replay: &Replay, index: u64, at: u64) -> String {
             )],
         );
     }
-    let standing = replay.standing();
+    let standing = replay.server_state();
     let (why, leader) = match standing {
         Standing::Leads { term, .. } => (format!("it leads term {term}"), Some(replay.server)),
         Standing::Follows { leader, last } => {
             let name = replay.name(leader);
             let has = if is_committed(leader) { ", which has committed it" } else { "" };
-            let why =
-                format!("it follows server {name}{has}, and last heard from it at {}", time(last));
+            let why = format!(
+                "it follows server {name}{has}, and last heard from it at {}",
+                format_seconds(last)
+            );
             (why, Some(leader).filter(|leader| !is_committed(*leader)))
         }
-        _ => (reason(replay, standing), None),
+        _ => (describe_server_state(replay, standing), None),
     };
     let mut lines = vec![format!(
         "no message shows that entry {index} is committed on server {server} at {at}: {why}"
     )];
-    lines.extend(cut_off(replay));
-    lines.extend(leader.into_iter().flat_map(|leader| spread(replay, leader, index)));
+    lines.extend(describe_disconnection(replay));
+    lines.extend(
+        leader.into_iter().flat_map(|leader| describe_entry_replication(replay, leader, index)),
+    );
     // If the leader has not committed the entry yet, report the refusals of every follower.
     // Otherwise only the refusals of the server in question matter.
     let suspects =
-        (0..replay.servers()).filter(|other| leader.is_some() || *other == replay.server);
-    lines.extend(suspects.filter_map(|other| refusals(replay, other)));
+        (0..replay.server_count()).filter(|other| leader.is_some() || *other == replay.server);
+    lines.extend(suspects.filter_map(|other| describe_follower_refusals(replay, other)));
     join_lines(replay, lines)
 }
 
 /// Describes a follower's refusals of the leader's requests. The leader is the server in question,
 /// or the server that it follows.
-fn refusals(replay: &Replay, follower: usize) -> Option<String> {
-    let leader = match replay.standing() {
+fn describe_follower_refusals(replay: &Replay, follower: usize) -> Option<String> {
+    let leader = match replay.server_state() {
         Standing::Follows { leader, .. } => leader,
         _ => replay.server,
     };
     let Standing::Leads { term, .. } = replay.referee.standing(leader) else { return None };
-    Some(format!("  server {} {}", replay.name(follower), replay.refusals.of(follower, term)?))
+    Some(format!(
+        "  server {} {}",
+        replay.name(follower),
+        replay.refusals.describe_refusals(follower, term)?
+    ))
 }
 
 /// Explains why the leader has not committed the entry: how many servers may have accepted it, and
 /// why the others have not.
-fn spread(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
+fn describe_entry_replication(replay: &Replay, leader: usize, index: u64) -> Vec<String> {
     let name = replay.name(leader);
     let Standing::Leads { term, .. } = replay.referee.standing(leader) else {
-        let reach = replay.reach(leader);
-        let is_gone =
-            if reach.down.is_some() { apart(reach) } else { "does not lead any more".to_owned() };
+        let reach = replay.reachability(leader);
+        let is_gone = if reach.down.is_some() {
+            describe_unreachability(reach)
+        } else {
+            "does not lead any more".to_owned()
+        };
         return vec![format!("  server {name} {is_gone}")];
     };
     let Some(spread) = replay.referee.spread(leader, index).filter(|spread| spread.is_sent) else {
-        return vec![format!("  server {name} has sent no entry {index}")];
+        return vec![format!("  server {name} has not sent any entry with index {index}")];
     };
-    let (servers, have) = (replay.servers(), spread.accepted.iter().filter(|&&has| has).count());
+    let (servers, have) =
+        (replay.server_count(), spread.accepted.iter().filter(|&&has| has).count());
     let mut lines = vec![format!(
         "  {have} of {servers} servers may have accepted the entry, judging by the replies that server {name} has received"
     )];
     match spread.term {
         _ if have <= servers / 2 => {
             let others = (0..servers).filter(|&other| !spread.accepted[other]);
-            lines.extend(others.map(|other| format!("  server {} {}", replay.name(other), missing(replay.reach(other)))));
+            lines.extend(others.map(|other| format!("  server {} {}", replay.name(other), describe_missing_acknowledgement(replay.reachability(other)))));
         }
         Some(old) if old < term => lines.push(format!(
-            "  the entry is from term {old}, so the leader of term {term} can commit it only by committing an entry of its own term (Leaders, last sentence; §5.4.2)"
+            "  the entry is from term {old}, so the leader of term {term} can commit it only by committing an entry of its own term (see the Raft paper: Figure 2, last rule for leaders; §5.4.2)"
         )),
-        _ => lines.push(format!("  that is a majority, but server {name} has not yet announced that the entry is committed")),
+        _ => lines.push(format!("  a majority may have the entry, but server {name} has not yet announced that the entry is committed")),
     }
     lines
 }
 
 /// Returns a clause, to follow a follower's name, that states why the leader has no acknowledgement
 /// from it.
-fn missing(reach: Reachability) -> String {
+fn describe_missing_acknowledgement(reach: Reachability) -> String {
     match reach {
         Reachability { down: None, cut: None } => "has not acknowledged the entry".to_owned(),
-        away => apart(away),
+        away => describe_unreachability(away),
     }
 }

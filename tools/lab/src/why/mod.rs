@@ -24,15 +24,15 @@ use trace::seconds;
 use super::{cli, logs};
 
 /// Answers the question, or says why there is no answer.
-pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
+pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
     let file = match (&question.file, &question.test, question.seed) {
         (Some(file), ..) => file.clone(),
-        (None, Some(test), Some(seed)) => match record(test, seed)? {
+        (None, Some(test), Some(seed)) => match record_trace_of_test(test, seed)? {
             Ok(file) => file,
             Err(code) => return Ok(code),
         },
         _ => {
-            return Ok(logs::usage(
+            return Ok(logs::report_usage_error(
                 "no run is given: pass --test NAME with --seed N, or a trace file",
             ));
         }
@@ -43,24 +43,24 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
     if at > end {
         let message =
             format!("the run ended at {}, before the requested time {}", seconds(end), seconds(at));
-        return Ok(logs::usage(&message));
+        return Ok(logs::report_usage_error(&message));
     }
-    let Some(replay) = Replay::until(&trace, &question.server, at) else {
+    let Some(replay) = Replay::replay_up_to_time(&trace, &question.server, at) else {
         let (server, all) = (&question.server, trace.servers().join(", "));
         let message = if all.is_empty() {
             "there are no servers in this run".to_owned()
         } else {
             format!("there is no server `{server}` in this run; the servers are {all}")
         };
-        return Ok(logs::usage(&message));
+        return Ok(logs::report_usage_error(&message));
     };
-    let index = question.index.filter(|_| question.not == cli::Role::Committed);
+    let index = question.index.filter(|_| question.not == cli::WhyQuestion::Committed);
     let answer =
         match (replay.referee.not_understood().filter(|_| !replay.referee.reads_figure_2()), index)
         {
             (Some(advice), _) => advice + "\n",
-            (None, Some(index)) => committed::answer(&replay, index.get(), at),
-            (None, None) => answer::answer(&replay, at),
+            (None, Some(index)) => committed::explain_why_not_committed(&replay, index.get(), at),
+            (None, None) => answer::explain_why_not_leader(&replay, at),
         };
     let look = format!(
         "look: make logs FILE={} ARGS='--messages --around {:.3}'\n",
@@ -72,7 +72,7 @@ pub(super) fn show(question: &cli::Why) -> io::Result<u8> {
 
 /// Executes the run, whether it passes or fails. Returns the path of its trace, or the exit status
 /// if it could not be run.
-fn record(test: &str, seed: u64) -> io::Result<Result<PathBuf, u8>> {
+fn record_trace_of_test(test: &str, seed: u64) -> io::Result<Result<PathBuf, u8>> {
     let file = trace::folder().join("why.jsonl");
     file.parent().map_or(Ok(()), fs::create_dir_all)?;
     let ended = Command::new(env::current_exe()?)

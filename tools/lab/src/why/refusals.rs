@@ -7,27 +7,27 @@ use trace::seconds;
 
 /// For each follower, the refusals in its latest term since it last caught up.
 #[derive(Default)]
-pub(super) struct Refusals(BTreeMap<usize, Streak>);
+pub(super) struct AppendRefusalsByFollower(BTreeMap<usize, ConsecutiveRefusals>);
 
 /// The consecutive requests that one follower has refused in one term.
-struct Streak {
+struct ConsecutiveRefusals {
     term: u64,
     count: i64,
-    first: Refusal,
-    last: Refusal,
+    first: RefusedAppend,
+    last: RefusedAppend,
 }
 
 /// One refused AppendEntries request. `prev` is its prevLogIndex.
 #[derive(Clone, Copy)]
-struct Refusal {
+struct RefusedAppend {
     /// The time of the refusal, in microseconds.
     at: u64,
     prev: i64,
 }
 
-impl Refusals {
+impl AppendRefusalsByFollower {
     /// Records a follower's reply.
-    pub(super) fn see(
+    pub(super) fn record_reply(
         &mut self,
         Replication { follower, term, prev, last, is_accepted }: Replication,
         at: u64,
@@ -35,14 +35,15 @@ impl Refusals {
         // A series of refusals ends with a newer term, or with an accepted request that reaches the
         // index last refused. An accepted heartbeat for a much earlier index does not repair the
         // log.
-        let is_over =
-            |streak: &Streak| streak.term < term || (is_accepted && last >= streak.last.prev);
+        let is_over = |streak: &ConsecutiveRefusals| {
+            streak.term < term || (is_accepted && last >= streak.last.prev)
+        };
         if self.0.get(&follower).is_some_and(is_over) {
             self.0.remove(&follower);
         }
         if !is_accepted {
-            let refusal = Refusal { at, prev };
-            let streak = self.0.entry(follower).or_insert(Streak {
+            let refusal = RefusedAppend { at, prev };
+            let streak = self.0.entry(follower).or_insert(ConsecutiveRefusals {
                 term,
                 count: 0,
                 first: refusal,
@@ -54,8 +55,8 @@ impl Refusals {
 
     /// Returns a clause, to follow the follower's name, that describes its refusals. Returns `None`
     /// if it is not refusing the leader of this term.
-    pub(super) fn of(&self, follower: usize, term: u64) -> Option<String> {
-        let Streak { count, first, last, .. } =
+    pub(super) fn describe_refusals(&self, follower: usize, term: u64) -> Option<String> {
+        let ConsecutiveRefusals { count, first, last, .. } =
             *self.0.get(&follower).filter(|streak| streak.term == term)?;
         let (since, until, from, to) = (seconds(first.at), seconds(last.at), first.prev, last.prev);
         if count == 1 {
@@ -63,10 +64,12 @@ impl Refusals {
         }
         let how = match from - to {
             0 => format!(
-                "stays {from}: the leader does not lower nextIndex, or has not received the replies (§5.3)"
+                "stays {from}: the leader does not lower nextIndex, or has not received the replies (see §5.3 of the Raft paper)"
             ),
             back if back > 1 && back < count => {
-                format!("has gone from {from} to {to}, at most one entry per refusal (§5.3)")
+                format!(
+                    "has gone from {from} to {to}, so the leader goes back by at most one entry per refusal (see §5.3 of the Raft paper)"
+                )
             }
             _ => format!("has gone from {from} to {to}"),
         };

@@ -8,7 +8,7 @@ use std::{
 use referee::{Ballot, Referee, Rule, Said, Seen, Standing};
 use trace::{Event, Name, Trace, What};
 
-use super::refusals::Refusals;
+use super::refusals::AppendRefusalsByFollower;
 
 /// The state of a group, and of the server in question, at the time that the user asks about.
 pub(super) struct Replay {
@@ -24,7 +24,7 @@ pub(super) struct Replay {
     pub(super) election: Option<Election>,
     /// The times at which the server refused a vote request, in microseconds.
     pub(super) refused_votes: Vec<u64>,
-    pub(super) refusals: Refusals,
+    pub(super) refusals: AppendRefusalsByFollower,
     /// The IDs of the calls from or to the server whose request or reply does not match an RPC of
     /// Figure 2.
     pub(super) unknown: BTreeSet<u64>,
@@ -48,19 +48,19 @@ pub(super) struct Election {
     /// When the candidate sent its first vote request, in microseconds.
     pub(super) began: u64,
     /// The outcome of the vote request to each server, by that server's number.
-    pub(super) voters: BTreeMap<usize, Outcome>,
+    pub(super) voters: BTreeMap<usize, VoteRequestOutcome>,
 }
 
 impl Election {
     /// Returns the number of votes that the candidate has received, including its own.
     pub(super) fn votes(&self) -> usize {
-        1 + self.voters.values().filter(|outcome| **outcome == Outcome::Counted).count()
+        1 + self.voters.values().filter(|outcome| **outcome == VoteRequestOutcome::Counted).count()
     }
 }
 
 /// The outcome of a request for a vote, with its time in microseconds.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub(super) enum VoteRequestOutcome {
     /// No reply has arrived yet. If the candidate or the voter was unreachable when the request was
     /// sent, the value identifies that server.
     Open(Option<UnreachableServer>),
@@ -77,7 +77,7 @@ pub(super) enum Outcome {
 impl Replay {
     /// Replays the events of this server's group up to time `at`. Returns `None` if there is no
     /// such server.
-    pub(super) fn until(trace: &Trace, server: &str, at: u64) -> Option<Self> {
+    pub(super) fn replay_up_to_time(trace: &Trace, server: &str, at: u64) -> Option<Self> {
         let group = |name: &str| name.trim_end_matches(|c: char| c.is_ascii_digit()).to_owned();
         let mut names = trace.servers();
         names.retain(|name| group(name) == group(server));
@@ -90,19 +90,19 @@ impl Replay {
             names,
             election: None,
             refused_votes: Vec::new(),
-            refusals: Refusals::default(),
+            refusals: AppendRefusalsByFollower::default(),
             unknown: BTreeSet::new(),
         };
         trace
             .events
             .iter()
             .take_while(|event| event.micros() <= at)
-            .for_each(|event| replay.see(event));
+            .for_each(|event| replay.apply_event(event));
         Some(replay)
     }
 
     /// Returns what the server in question is doing.
-    pub(super) fn standing(&self) -> Standing {
+    pub(super) fn server_state(&self) -> Standing {
         self.referee.standing(self.server)
     }
 
@@ -122,31 +122,31 @@ impl Replay {
     }
 
     /// Returns the number of servers.
-    pub(super) fn servers(&self) -> usize {
+    pub(super) fn server_count(&self) -> usize {
         self.names.len()
     }
 
     /// Returns whether and since when a server is unreachable.
-    pub(super) fn reach(&self, server: usize) -> Reachability {
+    pub(super) fn reachability(&self, server: usize) -> Reachability {
         self.reach[server]
     }
 
     /// Returns the index of the server with this name, or `None` if it is not in the group.
-    fn number(&self, name: &str) -> Option<usize> {
+    fn server_index(&self, name: &str) -> Option<usize> {
         self.names.iter().position(|known| known == name)
     }
 
     /// Updates the state with one event of the trace.
-    fn see(&mut self, event: &Event) {
+    fn apply_event(&mut self, event: &Event) {
         let at = event.micros();
-        if let Some(server) = event.text(Name::Server).and_then(|name| self.number(name)) {
+        if let Some(server) = event.text(Name::Server).and_then(|name| self.server_index(name)) {
             self.record_server_event(server, &event.what(), at);
             return;
         }
         let says = event.text(Name::Says).unwrap_or_default();
         match event.what() {
             What::Sends { call, from, to, method, .. } => {
-                if let (Some(from), Some(to)) = (self.number(from), self.number(to)) {
+                if let (Some(from), Some(to)) = (self.server_index(from), self.server_index(to)) {
                     self.record_request(call, (from, to), Said { method, text: says }, at);
                 }
             }
@@ -157,23 +157,26 @@ impl Replay {
             }
             What::Replies { call } if self.asked.contains_key(&call) => {
                 self.observe(at, Seen::Answers { call, reply: &Said { method: "", text: says } });
-                self.note_if_unknown(call);
+                self.record_call_if_undecodable(call);
                 self.record_vote_reply(call, at);
                 if let Some(answer) = self.referee.replication(call) {
-                    self.refusals.see(answer, at);
+                    self.refusals.record_reply(answer, at);
                 }
             }
             What::Returns { call, .. } if self.asked.contains_key(&call) => {
                 self.observe(at, Seen::Returns { call });
-                if let Some(outcome @ Outcome::Granted(_)) = self.outcome(call) {
-                    *outcome = Outcome::Counted;
+                if let Some(outcome @ VoteRequestOutcome::Granted(_)) =
+                    self.vote_request_outcome(call)
+                {
+                    *outcome = VoteRequestOutcome::Counted;
                 }
             }
             What::Drops { call, why } => {
-                if let Some(outcome @ (Outcome::Open(None) | Outcome::Lost(..))) =
-                    self.outcome(call)
+                if let Some(
+                    outcome @ (VoteRequestOutcome::Open(None) | VoteRequestOutcome::Lost(..)),
+                ) = self.vote_request_outcome(call)
                 {
-                    *outcome = Outcome::Lost(at, why.to_owned());
+                    *outcome = VoteRequestOutcome::Lost(at, why.to_owned());
                 }
             }
             _ => {}
@@ -221,7 +224,7 @@ impl Replay {
         self.asked.insert(call, [from, to]);
         let incarnation = self.referee.incarnation(from);
         self.observe(at, Seen::Asks { call, from, to, incarnation, request: &request });
-        self.note_if_unknown(call);
+        self.record_call_if_undecodable(call);
         let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server)
         else {
             return;
@@ -234,16 +237,16 @@ impl Replay {
         if let Some(election) =
             self.election.as_mut().filter(|election| election.term == term && from != to)
         {
-            let outcome = election.voters.entry(to).or_insert(Outcome::Open(away));
-            if matches!(outcome, Outcome::Open(_) | Outcome::Lost(..)) {
-                *outcome = Outcome::Open(away);
+            let outcome = election.voters.entry(to).or_insert(VoteRequestOutcome::Open(away));
+            if matches!(outcome, VoteRequestOutcome::Open(_) | VoteRequestOutcome::Lost(..)) {
+                *outcome = VoteRequestOutcome::Open(away);
             }
         }
     }
 
     /// Adds `call` to `unknown` if it involves the server in question and the referee cannot decode
     /// it.
-    fn note_if_unknown(&mut self, call: u64) {
+    fn record_call_if_undecodable(&mut self, call: u64) {
         let is_concerned = self.asked.get(&call).is_some_and(|ends| ends.contains(&self.server));
         if is_concerned && !self.referee.is_known(call) {
             self.unknown.insert(call);
@@ -253,23 +256,24 @@ impl Replay {
     /// If `call` is a vote request, records whether its reply grants or refuses the vote.
     fn record_vote_reply(&mut self, call: u64, at: u64) {
         let answer = match self.referee.ballot(call).and_then(|ballot| ballot.is_granted) {
-            Some(true) => Outcome::Granted(at),
-            Some(false) => Outcome::Refused(at, self.referee.why_refused(call)),
+            Some(true) => VoteRequestOutcome::Granted(at),
+            Some(false) => VoteRequestOutcome::Refused(at, self.referee.why_refused(call)),
             None => return,
         };
-        if matches!(answer, Outcome::Refused(..)) && self.asked[&call][1] == self.server {
+        if matches!(answer, VoteRequestOutcome::Refused(..)) && self.asked[&call][1] == self.server
+        {
             self.refused_votes.push(at);
         }
         // A granted vote stays granted, whatever other replies the same request gets.
-        if let Some(outcome) = self.outcome(call)
-            && !matches!(outcome, Outcome::Counted | Outcome::Granted(_))
+        if let Some(outcome) = self.vote_request_outcome(call)
+            && !matches!(outcome, VoteRequestOutcome::Counted | VoteRequestOutcome::Granted(_))
         {
             *outcome = answer;
         }
     }
 
     /// Returns the outcome of this request, if it belongs to the last election.
-    fn outcome(&mut self, call: u64) -> Option<&mut Outcome> {
+    fn vote_request_outcome(&mut self, call: u64) -> Option<&mut VoteRequestOutcome> {
         let Ballot { candidate, voter, term, .. } = self.referee.ballot(call)?;
         let election = self.election.as_mut()?;
         let is_of_it = candidate == self.server && term == election.term;

@@ -18,27 +18,27 @@ const EXAMPLE_REQUESTS = { 2: "start a", 3: "put x 1", "4A": "join 1", "4B": "pu
 element("call").value = EXAMPLE_REQUESTS[played.part] ?? EXAMPLE_REQUESTS[played.part[0]] ?? "";
 
 // Gives the diagram the height that remains below the stage (the picture of the servers).
-function makeRoom() {
+function fitDiagramBelowStage() {
   measureLogs();
   document.body.dataset.room = String(Math.max(150, window.innerHeight - element("ring").offsetHeight - 250));
   layLanes();
 }
-window.addEventListener("resize", () => { makeRoom(); drawn = ""; redraw(); showStage(); });
+window.addEventListener("resize", () => { fitDiagramBelowStage(); drawn = ""; redraw(); showStage(); });
 
-study();
+indexRunEvents();
 buildStage();
-makeRoom();
+fitDiagramBelowStage();
 // A link such as `#t=1.2&span=0.5` chooses its own zoom level.
 if (location.hash.includes("span=")) followLink(); else fit();
 if (answer.error) element("outcome").textContent = answer.error[1];
-else remember(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "the initial schedule" : "no faults", data, null);
-if (played.chance) element("empty").textContent = `This run has ${played.chance} random decisions. To add a fault, click a server or a message.`;
-introduce();
+else recordTriedSchedule(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "the initial schedule" : "no faults", data, null);
+if (played.chance) element("empty").textContent = `This run repeats the ${played.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;
+showTitleAndDescription();
 showLines();
 goToMoment(firstMoment());
 // When this page is embedded in the documentation, only the picture of the servers fits, so offer a
 // link to the full page.
 element("alone").hidden = window === window.top;
 element("alone").href = location.href;
-if (!isSaved) followCode();
+if (!isSaved) pollForRebuilds();
 document.body.dataset.stage = "ready";

@@ -3,26 +3,26 @@
 let edition = 0;
 
 // Polls the server for build results until `lab play` exits.
-async function followCode() {
+async function pollForRebuilds() {
   for (;;) {
     let news;
     try {
       news = await (await fetch(`code?${edition}`)).json();
     } catch {
-      return say("`lab play` has exited, so no further runs are possible.", "");
+      return showBuildStatus("`lab play` has exited, so no further runs are possible.", "");
     }
     edition = news.number;
-    if (news.is_building) say(`${news.saved} was saved: building …`, "");
-    else if (news.errors) say(`${news.saved} was saved, but does not build. This page still shows the previous code.`, news.errors);
+    if (news.is_building) showBuildStatus(`${news.saved} was saved: building …`, "");
+    else if (news.errors) showBuildStatus(`${news.saved} was saved, but does not build. This page still shows the previous code.`, news.errors);
     else {
-      say("", "");
-      await change(`${news.saved} saved`, () => {});
+      showBuildStatus("", "");
+      await editScheduleAndRun(`${news.saved} saved`, () => {});
     }
   }
 }
 
 // Shows the build status and the compiler's errors. Empty strings clear them.
-function say(words, errors) {
+function showBuildStatus(words, errors) {
   element("code").textContent = words;
   element("compiler").textContent = errors;
   element("compiler").hidden = !errors;

@@ -1,12 +1,12 @@
 // Searches for faults that cause a failure, starting at the time that is shown. The resulting
 // schedule is added to the tree of tried schedules.
-const FIND = "find a fault from here", finder = element("find"), searched = element("searched");
+const FIND_BUTTON_LABEL = "find a fault from here", finder = element("find"), searched = element("searched");
 /** @type {AbortController | null} Cancels the running search. */
 let finding = null;
 // Offer the search only for the `TestPlay` and `TestWorld` tests. Other tests inject their own
 // faults, and may fail for a correct solution if we add more.
 element("finding").hidden = element("save-all").hidden = !/^Test(Play|World)/.test(played.test);
-finder.textContent = FIND;
+finder.textContent = FIND_BUTTON_LABEL;
 finder.addEventListener("click", () => (finding ? finding.abort() : findFault()));
 
 /** @typedef {{ tried?: string, found?: { schedule: string, failure: string }, nothing?: string, failed?: string }} News An update from `find.rs`. */
@@ -14,7 +14,7 @@ async function findFault() {
   const begun = current, begin = performance.now(), from = `From ${seconds(stage.now)} on`;
   const passed = () => `${Math.round((performance.now() - begin) / 1000)} s`;
   const tick = () => { finder.textContent = `stop (${passed()})`; };
-  const clock = setInterval(tick, 250), body = bodyOf(order.lines, { at_ms: nextMoment() });
+  const clock = setInterval(tick, 250), body = requestBodyOf(order.lines, { at_ms: nextMoment() });
   setPlaying(false);
   finding = new AbortController();
   searched.textContent = "";
@@ -22,13 +22,13 @@ async function findFault() {
   try {
     const response = await fetch("find", { method: "POST", body, signal: finding.signal });
     if (!response.ok) throw new Error(await response.text());
-    for await (const news of updatesOf(response)) await hear(news, begun, from);
+    for await (const news of updatesOf(response)) await handleSearchUpdate(news, begun, from);
   } catch (error) {
     searched.textContent = error.name === "AbortError" ? `Stopped after ${passed()}. ${searched.textContent}` : `The search failed: ${error.message || "lab play has exited"}`;
   }
   clearInterval(clock);
   finding = null;
-  finder.textContent = FIND;
+  finder.textContent = FIND_BUTTON_LABEL;
   showLines();
 }
 
@@ -46,7 +46,7 @@ async function* updatesOf(response) {
 // Handles one update from the search. `begun` is the index in `tries` of the schedule that the
 // search started from, and `from` describes its start time.
 /** @type {(news: News, begun: number, from: string) => Promise<void>} */
-async function hear({ tried, found, nothing, failed }, begun, from) {
+async function handleSearchUpdate({ tried, found, nothing, failed }, begun, from) {
   if (failed) throw new Error(failed);
   if (tried) searched.textContent = `${from}, ${tried}, none breaks an invariant.`;
   if (nothing) searched.textContent = `${from}: ${nothing}.`;

@@ -51,14 +51,14 @@ async function openMenu(event, title, list, details = []) {
   event.stopPropagation();
   setPlaying(false);
   actor = event.currentTarget;
-  const possible = await offered(list);
+  const possible = await availableActions(list);
   acts.replaceChildren(line("p", title), ...details.map((text) => line("small", text)), ...possible.map(([words, text]) => {
     const button = line("button", words);
     button.setAttribute("role", "menuitem");
     button.title = text;
     button.addEventListener("click", () => act(text));
     return button;
-  }), ...(isSaved ? [line("small", ELSEWHERE)] : []));
+  }), ...(isSaved ? [line("small", OTHER_FAULTS_ADVICE)] : []));
   acts.hidden = false;
   const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - acts.offsetWidth - 8));
   // If the menu does not fit on the right, open it below, so that it does not hide its target.
@@ -95,24 +95,24 @@ element("ask").addEventListener("submit", (event) => {
 
 // The minimum length of a draggable arrow, in pixels. When zoomed out, every point is close to the
 // end of some arrow.
-const HOLD = 16;
+const DRAGGABLE_ARROW_PIXELS_MIN = 16;
 // The arrow that is being dragged, or null.
 let held = null;
 
 // Returns the draggable arrow whose end is under the pointer, if there is one.
-function endUnder(event) {
+function arrowEndUnderPointer(event) {
   const [px, py] = within(event);
   return isSaved ? null
-    : nearest(arrowsDrawn.filter(({ x0, x1, isLost }) => !isLost && x1 - x0 > HOLD), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
+    : nearest(arrowsDrawn.filter(({ x0, x1, isLost }) => !isLost && x1 - x0 > DRAGGABLE_ARROW_PIXELS_MIN), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
 }
 
 // Returns how many milliseconds later the dragged message would arrive.
-const laterBy = () => Math.round((timeAt(view.left + (held.x1 - GUTTER) / view.scale) - held.time) / 1000);
+const draggedDelayMilliseconds = () => Math.round((timeAt(view.left + (held.x1 - GUTTER) / view.scale) - held.time) / 1000);
 
 canvas.addEventListener("pointerdown", (event) => {
   // A second finger cancels the drag and starts to zoom the diagram.
   if (held) grips.set(held.finger, held.at);
-  const end = held || grips.size ? null : endUnder(event);
+  const end = held || grips.size ? null : arrowEndUnderPointer(event);
   held = null;
   if (!end) return;
   // Keep the diagram from scrolling during the drag.
@@ -122,7 +122,7 @@ canvas.addEventListener("pointerdown", (event) => {
 }, true);
 
 canvas.addEventListener("pointermove", (event) => {
-  if (!held) { canvas.style.cursor = endUnder(event) ? "ew-resize" : ""; return; }
+  if (!held) { canvas.style.cursor = arrowEndUnderPointer(event) ? "ew-resize" : ""; return; }
   event.stopImmediatePropagation();
   held.at = within(event);
   held.x1 = Math.max(held.x0 + 1, held.at[0]);
@@ -132,9 +132,9 @@ canvas.addEventListener("pointermove", (event) => {
 canvas.addEventListener("pointerup", (event) => {
   if (!held) return;
   event.stopImmediatePropagation();
-  const [name, by, isMoved] = [nameOfMessage(held.m, held.isReply), laterBy(), Math.abs(held.x1 - held.begin) > 3];
+  const [name, by, isMoved] = [nameOfMessage(held.m, held.isReply), draggedDelayMilliseconds(), Math.abs(held.x1 - held.begin) > 3];
   held = null;
-  if (isMoved) arrivesLater(name, by); else click(event);
+  if (isMoved) delayMessage(name, by); else click(event);
   redraw();
 }, true);
 
@@ -146,7 +146,7 @@ document.addEventListener("drawn", () => {
 
 // Adds `by` milliseconds to the delay of the message `name`. If no delay remains, the schedule line
 // with the delay is removed.
-const arrivesLater = (name, by) => change(`${name} arrives ${Math.abs(by)} ms ${by < 0 ? "earlier" : "later"}`, (lines) => {
+const delayMessage = (name, by) => editScheduleAndRun(`${name} arrives ${Math.abs(by)} ms ${by < 0 ? "earlier" : "later"}`, (lines) => {
   const before = lines.findIndex(({ text, isOn }) => isOn && text.startsWith(`${name}: waits `));
   const waits = by + (before < 0 ? 0 : parseFloat(lines[before].text.split(": waits ")[1]));
   if (before >= 0) lines.splice(before, 1);

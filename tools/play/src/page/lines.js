@@ -22,7 +22,7 @@ const textOf = (lines) => lines.map(({ text, isOn }) => `${isOn ? "" : "# "}${te
 
 // Returns the JSON body of a request to the server. The seed is inserted as text, because it may be
 // too large for a JavaScript number.
-const bodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: textOf(lines), ...more }).slice(1)}`;
+const requestBodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: textOf(lines), ...more }).slice(1)}`;
 
 // Changes are queued, so that each starts from the schedule that the previous one produced.
 let turn = Promise.resolve();
@@ -47,17 +47,17 @@ async function run(lines, about, at = () => stage.now) {
 }
 
 // Returns the data of the current run that is needed to compare it with another.
-const runNow = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, leaders: leadersOf() });
+const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, leaders: leadersOf() });
 
 // Replaces the current run with a new one.
 function showRun(page, about, at) {
-  const before = runNow(), looked = [view.left, view.left + (view.width - GUTTER) / view.scale];
+  const before = currentRunData(), looked = [view.left, view.left + (view.width - GUTTER) / view.scale];
   const isNear = !view.fold && looked[1] - looked[0] < end.plain;
   take(page);
-  study();
+  indexRunEvents();
   const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
-  remember(about, page, before);
+  recordTriedSchedule(about, page, before);
   makeHeader();
   makeFilters();
   layLanes();
@@ -83,7 +83,7 @@ const leadersOf = () => spans.filter((span) => span.kind === "leader").map((span
 
 // Applies `edit` to a copy of the schedule's lines, and runs the result. See `run` for `about` and
 // `at`.
-const change = (about, edit, at) => enqueue(() => {
+const editScheduleAndRun = (about, edit, at) => enqueue(() => {
   const lines = order.lines.map((one) => ({ ...one }));
   edit(lines);
   return run(lines, about, at);
@@ -97,22 +97,22 @@ async function act(about, added = linesOf(about)) {
   // A saved page may apply the action at another time, and a step may start later. In both cases,
   // jump to the time at which the new run diverges from the previous one.
   const at = () => ((isSaved || added.length > 1) && view.parted !== null ? view.parted - 1 : stage.now);
-  await change(about, (lines) => lines.push(...added), at);
+  await editScheduleAndRun(about, (lines) => lines.push(...added), at);
   if (!answer.error && !prefersReducedMotion.matches) setPlaying(true);
 }
 
 // For tests that do not fix the number of servers, a line of the schedule sets it.
 const SERVERS_MAX = 15, hasSize = played.test.startsWith("TestPlay") && played.part !== "4B";
 // Changes the number of servers by `by`.
-async function resize(by) {
-  await change(by > 0 ? "one more server" : "one server fewer", (lines) => {
+async function changeServerCount(by) {
+  await editScheduleAndRun(by > 0 ? "one more server" : "one server fewer", (lines) => {
     const text = `servers: ${serverLanes().length + by}`, known = lines.find((one) => one.isOn && /^servers:/i.test(one.text));
     if (known) known.text = text; else lines.unshift({ text, isOn: true });
   });
   goToMoment(firstMoment());
 }
-element("fewer").addEventListener("click", () => resize(-1));
-element("more").addEventListener("click", () => resize(1));
+element("fewer").addEventListener("click", () => changeServerCount(-1));
+element("more").addEventListener("click", () => changeServerCount(1));
 
 function showLines() {
   const size = serverLanes().length;
@@ -135,10 +135,10 @@ function lineItem({ text, isOn }, place) {
   Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
   words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
   Object.assign(away, { type: "button", title: "remove this line" });
-  box.addEventListener("change", () => change(`${isOn ? "without" : "with"} ${text}`, (lines) => { lines[place].isOn = !isOn; }));
-  words.addEventListener("change", () => change(words.value, (lines) => { lines[place].text = words.value.trim(); }));
+  box.addEventListener("change", () => editScheduleAndRun(`${isOn ? "without" : "with"} ${text}`, (lines) => { lines[place].isOn = !isOn; }));
+  words.addEventListener("change", () => editScheduleAndRun(words.value, (lines) => { lines[place].text = words.value.trim(); }));
   words.addEventListener("keydown", (event) => moveLine(event, place));
-  away.addEventListener("click", () => change(`without ${text}`, (lines) => lines.splice(place, 1)));
+  away.addEventListener("click", () => editScheduleAndRun(`without ${text}`, (lines) => lines.splice(place, 1)));
   // On a saved page, added lines can be removed, but no line can be edited.
   words.disabled = isSaved;
   box.disabled = away.disabled = isSaved && linesOf(played.schedule).some((one) => one.text === text);
@@ -154,5 +154,5 @@ function moveLine(event, place) {
   const other = place + { ArrowUp: -1, ArrowDown: 1 }[event.key];
   if (!event.altKey || !(other in order.lines)) return;
   event.preventDefault();
-  change("lines reordered", (lines) => { [lines[place], lines[other]] = [lines[other], lines[place]]; });
+  editScheduleAndRun("lines reordered", (lines) => { [lines[place], lines[other]] = [lines[other], lines[place]]; });
 }

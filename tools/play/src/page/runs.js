@@ -12,35 +12,35 @@ const firstRun = { answer: played.answer, data };
 let shownRun = 0;
 
 /** @type {(lines: Line[]) => Promise<Outcome>} */
-const runSchedule = (lines) => (isSaved ? fromPage(lines) : fromServer(lines));
+const runSchedule = (lines) => (isSaved ? findRunInSavedPage(lines) : fetchRunFromServer(lines));
 
 // Tells the reader of a saved page how to try faults that it does not contain.
-const ELSEWHERE = `To try any other fault: make play${played.test.startsWith("TestPlay") ? `-${played.part}` : ` TEST=${played.test}`} SEED=${played.seed}`;
+const OTHER_FAULTS_ADVICE = `To try any other fault: make play${played.test.startsWith("TestPlay") ? `-${played.part}` : ` TEST=${played.test}`} SEED=${played.seed}`;
 
-async function fromServer(lines) {
-  const response = await fetch("run", { method: "POST", body: bodyOf(lines) });
+async function fetchRunFromServer(lines) {
+  const response = await fetch("run", { method: "POST", body: requestBodyOf(lines) });
   if (!response.ok) throw new Error(await response.text());
   return response.json();
 }
 
 // Looks up the run with this schedule among the runs that are embedded in a saved page.
-async function fromPage(lines) {
+async function findRunInSavedPage(lines) {
   const texts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [texts(lines), texts(linesOf(played.schedule))];
-  const found = first.every((text) => wanted.includes(text)) && await runAfter(0, firstRun, wanted.filter((text) => !first.includes(text)));
-  if (!found) throw new Error(`this saved page does not contain a run with that schedule. ${ELSEWHERE}`);
-  const said = found.number ? await openLine((await kept).length - 1) : {};
+  const found = first.every((text) => wanted.includes(text)) && await findRunWithAddedLines(0, firstRun, wanted.filter((text) => !first.includes(text)));
+  if (!found) throw new Error(`this saved page does not contain a run with that schedule. ${OTHER_FAULTS_ADVICE}`);
+  const said = found.number ? await decompressEmbeddedLine((await kept).length - 1) : {};
   return { answer: found.news.answer, data: { ...found.news.data, ...said }, number: found.number };
 }
 
 // Finds the embedded run that adds all of the `wanted` lines, in any order, to the run with this
 // `number`, whose result is `news`. Returns null if there is none.
-async function runAfter(number, news, wanted) {
+async function findRunWithAddedLines(number, news, wanted) {
   if (!wanted.length) return { number, news };
   const { first, lines, runs } = await childRunsOf(number);
   for (const [at, added] of lines.entries()) {
     const texts = added.split("\n");
     if (!texts.every((text) => wanted.includes(text))) continue;
-    const found = await runAfter(first + at, unpacked(news, runs, at), wanted.filter((text) => !texts.includes(text)));
+    const found = await findRunWithAddedLines(first + at, rebuildRunFromDifference(news, runs, at), wanted.filter((text) => !texts.includes(text)));
     if (found) return found;
   }
   return null;
@@ -49,10 +49,10 @@ async function runAfter(number, news, wanted) {
 // Returns the children of an embedded run, which are the runs that add a fault or a step to its
 // schedule.
 /** @type {(number: number) => Promise<{ first: number, lines: string[], runs: any }>} */
-const childRunsOf = async (number) => (number < (await kept).length - 1 && (await kept)[number] ? openLine(number) : { first: 0, lines: [], runs: null });
+const childRunsOf = async (number) => (number < (await kept).length - 1 && (await kept)[number] ? decompressEmbeddedLine(number) : { first: 0, lines: [], runs: null });
 
 // Decompresses and parses one line of the embedded data, and caches the result.
-async function openLine(place) {
+async function decompressEmbeddedLine(place) {
   const read = async () => (await fetch(`data:;base64,${(await kept)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
   return opened[place] ??= await new Response(await read()).json();
 }
@@ -61,8 +61,8 @@ childRunsOf(0);
 
 // Rebuilds one run from its difference to its parent. A list is stored as the lengths of the common
 // prefix and suffix, followed by the items between them.
-function unpacked(before, packed, at) {
-  if (!Array.isArray(packed)) return Object.fromEntries(Object.entries(packed).map(([name, values]) => [name, unpacked(before[name], values, at)]));
+function rebuildRunFromDifference(before, packed, at) {
+  if (!Array.isArray(packed)) return Object.fromEntries(Object.entries(packed).map(([name, values]) => [name, rebuildRunFromDifference(before[name], values, at)]));
   if (!Array.isArray(before) || !Array.isArray(packed[at])) return packed[at];
   const [first, last, ...own] = packed[at];
   return [...before.slice(0, first), ...own, ...before.slice(before.length - last)];
@@ -70,18 +70,18 @@ function unpacked(before, packed, at) {
 
 // Returns those of the menu actions `acts` that are available. A saved page contains runs only for
 // certain times, so it moves each action to the next such time, or else to the last one.
-async function offered(acts) {
+async function availableActions(acts) {
   if (!isSaved) return acts;
   const { lines } = await childRunsOf(shownRun);
   return acts.flatMap(([words, text]) => {
-    const wish = numbered(text), alike = lines.filter((line) => numbered(line).rest === wish.rest);
-    const found = alike.find((line) => numbered(line).number >= wish.number) ?? alike.at(-1);
+    const wish = splitNumberFromLine(text), alike = lines.filter((line) => splitNumberFromLine(line).rest === wish.rest);
+    const found = alike.find((line) => splitNumberFromLine(line).number >= wish.number) ?? alike.at(-1);
     return found ? [[words, found]] : [];
   });
 }
 
 // Splits a schedule line into its number (a time or a message number) and the remaining text.
-function numbered(text) {
+function splitNumberFromLine(text) {
   const [number] = /(?<= at )\d+(?= ms: )|(?<=^(?:reply to )?\w+ )\d+(?= from )/.exec(text) ?? [""];
   return { number: Number(number), rest: text.replace(number, "") };
 }

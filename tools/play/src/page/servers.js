@@ -6,7 +6,7 @@ let heard, applied, logsAt, seenUntil, scenes;
 let cutLinks;
 
 // Indexes the run's events. Called once for each run.
-function study() {
+function indexRunEvents() {
   const none = () => data.lanes.map(() => []);
   [heard, applied, logsAt, cutLinks] = [none(), none(), none(), new Map()];
   messages.deliver.forEach((at, m) => {
@@ -14,7 +14,7 @@ function study() {
   });
   for (let at = 0; at < COUNT; at++) indexEvent(at);
   heard.forEach((list) => list.sort((one, other) => one - other));
-  seenUntil = Float64Array.from(messages.send, (_, m) => lastSeen(m));
+  seenUntil = Float64Array.from(messages.send, (_, m) => messageDisappearanceTime(m));
   scenes = whole.filter((at) => strings[ev.name[at]] === "scene");
   indexShards();
 }
@@ -26,9 +26,9 @@ function indexEvent(at) {
   if (lane < 0) return;
   // Reconnecting a server restores all of its links.
   if (name === "connect") for (const other of data.lanes) noteLinks(at, data.lanes[lane].name, other.name, false);
-  if (ev.state[at] >= 0) follow(lane, at);
+  if (ev.state[at] >= 0) recordLogTail(lane, at);
   if (topic === "APPLY") applied[lane].push({ at, index: Number(fieldsOf(at)[name === "commands" ? "to" : "index"]) });
-  if (topic === "SNAP") snapshot(lane, at);
+  if (topic === "SNAP") recordSnapshot(lane, at);
   // A restarted server applies its log from the beginning.
   if (topic === "CRASH") { applied[lane].push({ at, index: 0 }); if (name === "start") heard[lane].push(plain[at]); }
 }
@@ -42,7 +42,7 @@ const latest = (list) => list[list.length - 1];
 
 // Records the server's log as of the event `at`. An event contains only the end of the log, from
 // the index `first` on. Earlier entries are looked up in earlier events.
-function follow(lane, at) {
+function recordLogTail(lane, at) {
   const tail = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
   if (tail === undefined || before?.tail === tail) return;
   const entries = tail.split(" ").filter(Boolean).map((text) => text.split(":").map(Number)), first = entries[0]?.[0] ?? 1;
@@ -50,7 +50,7 @@ function follow(lane, at) {
 }
 
 // Records that the server's log has a new snapshot as of the event `at`.
-function snapshot(lane, at) {
+function recordSnapshot(lane, at) {
   const before = latest(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
   logsAt[lane].push({ ...before, at, length: Math.max(before.length, index), snapshot: index });
 }
@@ -59,24 +59,24 @@ function snapshot(lane, at) {
 // it.
 function termAt(lane, moment, index) {
   const list = logsAt[lane];
-  for (let place = lastOf(list, moment); place >= 0; place--) if (index >= list[place].first) return list[place].terms[index - list[place].first] ?? null;
+  for (let place = lastIndexUpTo(list, moment); place >= 0; place--) if (index >= list[place].first) return list[place].terms[index - list[place].first] ?? null;
   return null;
 }
 
 // Returns the index of the last item up to `moment` in a list that is sorted by time, or -1.
-const lastOf = (list, moment) => firstNot(list.length, (one) => plain[list[one].at] <= moment) - 1;
+const lastIndexUpTo = (list, moment) => firstNot(list.length, (one) => plain[list[one].at] <= moment) - 1;
 
 // Returns the state of the server in this lane at the time `moment`.
 function serverAt(lane, moment) {
   const list = stated[lane], state = data.states[ev.state[list[firstNot(list.length, (one) => plain[list[one]] <= moment) - 1]]];
   const isLasting = (kind) => spans.some((span) => span.kind === kind && span.lane === lane && plain[span.from] <= moment
     && (span.to === null || plain[span.to] > moment));
-  const known = logsAt[lane][lastOf(logsAt[lane], moment)], isDown = isLasting("down");
+  const known = logsAt[lane][lastIndexUpTo(logsAt[lane], moment)], isDown = isLasting("down");
   const since = heard[lane][firstNot(heard[lane].length, (one) => heard[lane][one] <= moment) - 1] ?? 0;
   const role = isDown ? "down" : state ? strings[state[1]] : "?";
   return { role, isDown, isCut: isLasting("cut"), term: state?.[0] ?? null, vote: state?.[2] ?? null, commit: state?.[3] ?? 0,
     isLogKnown: known !== undefined, length: known?.length ?? 0, termOf: (index) => termAt(lane, moment, index), snapshot: known?.snapshot ?? 0,
-    applied: applied[lane][lastOf(applied[lane], moment)]?.index ?? 0, silence: moment - since };
+    applied: applied[lane][lastIndexUpTo(applied[lane], moment)]?.index ?? 0, silence: moment - since };
 }
 
 // Records that the event `at` cuts or restores the link from one server to another.
@@ -97,5 +97,5 @@ function notePartition(at) {
 
 const isLinkCut = (from, to, moment) => {
   const known = cutLinks.get(`${from} ${to}`) ?? [];
-  return known[lastOf(known, moment)]?.isCut ?? false;
+  return known[lastIndexUpTo(known, moment)]?.isCut ?? false;
 };

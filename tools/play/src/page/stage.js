@@ -1,7 +1,7 @@
 // Draws the stage, which is the animated picture of the cluster. Servers are drawn in a ring, and
 // messages as dots that move between them.
 const scene = element("scene");
-const WIDE = 500, TALL = 400;
+const STAGE_WIDTH = 500, STAGE_HEIGHT = 400;
 let spots = [], nodes = [], dots = new Map(), drawn = "";
 
 function svg(name, attributes = {}, ...children) {
@@ -23,7 +23,7 @@ function groupsOfServers() {
 // Places each group in its own ring, and the clients in the corner.
 function layOutStage() {
   const groups = groupsOfServers(), columns = Math.ceil(Math.sqrt(groups.length));
-  const rowsOfRings = Math.ceil(groups.length / columns), [w, h] = [WIDE / columns, TALL / rowsOfRings];
+  const rowsOfRings = Math.ceil(groups.length / columns), [w, h] = [STAGE_WIDTH / columns, STAGE_HEIGHT / rowsOfRings];
   spots = [];
   groups.forEach((members, index) => {
     const count = members.length, half = Math.min(w, h) / 2, gap = 2 * Math.sin(Math.PI / Math.max(2, count));
@@ -42,7 +42,7 @@ function layOutStage() {
 
 function buildStage() {
   layOutStage();
-  scene.setAttribute("viewBox", `0 0 ${WIDE} ${TALL}`);
+  scene.setAttribute("viewBox", `0 0 ${STAGE_WIDTH} ${STAGE_HEIGHT}`);
   scene.replaceChildren();
   scene.classList.toggle("crowd", serverLanes().length > 6);
   clearStage();
@@ -119,13 +119,13 @@ function arc(radius, share) {
 
 // Returns the times at which a message is sent, delivered, answered, returned and lost. A step that
 // does not happen is null.
-const timesOf = (m) => [messages.send, messages.deliver, messages.reply, messages.back, messages.lost].map((column) => (column[m] >= 0 ? plain[column[m]] : null));
+const messageEventTimes = (m) => [messages.send, messages.deliver, messages.reply, messages.back, messages.lost].map((column) => (column[m] >= 0 ? plain[column[m]] : null));
 
 // Returns the time at which a message or its reply disappears from the picture, or -1 if its sender
 // or receiver is not shown.
-function lastSeen(m) {
+function messageDisappearanceTime(m) {
   if (messages.to[m] < 0 || messages.from[m] < 0) return -1;
-  const [sent, delivered, replied, back, lost] = timesOf(m);
+  const [sent, delivered, replied, back, lost] = messageEventTimes(m);
   // An undeliverable message disappears at once, even if its sender finds out only seconds later.
   if (delivered === null) return lost === null ? end.plain : strings[messages.why[m]] === "undeliverable" ? sent + 1.5 * TICK : Math.max(lost, sent + TICK);
   if (replied === null) return delivered;
@@ -133,8 +133,8 @@ function lastSeen(m) {
 }
 
 // Returns how far a request or its reply has travelled, or null while the request is being handled.
-function whereIs(m, moment) {
-  const [sent, delivered, replied, , lost] = timesOf(m), until = seenUntil[m];
+function messageProgressAt(m, moment) {
+  const [sent, delivered, replied, , lost] = messageEventTimes(m), until = seenUntil[m];
   const way = (from, to, isReply) => ({ share: Math.min(1, (moment - from) / (to - from || 1)), isReply, isLost: lost !== null });
   if (delivered === null) return way(sent, until, false);
   if (moment < delivered) return { ...way(sent, delivered, false), isLost: false };
@@ -142,7 +142,7 @@ function whereIs(m, moment) {
 }
 
 // Returns the letter that labels the dot of a message with this RPC method.
-const letterOf = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
+const letterForMethod = (method) => (/submit/i.test(method) ? "C" : /vote/i.test(method) ? "V" : /append_entries|heartbeat/i.test(method) ? "A" : /snapshot/i.test(method) ? "S" : method.split(".").pop()[0].toUpperCase());
 
 // Returns a caption for a message, guessed from its method and size. An AppendEntries is long only
 // if it has entries.
@@ -158,7 +158,7 @@ function showMessages(moment) {
   for (let m = 0; m < messages.send.length && plain[messages.send[m]] <= moment; m++) {
     // This loop visits every earlier message in each frame, so skip finished ones cheaply.
     if (seenUntil[m] <= moment || !spots[messages.to[m]] || !spots[messages.from[m]]) continue;
-    const place = whereIs(m, moment);
+    const place = messageProgressAt(m, moment);
     if (!place) continue;
     const key = `${m}${place.isReply}`;
     seen.add(key);
@@ -172,7 +172,7 @@ function buildDot(m, isReply) {
   const colour = isReply ? replyColour(m) : messageColour(m), method = strings[messages.method[m]];
   const dot = svg("g", { class: "message", tabindex: 0, role: "button", "aria-label": nameOfMessage(m, isReply), "data-message": nameOfMessage(m, isReply) });
   const text = svg("text", { y: 3.6 });
-  text.textContent = letterOf(method);
+  text.textContent = letterForMethod(method);
   text.style.fill = isReply ? colours.ink : colours.panel;
   const circle = svg("circle", { r: 8.5 });
   Object.assign(circle.style, { fill: isReply ? colours.panel : colour, stroke: colour });
@@ -192,13 +192,13 @@ function moveDot(dot, m, { share, isReply, isLost }) {
   const [a, b] = isReply ? [spots[messages.to[m]], spots[messages.from[m]]] : [spots[messages.from[m]], spots[messages.to[m]]];
   const [dx, dy] = [b.x - a.x, b.y - a.y], far = Math.hypot(dx, dy) || 1, [ux, uy] = [dx / far, dy / far];
   const way = a.radius + 8 + (isLost ? Math.min(share, 0.5) : share) * (far - a.radius - b.radius - 16);
-  const [left, top] = aside(a.x + ux * way - uy * 9, a.y + uy * way + ux * 9, [a, b]);
+  const [left, top] = moveDotOffServers(a.x + ux * way - uy * 9, a.y + uy * way + ux * 9, [a, b]);
   dot.setAttribute("transform", `translate(${left.toFixed(1)} ${top.toFixed(1)})`);
   dot.lastChild.setAttribute("d", isLost && share >= 0.5 ? "M -10 -10 L 10 10 M 10 -10 L -10 10" : "");
 }
 
 // Moves a dot aside if it would cover a server that it passes.
-function aside(left, top, ends) {
+function moveDotOffServers(left, top, ends) {
   const over = spots.find((spot) => spot && !ends.includes(spot) && Math.hypot(left - spot.x, top - spot.y) < spot.radius + 9);
   if (!over) return [left, top];
   const [dx, dy] = [left - over.x, top - over.y], stretch = (over.radius + 9) / (Math.hypot(dx, dy) || 1);
@@ -229,24 +229,24 @@ function showStage() {
 
 // Returns the scenario's latest narration before the event `now`. A narration is shown until the
 // next one replaces it.
-function sceneAt(now) {
+function narrationBefore(now) {
   const last = scenes.findLast((at) => at < now);
   return last === undefined ? "" : strings[ev.label[last]];
 }
 
 // The topics of the events that are listed as recent, and the maximum length of that list.
-const NOTABLE = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
+const NOTABLE_TOPICS = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
 // Returns the description of an event, preceded by the name of its lane.
-const wordsOf = (at) => `${ev.lane[at] >= 0 ? `${nameOf(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
+const describeEvent = (at) => `${ev.lane[at] >= 0 ? `${nameOf(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
 // Lists the latest notable events, newest first. Clicking an event jumps to it.
 function showRecent(now) {
   const recent = [];
   for (let at = now - 1; at >= 0 && recent.length < RECENT_MAX; at--) {
-    if (!isHop[at] && (NOTABLE.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) recent.push(at);
+    if (!isHop[at] && (NOTABLE_TOPICS.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) recent.push(at);
   }
-  element("caption").replaceChildren(line("b", sceneAt(now)), recent.length ? wordsOf(recent[0]) : "");
+  element("caption").replaceChildren(line("b", narrationBefore(now)), recent.length ? describeEvent(recent[0]) : "");
   element("recent").replaceChildren(...recent.map((at) => {
-    const item = document.createElement("li"), button = line("button", wordsOf(at));
+    const item = document.createElement("li"), button = line("button", describeEvent(at));
     button.prepend(line("span", seconds(ev.t[at])));
     button.addEventListener("click", () => goTo(at));
     item.append(button);
@@ -255,11 +255,11 @@ function showRecent(now) {
 }
 
 // In pixels, the width of one log entry, and the total width of the table's other columns.
-const CELL = 26, COLUMNS = 245;
+const LOG_CELL_PIXELS = 26, OTHER_COLUMNS_PIXELS = 245;
 // The number of log entries that fit into a table row. It is cached, because measuring forces the
 // browser to lay out the page.
 let cells = 4;
-const measureLogs = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - COLUMNS) / CELL)); };
+const measureLogs = () => { cells = Math.max(4, Math.floor((element("inside").clientWidth - OTHER_COLUMNS_PIXELS) / LOG_CELL_PIXELS)); };
 function showLogs(known) {
   const hasEntries = known.some((server) => server?.length);
   element("logs").replaceChildren(...groupsOfServers().flatMap((lanes, place) => logOfGroup(lanes, known, place === 0)));
@@ -282,14 +282,14 @@ function logRow(server, lane, indices) {
   row.append(line("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
   for (const index of indices) {
     const cellOfIndex = document.createElement("td");
-    if (index <= server.length) cellOfIndex.append(entry(server, index));
+    if (index <= server.length) cellOfIndex.append(logEntryElement(server, index));
     row.append(cellOfIndex);
   }
   return row;
 }
 
 // Returns the element that shows the entry at `index` in a server's log.
-function entry(server, index) {
+function logEntryElement(server, index) {
   const term = server.termOf(index), isOld = index <= server.snapshot;
   const result = line("span", isOld ? "" : term ?? "?");
   result.className = ["entry", index <= server.commit && "committed", isOld && "snapshot", index <= server.applied && "applied"].filter(Boolean).join(" ");

@@ -6,14 +6,14 @@ const sentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 
 // Returns the last step whose lines are all in the schedule.
 /** @type {(step?: Step) => Step} */
-function stepNow(step = played.outline) {
+function currentStep(step = played.outline) {
   const isDone = (next) => linesOf(next.schedule).every(({ text }) => order.lines.some((one) => one.isOn && one.text === text));
   const next = step.next.find(isDone);
-  return next ? stepNow(next) : step;
+  return next ? currentStep(next) : step;
 }
 
 function showSteps() {
-  const step = stepNow(), [title, ...text] = sentences(step.text);
+  const step = currentStep(), [title, ...text] = sentences(step.text);
   element("steps").hidden = !played.outline.next.length;
   element("step").replaceChildren(line("b", step === played.outline ? "" : title), ` ${step === played.outline ? "" : text.join(" ")}`);
   element("choices").replaceChildren(...step.next.map((next) => {
@@ -25,7 +25,7 @@ function showSteps() {
 
 // Uses the description's first sentence as the title. Without a description, the title stays the
 // test's name.
-function introduce() {
+function showTitleAndDescription() {
   const [title, ...text] = sentences(played.outline.text);
   if (title) element("title").textContent = document.title = title.replace(/\.$/, "");
   element("about").textContent = text.join(" ");

@@ -2,8 +2,9 @@
 // event times in `plain`. It always matches the diagram's cursor.
 const stage = { now: 0, playing: false, last: 0 };
 // Durations of the animation in milliseconds. One millisecond of the run (a message's usual delay)
-// is played in HOP, and any longer gap between events is played in PAUSE.
-const HOP = 220, PAUSE = 70;
+// is played in MESSAGE_HOP_MILLISECONDS, and any longer gap between events is played in
+// LONG_GAP_MILLISECONDS.
+const MESSAGE_HOP_MILLISECONDS = 220, LONG_GAP_MILLISECONDS = 70;
 // Repetitive periods are played this many times faster.
 const REPETITION_SPEEDUP = 5;
 
@@ -15,12 +16,12 @@ const nextAfter = (moment) => firstNot(COUNT, (at) => plain[at] <= moment);
 // Returns how many milliseconds of animation the gap before the event `at` takes.
 function screenMilliseconds(at) {
   const gap = plain[at] - (plain[at - 1] ?? 0);
-  return (gap > TICK ? PAUSE : (gap / TICK) * HOP) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
+  return (gap > TICK ? LONG_GAP_MILLISECONDS : (gap / TICK) * MESSAGE_HOP_MILLISECONDS) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
 }
 
 // Returns the time in the run that playback reaches from `moment` after this many milliseconds of
 // animation.
-function later(moment, milliseconds) {
+function timeAfterPlayback(moment, milliseconds) {
   let left = milliseconds;
   for (let at = nextAfter(moment); at < COUNT; at++) {
     const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = screenMilliseconds(at);
@@ -55,13 +56,13 @@ function showCursor() {
 document.addEventListener("drawn", showCursor);
 
 // Advances playback by one animation frame.
-function frame(time) {
+function playAnimationFrame(time) {
   if (!stage.playing) return;
   const passed = Math.min(100, time - stage.last);
   stage.last = time;
-  goToMoment(later(stage.now, passed));
+  goToMoment(timeAfterPlayback(stage.now, passed));
   if (stage.now >= end.plain) return setPlaying(false);
-  requestAnimationFrame(frame);
+  requestAnimationFrame(playAnimationFrame);
 }
 
 function setPlaying(playing) {
@@ -71,7 +72,7 @@ function setPlaying(playing) {
   if (!playing) return showState();
   closeMenu();
   stage.last = performance.now();
-  requestAnimationFrame(frame);
+  requestAnimationFrame(playAnimationFrame);
 }
 
 // Moving the diagram's cursor stops playback, and shows the servers at the cursor's time.

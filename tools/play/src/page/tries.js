@@ -6,7 +6,7 @@ let current = -1;
 
 // Adds the current schedule and its outcome to `tries` if it is new, and selects it. `about`
 // describes the change, and `before` is the previous run.
-function remember(about, page, before) {
+function recordTriedSchedule(about, page, before) {
   const led = leadersOf(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === led.join();
   const leads = led.length > 3 ? `${led.length} leaders, finally ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
   const failure = answer.failure?.split("\n")[0], outcome = failure ?? (isSame ? "the same servers lead" : leads);
@@ -21,7 +21,7 @@ const hasUndo = () => current >= 0 && tries[current].parent >= 0;
 const childOf = (at) => tries.findLastIndex((one) => one.parent === at);
 const hasRedo = () => childOf(current) >= 0;
 // Runs a tried schedule again. The function `which` returns its index in `tries`.
-const goToTry = (which) => enqueue(() => {
+const rerunTriedSchedule = (which) => enqueue(() => {
   const at = which();
   return tries[at] && run(linesOf(tries[at].text), tries[at].about);
 });
@@ -35,7 +35,7 @@ function showTries() {
     button.setAttribute("aria-current", String(at === current));
     // Limit the indentation, so that there is room for the text.
     button.style.marginLeft = `${Math.min(depthOf(at), 8) * 8}px`;
-    button.addEventListener("click", () => goToTry(() => at));
+    button.addEventListener("click", () => rerunTriedSchedule(() => at));
     const other = line("button", "≠");
     Object.assign(other, { title: "Show when this run diverges from the current one", hidden: at === current });
     other.setAttribute("aria-label", `Compare with ${one.about}`);
@@ -54,7 +54,7 @@ function showTries() {
 const compare = (other) => enqueue(async () => {
   const news = await runSchedule(linesOf(other.text)), here = data;
   take(news.data);
-  const before = runNow();
+  const before = currentRunData();
   take(here);
   const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
@@ -64,8 +64,8 @@ const compare = (other) => enqueue(async () => {
   redraw();
 });
 
-element("undo").addEventListener("click", () => goToTry(() => tries[current]?.parent));
-element("redo").addEventListener("click", () => goToTry(() => childOf(current)));
+element("undo").addEventListener("click", () => rerunTriedSchedule(() => tries[current]?.parent));
+element("redo").addEventListener("click", () => rerunTriedSchedule(() => childOf(current)));
 Object.assign(KEYS, { u: () => element("undo").click(), r: () => element("redo").click() });
 
 // --- Saving ---
@@ -98,7 +98,7 @@ element("save-all").addEventListener("click", async () => {
 
 // Fetches one run for each fault that can be added, so that a saved page can offer those faults.
 async function allRuns() {
-  const response = await fetch("all-runs", { method: "POST", body: bodyOf(order.lines, { faults: 1 }) }), runs = await response.text();
+  const response = await fetch("all-runs", { method: "POST", body: requestBodyOf(order.lines, { faults: 1 }) }), runs = await response.text();
   if (!response.ok) throw new Error(runs);
   return runs;
 }
@@ -112,7 +112,7 @@ element("save-test").addEventListener("click", () => {
 });
 naming.addEventListener("submit", async (event) => {
   event.preventDefault();
-  const response = await fetch("test", { method: "POST", body: bodyOf(order.lines, { name: testName.value }) }), reply = await response.text();
+  const response = await fetch("test", { method: "POST", body: requestBodyOf(order.lines, { name: testName.value }) }), reply = await response.text();
   element("kept").textContent = response.ok ? `Saved. To run it: ${reply}` : `Not saved: ${reply}`;
   naming.hidden = response.ok;
 });
@@ -122,7 +122,7 @@ naming.addEventListener("submit", async (event) => {
 function savedPage(runs = "") {
   const copy = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)), safe = (value) => JSON.stringify(value).replaceAll("<", "\\u003c");
   copy.querySelector("#data").textContent = safe(data);
-  copy.querySelector("#played").textContent = safe({ ...played, schedule: textOf(order.lines), outline: { ...stepNow(), next: [] }, answer, moment: stage.now, isSaved: true });
+  copy.querySelector("#played").textContent = safe({ ...played, schedule: textOf(order.lines), outline: { ...currentStep(), next: [] }, answer, moment: stage.now, isSaved: true });
   copy.querySelector("#runs").textContent = runs;
   for (const id of ["errors", "lines", "tries", "scene", "topics", "servers", "clients", "what", "searched"]) copy.querySelector(`#${id}`).replaceChildren();
   return `<!DOCTYPE html>\n${copy.outerHTML}`;

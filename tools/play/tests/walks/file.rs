@@ -6,10 +6,10 @@ use test_support::{Served, Stage, expect};
 
 /// A JavaScript expression for all events of the current run, with their times, servers and
 /// details.
-const EVENTS: &str = "Array.from({ length: COUNT }, (_, at) => [ev.t[at], ev.lane[at], ...[ev.name, ev.label, ev.detail].map((column) => strings[column[at]])].join())";
+const ALL_EVENTS_EXPRESSION: &str = "Array.from({ length: COUNT }, (_, at) => [ev.t[at], ev.lane[at], ...[ev.name, ev.label, ev.detail].map((column) => strings[column[at]])].join())";
 
 /// Opens a file without a network. If there is no browser, prints a note and returns `None`.
-fn opened(file: &Path) -> Option<Stage> {
+fn open_page_offline(file: &Path) -> Option<Stage> {
     let mut stage = Stage::at(&format!("file://{}", file.display()))?;
     stage.visit.throttle(true, 1);
     stage.disable_autoplay();
@@ -24,8 +24,8 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     let file = folder.path().join("raft.html");
     expect(0, &["play", "2A", "--faults=2", "--save", &file.display().to_string()]);
     assert!(fs::metadata(&file).expect("it is written").len() <= 1_000_000);
-    let Some(mut stage) = opened(&file) else { return };
-    let first = stage.visit.ask(EVENTS);
+    let Some(mut stage) = open_page_offline(&file) else { return };
+    let first = stage.visit.ask(ALL_EVENTS_EXPRESSION);
 
     let leader = stage.leader();
     stage.server(&leader, ": crash");
@@ -37,13 +37,13 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     );
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 0");
-    assert_eq!(stage.visit.ask(EVENTS), first);
+    assert_eq!(stage.visit.ask(ALL_EVENTS_EXPRESSION), first);
 
     stage.clicks_until("#previous", "document.querySelector('[data-message^=request_vote]')");
     stage.does("[data-message^=request_vote]", ": lost");
     stage.clicks_until("#next", "document.querySelector('.server.leader')");
     stage.server(&leader, ": crash");
-    let both = stage.visit.ask(EVENTS);
+    let both = stage.visit.ask(ALL_EVENTS_EXPRESSION);
     let schedule = stage.visit.ask("textOf(order.lines)");
     assert_eq!(schedule.as_str().map(|text| text.lines().count()), Some(2), "{schedule}");
     stage.visit.click("#undo");
@@ -56,7 +56,7 @@ fn a_saved_page_combines_two_faults_without_a_server() {
         Served::new(&["TestPlay2A", "--seed=1", "--schedule", &by_hand.display().to_string()]);
     stage.visit.throttle(false, 1);
     stage.go(&served.address);
-    assert_eq!(stage.visit.ask(EVENTS), both);
+    assert_eq!(stage.visit.ask(ALL_EVENTS_EXPRESSION), both);
 }
 
 /// The files from both save buttons open without the server.
@@ -103,7 +103,7 @@ fn figure_8_ends_with_the_documented_logs() {
             &file.display().to_string(),
         ],
     );
-    let Some(mut stage) = opened(&file) else { return };
+    let Some(mut stage) = open_page_offline(&file) else { return };
     let logs = "serverLanes().map((lane) => { const { length, commit, termOf } = serverAt(lane, end.plain);
         return Array.from({ length }, (_, at) => termOf(at + 1) + (at < commit ? '*' : '')).join(' '); }).join()";
     for (choices, expected) in [

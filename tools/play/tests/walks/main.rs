@@ -67,18 +67,18 @@ fn two_clicks_crash_the_leader_and_show_a_new_one() {
 /// different fault instead.
 #[test]
 fn lab_2_can_be_steered() {
-    on_each(&["2A", "2B", "2C", "2D"], steer);
+    on_each(&["2A", "2B", "2C", "2D"], inject_and_undo_faults);
 }
 
 /// In Labs 3 and 4, a user can drop a message, crash the leader, undo that, and try a different
 /// fault instead.
 #[test]
 fn labs_3_and_4_can_be_steered() {
-    on_each(&["3A", "3B", "4A", "4B"], steer);
+    on_each(&["3A", "3B", "4A", "4B"], inject_and_undo_faults);
 }
 
 /// Drops a message, crashes the leader and undoes both by clicking, and checks the page each time.
-fn steer(stage: &mut Stage, part: &str) {
+fn inject_and_undo_faults(stage: &mut Stage, part: &str) {
     assert_eq!(stage.visit.ask("answer.failure"), Value::Null, "{part}");
     assert_eq!(
         stage.visit.ask("answer.never.join()"),
@@ -260,7 +260,7 @@ fn dragging_an_arrow_delays_its_message_and_the_runs_can_be_compared() {
 
 /// Drags the end of an arrow 60 pixels to the right, which must add a line to the schedule.
 fn drag_arrival(stage: &mut Stage, drag: impl Fn(&mut Visit, (f64, f64), (f64, f64))) {
-    let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > HOLD && one.x1 < view.width - 100)";
+    let arrow = "arrowsDrawn.find((one) => !one.isLost && one.x1 - one.x0 > DRAGGABLE_ARROW_PIXELS_MIN && one.x1 < view.width - 100)";
     stage.visit.wait_for(&format!("!waiting && {arrow}"));
     let place = stage.visit.ask(&format!(
         "(() => {{ const box = canvas.getBoundingClientRect(), one = {arrow}; return [box.x + one.x1, box.y + one.y1]; }})()"
