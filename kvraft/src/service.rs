@@ -10,7 +10,7 @@ use tarpc::RequestName;
 use crate::{machine::StateMachine, rsm::Rsm, session::ExactlyOnce, session::Request};
 
 /// Name of the service on the network.
-const SERVICE: &str = "Rsm";
+const SERVICE_NAME: &str = "Rsm";
 
 /// The answer to a [`Request`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ impl<C> RequestName for Request<C> {
 /// Creates the RPC service of one server.
 pub(crate) fn service<S: StateMachine>(rsm: &Rsm<ExactlyOnce<S>>) -> Service {
     let rsm = rsm.clone();
-    Service::new(SERVICE, move |_context, request: Request<S::Command>| {
+    Service::new(SERVICE_NAME, move |_context, request: Request<S::Command>| {
         let rsm = rsm.clone();
         async move { Ok(crate::handle_request(&rsm, request).await) }
     })
@@ -48,11 +48,11 @@ pub(crate) async fn handle_request<S: StateMachine>(
     request: Request<S::Command>,
 ) -> Reply<S::Output> {
     let output = rsm.submit(request).await.ok().flatten();
-    answer(output)
+    reply_from_output(output)
 }
 
 /// Converts an output to a reply. An outdated request has no output, but its client has already had
 /// the reply and is no longer waiting, so it does not matter what we send.
-fn answer<T>(output: Option<T>) -> Reply<T> {
+fn reply_from_output<T>(output: Option<T>) -> Reply<T> {
     output.map_or(Reply::NotLeader, Reply::Done)
 }

@@ -208,7 +208,7 @@ mod tests {
         Request { client, serial, command: Command::Get { key: "k".into() } }
     }
 
-    fn value(kv: &mut ExactlyOnce<Kv>) -> String {
+    fn read_stored_value(kv: &mut ExactlyOnce<Kv>) -> String {
         kv.apply(get(99, u64::MAX)).expect("the highest serial number is never outdated")
     }
 
@@ -216,7 +216,7 @@ mod tests {
     fn a_duplicate_is_answered_but_not_executed() {
         let mut kv = ExactlyOnce::new(Kv::default());
         assert_eq!(kv.apply(append(1, 1, "a")), kv.apply(append(1, 1, "a")));
-        assert_eq!(value(&mut kv), "a");
+        assert_eq!(read_stored_value(&mut kv), "a");
     }
 
     #[test]
@@ -224,7 +224,7 @@ mod tests {
         let mut kv = ExactlyOnce::new(Kv::default());
         kv.apply(append(1, 1, "a"));
         kv.apply(append(2, 1, "b"));
-        assert_eq!(value(&mut kv), "ab");
+        assert_eq!(read_stored_value(&mut kv), "ab");
     }
 
     #[test]
@@ -233,7 +233,7 @@ mod tests {
         kv.apply(append(1, 1, "a"));
         kv.apply(append(1, 2, "b"));
         assert_eq!(kv.apply(append(1, 1, "a")), None);
-        assert_eq!(value(&mut kv), "ab");
+        assert_eq!(read_stored_value(&mut kv), "ab");
     }
 
     #[test]
@@ -246,7 +246,7 @@ mod tests {
         kv.apply(append(1, 3, "c"));
         assert_eq!(kv.apply(get(1, 2)), None);
         assert!(kv.apply(append(1, 3, "c")).is_some());
-        assert_eq!(value(&mut kv), "abc");
+        assert_eq!(read_stored_value(&mut kv), "abc");
     }
 
     #[test]
@@ -261,7 +261,7 @@ mod tests {
         restored.restore(&mut decoder).expect("its own snapshot");
         decoder.finish().expect("nothing is left over");
         restored.apply(append(1, 1, "a"));
-        assert_eq!(value(&mut restored), "a");
+        assert_eq!(read_stored_value(&mut restored), "a");
     }
 
     #[test]

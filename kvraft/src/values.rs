@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 /// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
 /// snapshots contain that tag.
-const VALUES: Tag =
+const VALUES_TAG: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 
 /// Keys and their values.
@@ -39,11 +39,11 @@ impl Values {
 
     /// Appends the map to a snapshot.
     pub(crate) fn write(&self, out: &mut Vec<u8>) -> Result<(), EncodeError> {
-        VALUES.encode_into(self, out)
+        VALUES_TAG.encode_into(self, out)
     }
 
     /// Reads what [`Values::write`] has written.
     pub(crate) fn read(from: &mut Decoder<'_>) -> Result<Values, DecodeError> {
-        from.get_tagged(VALUES)
+        from.get_tagged(VALUES_TAG)
     }
 }

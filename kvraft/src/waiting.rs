@@ -149,7 +149,7 @@ mod tests {
     }
 
     /// Returns the answer that each caller has received, or `None` if it is still waiting.
-    fn answers(receivers: &mut [Receiver; 3]) -> [Option<Answer<&'static str>>; 3] {
+    fn received_answers(receivers: &mut [Receiver; 3]) -> [Option<Answer<&'static str>>; 3] {
         receivers.each_mut().map(|receiver| receiver.try_recv().ok())
     }
 
@@ -157,14 +157,14 @@ mod tests {
     fn a_caller_gets_the_output_when_its_entry_is_applied() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(4, &entry("40"), "four");
-        assert_eq!(answers(&mut receivers), [Some(Ok("four")), None, None]);
+        assert_eq!(received_answers(&mut receivers), [Some(Ok("four")), None, None]);
     }
 
     #[test]
     fn a_caller_gets_an_error_if_another_entry_is_applied_at_its_index() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(4, &entry("41"), "not four");
-        assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
+        assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)), None, None]);
     }
 
     #[test]
@@ -179,42 +179,51 @@ mod tests {
     fn an_index_without_a_caller_changes_nothing() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.applied(3, &entry("30"), "three");
-        assert_eq!(answers(&mut receivers), [None, None, None]);
+        assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn a_caller_gets_an_error_if_a_snapshot_covers_its_index() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.skipped(5);
-        assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), Some(Err(NotLeader)), None]);
+        assert_eq!(
+            received_answers(&mut receivers),
+            [Some(Err(NotLeader)), Some(Err(NotLeader)), None]
+        );
     }
 
     #[test]
     fn a_new_term_gives_an_error_only_to_callers_from_older_terms() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(3, true);
-        assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)), Some(Err(NotLeader)), None]);
+        assert_eq!(
+            received_answers(&mut receivers),
+            [Some(Err(NotLeader)), Some(Err(NotLeader)), None]
+        );
     }
 
     #[test]
     fn stepping_down_also_gives_an_error_to_callers_from_the_current_term() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(3, false);
-        assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)); 3]);
+        assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 
     #[test]
     fn a_leadership_change_in_an_earlier_term_affects_no_caller() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.lead_changed(1, false);
-        assert_eq!(answers(&mut receivers), [None, None, None]);
+        assert_eq!(received_answers(&mut receivers), [None, None, None]);
     }
 
     #[test]
     fn reusing_an_index_gives_an_error_to_callers_at_that_index_or_later() {
         let (mut waiting, mut receivers) = three_waiters();
         let mut replaced = waiting.wait((5, 4), entry("51"), None);
-        assert_eq!(answers(&mut receivers), [None, Some(Err(NotLeader)), Some(Err(NotLeader))]);
+        assert_eq!(
+            received_answers(&mut receivers),
+            [None, Some(Err(NotLeader)), Some(Err(NotLeader))]
+        );
         waiting.applied(5, &entry("51"), "new five");
         assert_eq!(replaced.try_recv(), Ok(Ok("new five")));
     }
@@ -223,6 +232,6 @@ mod tests {
     fn a_killed_server_answers_all_callers() {
         let (mut waiting, mut receivers) = three_waiters();
         waiting.closed();
-        assert_eq!(answers(&mut receivers), [Some(Err(NotLeader)); 3]);
+        assert_eq!(received_answers(&mut receivers), [Some(Err(NotLeader)); 3]);
     }
 }

@@ -149,7 +149,7 @@ impl SingleServer {
     }
 
     /// Waits for the server to exit. Returns its exit code and the last line of its log.
-    fn end(mut self) -> (Option<i32>, String) {
+    fn wait_for_exit(mut self) -> (Option<i32>, String) {
         let last = self.log.map_while(Result::ok).last().unwrap_or_default();
         (self.child.wait().expect("the process can be waited for").code(), last)
     }
@@ -174,7 +174,7 @@ fn a_long_log_becomes_a_snapshot() {
     );
     let answer = Command::new("kill").args(["-INT", &server.child.id().to_string()]).status();
     assert!(answer.is_ok_and(|status| status.success()));
-    assert_eq!(server.end().0, Some(0));
+    assert_eq!(server.wait_for_exit().0, Some(0));
 }
 
 /// A file size limit makes the disk fail. The server must exit, and not acknowledge unsaved writes.
@@ -186,7 +186,7 @@ fn a_server_exits_when_its_disk_fails() {
     command.args(["-c", limited, env!("CARGO_BIN_EXE_kvserver")]);
     let mut server = SingleServer::start(command, folder.path());
     while server.write_kilobyte() {}
-    let (code, last) = server.end();
+    let (code, last) = server.wait_for_exit();
     assert!(code == Some(1) && last.contains("the disk has failed"), "{code:?}: {last}");
 }
 
@@ -208,7 +208,8 @@ fn a_panic_makes_the_server_exit() {
         raft.kill();
     });
     let (code, _) =
-        SingleServer::start(Command::new(env!("CARGO_BIN_EXE_kvserver")), folder.path()).end();
+        SingleServer::start(Command::new(env!("CARGO_BIN_EXE_kvserver")), folder.path())
+            .wait_for_exit();
     assert_eq!(code, Some(101));
 }
 

@@ -25,16 +25,16 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use rustc_hash::FxBuildHasher;
 
-const LARGE_BYTES: usize = 198_000_000;
-const SMALL_BYTES: usize = 5_000_000;
+const LARGE_INPUT_BYTES: usize = 198_000_000;
+const SMALL_INPUT_BYTES: usize = 5_000_000;
 const WORKERS: usize = 2;
 /// How many times each configuration is measured.
-const ROUNDS: usize = 5;
+const RUNS_PER_SETUP: usize = 5;
 /// The interval at which the workers' memory is sampled.
-const LOOK_INTERVAL: Duration = Duration::from_millis(10);
+const MEMORY_SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// One configuration of the job.
-struct Setup<'a> {
+struct JobSetup<'a> {
     name: &'static str,
     files: &'a [PathBuf],
     job: &'a [&'static str],
@@ -52,28 +52,28 @@ fn main() -> Result<()> {
     let books: Vec<PathBuf> = env::args_os().skip(1).map(PathBuf::from).collect();
     ensure!(!books.is_empty(), "usage: speed FILE...");
     let folder = tempfile::tempdir()?;
-    let eight = write_files(&books, folder.path(), "eight", 8, LARGE_BYTES)?;
-    let one = write_files(&books, folder.path(), "one", 1, LARGE_BYTES)?;
-    let small = write_files(&books, folder.path(), "small", 8, SMALL_BYTES)?;
+    let eight = write_files(&books, folder.path(), "eight", 8, LARGE_INPUT_BYTES)?;
+    let one = write_files(&books, folder.path(), "one", 1, LARGE_INPUT_BYTES)?;
+    let small = write_files(&books, folder.path(), "small", 8, SMALL_INPUT_BYTES)?;
     let split = &["--split-bytes=8250000"][..];
     let plain = &["--no-combine"][..];
     let setups = [
-        Setup { name: "eight files", files: &eight, job: &[], work: &[] },
-        Setup { name: "one file, --split-bytes=8250000", files: &one, job: split, work: &[] },
-        Setup { name: "one file, no option", files: &one, job: &[], work: &[] },
-        Setup {
+        JobSetup { name: "eight files", files: &eight, job: &[], work: &[] },
+        JobSetup { name: "one file, --split-bytes=8250000", files: &one, job: split, work: &[] },
+        JobSetup { name: "one file, no option", files: &one, job: &[], work: &[] },
+        JobSetup {
             name: "eight files, one record per occurrence",
             files: &eight,
             job: &[],
             work: plain,
         },
-        Setup { name: "eight files of 5 MB together", files: &small, job: &[], work: &[] },
+        JobSetup { name: "eight files of 5 MB together", files: &small, job: &[], work: &[] },
     ];
     let mut seen: Vec<Vec<Measurement>> = setups.iter().map(|_| Vec::new()).collect();
-    for _ in 0..ROUNDS {
+    for _ in 0..RUNS_PER_SETUP {
         for (setup, seen) in setups.iter().zip(&mut seen) {
             let (tight, words) = time_baseline(setup.files)?;
-            let (seconds, memory) = job(setup, folder.path(), words)?;
+            let (seconds, memory) = measure_job(setup, folder.path(), words)?;
             seen.push(Measurement { seconds, tight, memory });
         }
     }
@@ -82,13 +82,13 @@ fn main() -> Result<()> {
         "medians", "seconds", "MB/s", "tight", "ratio", "worker MB"
     );
     for (setup, seen) in setups.iter().zip(&seen) {
-        show(setup, seen)?;
+        print_result_row(setup, seen)?;
     }
     Ok(())
 }
 
 /// Prints one row of the result table, with the medians of the measurements of `setup`.
-fn show(setup: &Setup<'_>, seen: &[Measurement]) -> Result<()> {
+fn print_result_row(setup: &JobSetup<'_>, seen: &[Measurement]) -> Result<()> {
     let mut bytes = 0;
     for file in setup.files {
         bytes += fs::metadata(file)?.len();
@@ -139,7 +139,7 @@ fn write_files(
 fn time_baseline(files: &[PathBuf]) -> Result<(f64, u64)> {
     let start = Instant::now();
     let counts = thread::scope(|scope| {
-        let threads = [0, 1].map(|half| scope.spawn(move || count(files, half)));
+        let threads = [0, 1].map(|half| scope.spawn(move || count_words_in_half(files, half)));
         threads.map(|thread| thread.join().expect("counting does not panic"))
     });
     let [one, other] = counts;
@@ -150,11 +150,11 @@ fn time_baseline(files: &[PathBuf]) -> Result<(f64, u64)> {
     Ok((start.elapsed().as_secs_f64(), one.values().sum()))
 }
 
-type Counts = HashMap<Box<[u8]>, u64, FxBuildHasher>;
+type WordCounts = HashMap<Box<[u8]>, u64, FxBuildHasher>;
 
 /// Counts the words in the first half (`half` is 0) or the second half of every file.
-fn count(files: &[PathBuf], half: usize) -> Result<Counts> {
-    let mut counts = Counts::default();
+fn count_words_in_half(files: &[PathBuf], half: usize) -> Result<WordCounts> {
+    let mut counts = WordCounts::default();
     for file in files {
         let text = read_half(file, half)?;
         let mut seen: HashMap<&[u8], u64, FxBuildHasher> = HashMap::default();
@@ -190,17 +190,17 @@ fn read_half(file: &Path, half: usize) -> Result<Vec<u8>> {
 
 /// Runs the job. Returns the seconds from the start of the first program to the exit of the last,
 /// and the larger worker's peak memory in MB.
-fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
+fn measure_job(setup: &JobSetup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
     let begin = Instant::now();
     let workers = format!("--workers={WORKERS}");
-    let mut programs = vec![start(
+    let mut programs = vec![start_program(
         folder,
         "mrcoordinator",
         &[&[workers.as_str()], setup.job].concat(),
         setup.files,
     )?];
     for _ in 0..WORKERS {
-        programs.push(start(
+        programs.push(start_program(
             folder,
             "mrworker",
             &[&["--retry=5", "--threads=1"], setup.work, &["wc"]].concat(),
@@ -216,7 +216,7 @@ fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
                 // The kernel records each process's peak memory, so occasional samples are enough.
                 // The samples are needed because that record is gone after the process exits.
                 memory = ids.iter().filter_map(|id| peak_memory_mb(*id)).fold(memory, f64::max);
-                thread::sleep(LOOK_INTERVAL);
+                thread::sleep(MEMORY_SAMPLE_INTERVAL);
             }
             memory
         });
@@ -228,7 +228,7 @@ fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
             memory.join().expect("the thread that samples memory does not panic"),
         )
     });
-    let counted = counted(folder)?;
+    let counted = total_words_in_output(folder)?;
     // The job and the baseline loop treat file boundaries in the same way, so their totals must be
     // equal.
     ensure!(counted == words, "{counted} words counted, {words} expected");
@@ -236,7 +236,12 @@ fn job(setup: &Setup<'_>, folder: &Path, words: u64) -> Result<(f64, f64)> {
 }
 
 /// Starts one of the MapReduce programs in `folder`, and discards its output.
-fn start(folder: &Path, program: &str, options: &[&str], files: &[PathBuf]) -> Result<Child> {
+fn start_program(
+    folder: &Path,
+    program: &str,
+    options: &[&str],
+    files: &[PathBuf],
+) -> Result<Child> {
     let own = env::current_exe()?;
     let programs = own
         .ancestors()
@@ -259,7 +264,7 @@ fn peak_memory_mb(pid: u32) -> Option<f64> {
 }
 
 /// Returns the sum of all word counts in the job's output files.
-fn counted(folder: &Path) -> Result<u64> {
+fn total_words_in_output(folder: &Path) -> Result<u64> {
     let mut total = 0;
     for reduce in 0..10 {
         let text = fs::read_to_string(folder.join(format!("mr-out-{reduce}")))?;

@@ -22,10 +22,10 @@ const MAGIC: &str = "6.824 MapReduce checkpoint 4";
 const MAGIC_WITHOUT_FOLDER: &str = "6.824 MapReduce checkpoint 2";
 
 /// The tags of a checkpoint's parts, in order. They must never change.
-const TAGS: [Tag; 3] =
+const PART_TAGS: [Tag; 3] =
     [Tag::new("alloc::string::String"), Tag::new("u64"), Tag::new("bytes::bytes::Bytes")];
 /// The tag of the encoded [`Saved`] value in the checkpoint's last part. It must never change.
-const SAVED: Tag = Tag::new("mapreduce::checkpoint::Saved");
+const SAVED_JOB_TAG: Tag = Tag::new("mapreduce::checkpoint::Saved");
 
 /// Identifies a job. Every field affects what the tasks do.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl Checkpoint {
         let Some(saved) = parse(&bytes) else {
             bail!("{shown} is damaged, or is not a checkpoint of this program; {advice}")
         };
-        if let Some(difference) = difference(&saved.plan, plan) {
+        if let Some(difference) = describe_plan_difference(&saved.plan, plan) {
             bail!("checkpoint {shown} belongs to another job: {difference}; {advice}");
         }
         Ok(Some(saved))
@@ -83,7 +83,7 @@ impl Checkpoint {
         );
         ensure!(!self.path.is_dir(), "checkpoint {shown} is a directory");
         let mut pending = Pending::create(place.on_the_way_to(&self.path), self.path.clone())?;
-        pending.file().write_all(&bytes_of(saved)?)?;
+        pending.file().write_all(&encode_checkpoint(saved)?)?;
         pending.file().sync_data()?;
         pending.publish()
     }
@@ -95,9 +95,9 @@ impl Checkpoint {
 }
 
 /// Encodes the contents of a checkpoint file: `MAGIC`, a checksum, and `saved`.
-fn bytes_of(saved: &Saved) -> Result<Vec<u8>> {
-    let (body, mut out) = (SAVED.encode(saved)?, Vec::new());
-    let [magic, sum, content] = TAGS;
+fn encode_checkpoint(saved: &Saved) -> Result<Vec<u8>> {
+    let (body, mut out) = (SAVED_JOB_TAG.encode(saved)?, Vec::new());
+    let [magic, sum, content] = PART_TAGS;
     magic.encode_into(MAGIC, &mut out)?;
     sum.encode_into(&checksum(&body), &mut out)?;
     content.encode_into(&bytes::Bytes::from(body), &mut out)?;
@@ -114,22 +114,25 @@ fn checksum(body: &[u8]) -> u64 {
 /// Decodes a checkpoint file. Returns `None` if it is damaged or has an unknown format.
 fn parse(bytes: &[u8]) -> Option<Saved> {
     let mut decoder = labgob::Decoder::new(bytes);
-    let magic: String = decoder.get_tagged(TAGS[0]).ok()?;
-    let sum: u64 = decoder.get_tagged(TAGS[1]).ok()?;
-    let body: bytes::Bytes = decoder.get_tagged(TAGS[2]).ok()?;
+    let magic: String = decoder.get_tagged(PART_TAGS[0]).ok()?;
+    let sum: u64 = decoder.get_tagged(PART_TAGS[1]).ok()?;
+    let body: bytes::Bytes = decoder.get_tagged(PART_TAGS[2]).ok()?;
     decoder.finish().ok()?;
     let is_known = [MAGIC, MAGIC_WITHOUT_FOLDER].contains(&&*magic) && sum == checksum(&body);
-    let saved: Saved = is_known.then(|| SAVED.decode(&body).ok())??;
+    let saved: Saved = is_known.then(|| SAVED_JOB_TAG.decode(&body).ok())??;
     Some(Saved { has_folder: magic == MAGIC, ..saved })
 }
 
 /// Describes how the checkpoint's plan differs from this job's plan, or returns `None` if they are
 /// equal.
-fn difference(saved: &Plan, ours: &Plan) -> Option<String> {
+fn describe_plan_difference(saved: &Plan, ours: &Plan) -> Option<String> {
     let names =
         |plan: &Plan| plan.inputs.iter().map(|input| input.file.clone()).collect::<Vec<_>>();
     if names(saved) != names(ours) {
-        return Some(format!("its {} input file(s) differ from this job's", saved.inputs.len()));
+        return Some(format!(
+            "the checkpoint's {} input file(s) differ from this job's",
+            saved.inputs.len()
+        ));
     }
     if let Some((input, _)) = saved.inputs.iter().zip(&ours.inputs).find(|(a, b)| a != b) {
         return Some(format!(
@@ -143,7 +146,7 @@ fn difference(saved: &Plan, ours: &Plan) -> Option<String> {
             saved.reduces, ours.reduces
         ));
     }
-    (saved != ours).then(|| "--split-bytes was different".into())
+    (saved != ours).then(|| "the checkpoint was written with a different --split-bytes".into())
 }
 
 #[cfg(test)]
@@ -151,7 +154,7 @@ mod tests {
     use super::*;
 
     /// Returns an example of a saved job.
-    fn saved() -> Saved {
+    fn example_saved_job() -> Saved {
         let input = Input { file: "a.txt".into(), bytes: 7, changed: 1 };
         let plan = Plan { inputs: vec![input], reduces: 3, split_bytes: None };
         Saved { job: 9, plan, done: vec![Task::Map(0), Task::Reduce(2)], has_folder: true }
@@ -161,8 +164,8 @@ mod tests {
     /// that the release wrote.
     #[test]
     fn checkpoint_tags_are_unchanged() {
-        let [magic, sum, content] = TAGS;
-        let tags = [magic, sum, content, SAVED].map(|tag| u32::from_le_bytes(tag.bytes()));
+        let [magic, sum, content] = PART_TAGS;
+        let tags = [magic, sum, content, SAVED_JOB_TAG].map(|tag| u32::from_le_bytes(tag.bytes()));
         assert_eq!(tags, [0xebf4_f5ba, 0xa373_c3b8, 0xae1d_b815, 0xab45_9fc6]);
     }
 
@@ -170,12 +173,12 @@ mod tests {
     fn a_checkpoint_loads_only_for_its_own_job() {
         let folder = tempfile::tempdir().unwrap();
         let checkpoint = Checkpoint::new(folder.path().join("save"));
-        assert_eq!(checkpoint.load(&saved().plan).unwrap(), None);
+        assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), None);
         let place = Workplace::of(folder.path(), 9);
-        checkpoint.save(&saved(), &place).unwrap();
-        assert_eq!(checkpoint.load(&saved().plan).unwrap(), Some(saved()));
+        checkpoint.save(&example_saved_job(), &place).unwrap();
+        assert_eq!(checkpoint.load(&example_saved_job().plan).unwrap(), Some(example_saved_job()));
         let error = |change: fn(&mut Plan)| {
-            let mut plan = saved().plan;
+            let mut plan = example_saved_job().plan;
             change(&mut plan);
             checkpoint.load(&plan).unwrap_err().to_string()
         };
@@ -192,14 +195,15 @@ mod tests {
     #[test]
     fn an_unreadable_checkpoint_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
-        let error = Checkpoint::new(folder.path().into()).load(&saved().plan).unwrap_err();
+        let error =
+            Checkpoint::new(folder.path().into()).load(&example_saved_job().plan).unwrap_err();
         assert!(error.to_string().starts_with("cannot read checkpoint"), "{error}");
     }
 
     #[test]
     fn any_damage_is_noticed() {
-        let bytes = bytes_of(&saved()).unwrap();
-        assert_eq!(parse(&bytes), Some(saved()));
+        let bytes = encode_checkpoint(&example_saved_job()).unwrap();
+        assert_eq!(parse(&bytes), Some(example_saved_job()));
         for index in 0..bytes.len() {
             assert_eq!(parse(&bytes[..index]), None, "cut at {index}");
             for bit in 0..8 {

@@ -14,12 +14,12 @@ pub(crate) struct Collector {
     groups: Vec<(Box<str>, Values)>,
     /// Finds the group of a key. Keys of up to 15 bytes are packed into integers, so that a lookup
     /// does not have to compare strings.
-    short: HashMap<Packed, Entry, FxBuildHasher>,
+    short: HashMap<PackedKey, Entry, FxBuildHasher>,
     long: HashMap<Box<str>, Entry, FxBuildHasher>,
     combiner: Option<Combiner>,
     /// The first value emitted, if it is short and a combiner is in use. It may be the most common
     /// value, like "1" in a word count, so its repetitions are counted now and merged later.
-    common: Option<(Packed, String)>,
+    common: Option<(PackedKey, String)>,
 }
 
 /// The table entry for a key, which can be updated without touching the key's group.
@@ -49,12 +49,12 @@ impl Collector {
     #[inline]
     pub(crate) fn emit(&mut self, key: &str, value: &str) {
         let Self { groups, short, long, .. } = self;
-        let entry = match packed(key.as_bytes()) {
+        let entry = match pack_short_key(key.as_bytes()) {
             Some(packed) => short.entry(packed).or_insert_with(|| new_group(groups, key)),
-            None => long_entry(long, groups, key),
+            None => entry_for_long_key(long, groups, key),
         };
         if let Some((common, _)) = &self.common
-            && packed(value.as_bytes()).is_some_and(|value| value == *common)
+            && pack_short_key(value.as_bytes()).is_some_and(|value| value == *common)
         {
             entry.common += 1;
             return;
@@ -64,7 +64,8 @@ impl Collector {
             (None, _) => values.push(value),
             (Some(combine), Some(_)) => values.merge(value, 1, combine),
             (Some(combine), None) => {
-                self.common = packed(value.as_bytes()).map(|packed| (packed, value.to_owned()));
+                self.common =
+                    pack_short_key(value.as_bytes()).map(|packed| (packed, value.to_owned()));
                 values.merge(value, 1, combine);
             }
         }
@@ -106,7 +107,7 @@ fn new_group(groups: &mut Vec<(Box<str>, Values)>, key: &str) -> Entry {
 
 /// Returns the entry for a key that is too long to pack. This avoids `entry`, which requires a copy
 /// of the key even if it is already in the table.
-fn long_entry<'p>(
+fn entry_for_long_key<'p>(
     long: &'p mut HashMap<Box<str>, Entry, FxBuildHasher>,
     groups: &mut Vec<(Box<str>, Values)>,
     key: &str,
@@ -119,12 +120,12 @@ fn long_entry<'p>(
 
 /// Up to 15 bytes and their count, packed into two integers. Two packed values are equal if and
 /// only if their bytes are.
-type Packed = (u64, u64);
+type PackedKey = (u64, u64);
 
 /// Packs `bytes`, or returns `None` if there are more than 15. Uses two overlapping loads instead
 /// of a loop.
 #[inline]
-fn packed(bytes: &[u8]) -> Option<Packed> {
+fn pack_short_key(bytes: &[u8]) -> Option<PackedKey> {
     let length = bytes.len();
     let tag = (length as u64) << 56;
     Some(match length {
@@ -154,9 +155,9 @@ mod tests {
     use super::*;
 
     /// Concatenates values, so that a test can see every value and how often it occurred.
-    struct Joiner;
+    struct ConcatenatingApp;
 
-    impl Application for Joiner {
+    impl Application for ConcatenatingApp {
         fn map(&self, _: &str, _: &[u8], _: &mut crate::Emit<'_>) {}
         fn reduce(&self, _: &str, _: &Values) -> String {
             String::new()
@@ -169,7 +170,7 @@ mod tests {
     proptest! {
         #[test]
         fn packed_keys_are_equal_if_the_keys_are(a in "[ab\\x00é]{0,17}", b in "[ab\\x00é]{0,17}") {
-            let (one, two) = (packed(a.as_bytes()), packed(b.as_bytes()));
+            let (one, two) = (pack_short_key(a.as_bytes()), pack_short_key(b.as_bytes()));
             prop_assert_eq!(one.is_none(), a.len() > 15);
             prop_assert_eq!(one.is_some() && one == two, a.len() < 16 && a == b);
         }
@@ -177,7 +178,7 @@ mod tests {
         /// No value is lost, with or without the combiner.
         #[test]
         fn all_values_arrive(pairs in prop::collection::vec(("[ab]{0,3}|[ab]{15,17}", "[xy]"), 0..50), combine: bool) {
-            let mut collector = Collector::new(&Joiner, combine);
+            let mut collector = Collector::new(&ConcatenatingApp, combine);
             pairs.iter().for_each(|(key, value)| collector.emit(key, value));
             let mut found = 0;
             for (key, values) in collector.partitions(3).into_iter().flatten() {

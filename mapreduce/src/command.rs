@@ -80,9 +80,9 @@ pub fn runtime() -> io::Result<tokio::runtime::Runtime> {
 /// # Errors
 /// Fails if the text is not a number, is negative, or exceeds a century.
 pub fn seconds(text: &str) -> Result<Duration, String> {
-    const CENTURY: f64 = 3.2e9;
+    const SECONDS_PER_CENTURY: f64 = 3.2e9;
     let seconds: f64 = text.parse().map_err(|_| "not a number".to_owned())?;
-    if (0.0..CENTURY).contains(&seconds) {
+    if (0.0..SECONDS_PER_CENTURY).contains(&seconds) {
         Ok(Duration::from_secs_f64(seconds))
     } else {
         Err("the number of seconds must be between 0 and about a century".into())

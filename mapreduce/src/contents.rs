@@ -22,9 +22,9 @@ use crate::{
 
 /// The number of bytes read at a time when searching for a border (a place where the file may be
 /// cut). It is a whole number of code units in every encoding.
-const SEARCH_BYTES: u64 = 4 << 10;
+const BORDER_SEARCH_BYTES: u64 = 4 << 10;
 /// The number of leading bytes needed to detect a file's type and encoding.
-const FIRST_BYTES: u64 = 16;
+const ENCODING_DETECTION_BYTES: u64 = 16;
 
 /// The input for an application, with an optional note for the user.
 pub(crate) struct Contents {
@@ -41,21 +41,22 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
     let cannot = || format!("cannot read {name}");
     let mut file = File::open(path).with_context(cannot)?;
     let mut first = Vec::new();
-    file.by_ref().take(FIRST_BYTES).read_to_end(&mut first).with_context(cannot)?;
+    file.by_ref().take(ENCODING_DETECTION_BYTES).read_to_end(&mut first).with_context(cannot)?;
     let kind = plain_text::describe_binary_format(&first).map(|kind| format!("{name} is {kind}"));
     if let Some(kind) = kind.as_ref().filter(|_| app.needs_text()) {
         bail!("{kind}");
     }
     let (encoding, mark) = Encoding::of(&first);
     let text = Text { file, mark: mark as u64, encoding, border: app.border() };
-    let (text, error) = decoded(encoding, text.read(split.range).with_context(cannot)?);
+    let (text, error) = convert_to_utf8(encoding, text.read(split.range).with_context(cannot)?);
     let is_beginning = split.range.is_none_or(|(start, _)| start == 0);
     let at = |line: usize| if is_beginning { format!("{name}, line {line}") } else { name.clone() };
     let invalid = error.map(|NotText { line, why }| {
-        format!("{}: {why}; until you do, invalid bytes count as spaces", at(line))
+        format!("{}: {why}; until the file is converted, invalid bytes count as spaces", at(line))
     });
     let split_mark = || {
-        let (line, mark) = app.splits_words().then(|| first_mark_after_letter(&text))??;
+        let (line, mark) =
+            app.splits_words().then(|| first_combining_mark_after_letter(&text))??;
         Some(format!(
             "{}: the combining mark U+{:04X} splits a word, because the course's words consist of letters \
              only; this affects decomposed accents and scripts such as Devanagari",
@@ -68,17 +69,21 @@ pub(crate) fn read(path: &Path, split: &Split, app: &dyn Application) -> Result<
 }
 
 /// Returns the first combining mark that follows a letter, and its line.
-fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
+fn first_combining_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
     /// ASCII is skipped in blocks of this size.
-    const BLOCK: usize = 128;
+    const ASCII_BLOCK_BYTES: usize = 128;
     static MARKS: LazyLock<Category> = LazyLock::new(|| Category::new("M"));
     if text.is_ascii() {
         return None;
     }
     let text = str::from_utf8(text).ok()?;
-    let blocks = text.as_bytes().chunks(BLOCK).enumerate().filter(|(_, block)| !block.is_ascii());
+    let blocks = text
+        .as_bytes()
+        .chunks(ASCII_BLOCK_BYTES)
+        .enumerate()
+        .filter(|(_, block)| !block.is_ascii());
     let (offset, mark) = blocks
-        .flat_map(|(number, block)| (number * BLOCK..).zip(block))
+        .flat_map(|(number, block)| (number * ASCII_BLOCK_BYTES..).zip(block))
         // Combining marks begin at U+0300. In UTF-8, every character from there on starts with a
         // byte of at least 0xCC.
         .filter(|(_, byte)| **byte >= 0xCC)
@@ -90,7 +95,7 @@ fn first_mark_after_letter(text: &[u8]) -> Option<(usize, char)> {
 }
 
 /// Converts `bytes` to UTF-8. Also returns a description of the first invalid bytes, if any.
-fn decoded(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
+fn convert_to_utf8(encoding: Encoding, bytes: Vec<u8>) -> (Vec<u8>, Option<NotText>) {
     let decoded = plain_text::decode_part(encoding, &bytes);
     let unit = match encoding {
         // This is the common case, and it needs no copy.
@@ -153,9 +158,9 @@ impl Text {
         let mut buffer = Vec::new();
         loop {
             buffer.clear();
-            self.file.by_ref().take(SEARCH_BYTES).read_to_end(&mut buffer)?;
+            self.file.by_ref().take(BORDER_SEARCH_BYTES).read_to_end(&mut buffer)?;
             if let Some(found) =
-                buffer.chunks(unit_bytes as usize).position(|unit| self.is_border(unit))
+                buffer.chunks(unit_bytes as usize).position(|unit| self.allows_cut_after(unit))
             {
                 return Ok(position + (found as u64 + 1) * unit_bytes);
             }
@@ -167,7 +172,7 @@ impl Text {
     }
 
     /// Returns whether the application allows a cut after this code unit.
-    fn is_border(&self, unit: &[u8]) -> bool {
+    fn allows_cut_after(&self, unit: &[u8]) -> bool {
         let byte = match (self.encoding, unit) {
             (Encoding::Utf8, [byte])
             | (Encoding::Utf16Le, [byte, 0])
@@ -191,9 +196,9 @@ mod tests {
     use crate::{Emit, Input, Values};
 
     /// An application that accepts any input and allows cuts at the given border.
-    struct Reader(Border);
+    struct AppWithBorder(Border);
 
-    impl Application for Reader {
+    impl Application for AppWithBorder {
         fn map(&self, _: &str, _: &[u8], _: &mut Emit<'_>) {}
         fn reduce(&self, _: &str, _: &Values) -> String {
             String::new()
@@ -217,7 +222,7 @@ mod tests {
         let path = folder.path().join("input");
         std::fs::write(&path, bytes).unwrap();
         let splits = Input::look(&path).unwrap().splits(step.and_then(NonZeroU64::new));
-        splits.iter().map(|split| read(&path, split, &Reader(border)).unwrap()).collect()
+        splits.iter().map(|split| read(&path, split, &AppWithBorder(border)).unwrap()).collect()
     }
 
     proptest! {
@@ -253,11 +258,15 @@ mod tests {
     #[test]
     fn only_a_mark_that_follows_a_letter_is_found() {
         for text in ["plain", "résumé 日本語 Ωmega", "\u{301}a 1\u{20E3} ❤\u{FE0F}"] {
-            assert_eq!(first_mark_after_letter(text.as_bytes()), None, "{text}");
+            assert_eq!(first_combining_mark_after_letter(text.as_bytes()), None, "{text}");
         }
         for length in 1..300 {
             let text = format!("é\n{}\u{300}", "a".repeat(length));
-            assert_eq!(first_mark_after_letter(text.as_bytes()), Some((2, '\u{300}')), "{length}");
+            assert_eq!(
+                first_combining_mark_after_letter(text.as_bytes()),
+                Some((2, '\u{300}')),
+                "{length}"
+            );
         }
     }
 

@@ -87,7 +87,7 @@ pub async fn run(options: Options) -> Result<Summary> {
         let mut workers = pin!(service.accept_workers(&listener, descriptors::connections_max()));
         tokio::select! {
             never = &mut workers => match never {},
-            () = service.until_over() => {}
+            () = service.show_progress_until_job_ends() => {}
             () = interruption.comes() => service.end(End::Failed("interrupted".into())),
         }
         tokio::select! {
@@ -223,7 +223,7 @@ impl Service {
             state.next_worker
         };
         self.changed();
-        let handler = Handler { service: Arc::clone(self), worker, process };
+        let handler = WorkerRpcHandler { service: Arc::clone(self), worker, process };
         let requests =
             BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(handler.serve());
         let requests = requests.map(|request| drop(tokio::spawn(request)));
@@ -252,13 +252,13 @@ impl Service {
     }
 
     /// Shows the job's progress until the job is over.
-    async fn until_over(&self) {
+    async fn show_progress_until_job_ends(&self) {
         let mut changes = self.changes.subscribe();
         let mut progress = Progress::new();
         loop {
             let (snapshot, is_over) = {
                 let state = self.state();
-                (self.snapshot(&state), state.end != End::Running)
+                (self.progress_snapshot(&state), state.end != End::Running)
             };
             progress.show(&snapshot);
             if is_over || changes.changed().await.is_err() {
@@ -284,7 +284,7 @@ impl Service {
         }
     }
 
-    fn snapshot(&self, state: &State) -> Snapshot {
+    fn progress_snapshot(&self, state: &State) -> Snapshot {
         Snapshot {
             maps: (state.scheduler.map_progress(), self.job.maps() as usize),
             reduces: (state.scheduler.reduce_progress(), self.job.plan.reduces as usize),
@@ -378,31 +378,31 @@ impl Service {
 
 /// The RPC handler for one worker. It logs assignments and reports in the journal.
 #[derive(Clone)]
-struct Handler {
+struct WorkerRpcHandler {
     service: Arc<Service>,
     worker: WorkerId,
     process: ProcessId,
 }
 
-impl Handler {
+impl WorkerRpcHandler {
     /// Records an event of this worker in the journal.
-    fn note(&self, event: Event) {
+    fn record_in_journal(&self, event: Event) {
         self.service.journal.note(Some(self.process.number()), event);
     }
 }
 
-impl Coordinator for Handler {
+impl Coordinator for WorkerRpcHandler {
     async fn ask(self, _: tarpc::context::Context) -> Order {
         let order = self.service.order(self.worker).await;
         if let Order::Run(order) = &order {
-            self.note(Event::Given(order.task));
+            self.record_in_journal(Event::Given(order.task));
         }
         order
     }
 
     async fn report(self, _: tarpc::context::Context, report: Report) {
         // Log the report first, so that its consequences follow it in the journal.
-        self.note(match &report.result {
+        self.record_in_journal(match &report.result {
             Ok(_) => Event::Reported(report.task),
             Err(reason) => Event::Failed(report.task, reason.clone()),
         });

@@ -16,11 +16,11 @@ use crate::transport::Wire;
 /// position.
 const GREETING: &[u8; 24] = b"6.824 MapReduce talk 03\n";
 /// The length of the greeting before the version number.
-const NAME_BYTES: usize = 21;
+const GREETING_PREFIX_BYTES: usize = 21;
 /// The length of the process ID that follows the greeting.
-const ID_BYTES: usize = 8;
+const PROCESS_ID_BYTES: usize = 8;
 /// A peer that is silent for this long is presumed to be another program, or dead.
-const SILENCE_MAX: Duration = Duration::from_secs(10);
+const GREETING_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Identifies a process to its peer. Half of the ID is random, because processes on different
 /// machines may have the same PID.
@@ -29,7 +29,7 @@ pub(crate) struct ProcessId(u64);
 
 impl ProcessId {
     /// Returns the ID of this process.
-    fn own() -> Self {
+    fn of_this_process() -> Self {
         static OWN: OnceLock<u64> = OnceLock::new();
         Self(*OWN.get_or_init(|| u64::from(process::id()) << 32 | u64::from(rand::random::<u32>())))
     }
@@ -48,27 +48,30 @@ impl ProcessId {
 pub(crate) async fn exchange(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     let both = async {
         wire.write_all(GREETING).await?;
-        wire.write_all(&ProcessId::own().0.to_le_bytes()).await?;
+        wire.write_all(&ProcessId::of_this_process().0.to_le_bytes()).await?;
         wire.flush().await?;
-        listen(wire).await
+        read_greeting(wire).await
     };
-    let silent = |_| io::Error::new(ErrorKind::TimedOut, silence());
-    tokio::time::timeout(SILENCE_MAX, both).await.map_err(silent)?.map_err(|error| {
-        match error.kind() {
-            ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::UnexpectedEof => {
-                hung_up()
-            }
-            _ => error,
+    let silent = |_| io::Error::new(ErrorKind::TimedOut, greeting_timeout_message());
+    tokio::time::timeout(GREETING_TIMEOUT, both).await.map_err(silent)?.map_err(|error| match error
+        .kind()
+    {
+        ErrorKind::BrokenPipe | ErrorKind::ConnectionReset | ErrorKind::UnexpectedEof => {
+            closed_before_greeting_error()
         }
+        _ => error,
     })
 }
 
-fn hung_up() -> io::Error {
-    io::Error::new(ErrorKind::UnexpectedEof, "the other side hung up without a greeting")
+fn closed_before_greeting_error() -> io::Error {
+    io::Error::new(
+        ErrorKind::UnexpectedEof,
+        "the other side hung up before it sent the protocol's first message",
+    )
 }
 
 /// Reads and checks the peer's greeting, and returns the peer's process ID.
-async fn listen(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
+async fn read_greeting(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
     let mut heard = [0; GREETING.len()];
     let mut count = 0;
     while count < heard.len() {
@@ -77,42 +80,46 @@ async fn listen(wire: &mut Box<dyn Wire>) -> io::Result<ProcessId> {
         let received = &heard[..count];
         // Fail at the first wrong byte, because a peer that sends a short message and then waits
         // would never fill the buffer.
-        if !GREETING[..NAME_BYTES].starts_with(&received[..count.min(NAME_BYTES)]) {
-            return Err(io::Error::new(ErrorKind::InvalidData, other_program(received)));
+        if !GREETING[..GREETING_PREFIX_BYTES]
+            .starts_with(&received[..count.min(GREETING_PREFIX_BYTES)])
+        {
+            return Err(io::Error::new(ErrorKind::InvalidData, wrong_program_message(received)));
         }
         if more == 0 {
             return Err(ErrorKind::UnexpectedEof.into());
         }
     }
     if heard != *GREETING {
-        return Err(io::Error::new(ErrorKind::InvalidData, other_version(&heard)));
+        return Err(io::Error::new(ErrorKind::InvalidData, wrong_version_message(&heard)));
     }
-    let mut id = [0; ID_BYTES];
+    let mut id = [0; PROCESS_ID_BYTES];
     wire.read_exact(&mut id).await?;
     Ok(ProcessId(u64::from_le_bytes(id)))
 }
 
 /// Returns the error message for a peer that has sent no greeting in time.
-fn silence() -> String {
-    let seconds = SILENCE_MAX.as_secs();
+fn greeting_timeout_message() -> String {
+    let seconds = GREETING_TIMEOUT.as_secs();
     format!(
-        "nobody has greeted within {seconds} s: another program is listening at that address, or \
-         the coordinator hangs"
+        "nobody has greeted within {seconds} s: the connection is open, but the protocol's first \
+         message has not arrived. Another program is listening at that address, or the \
+         coordinator hangs"
     )
 }
 
 /// Returns the error message for a peer that has sent something other than a greeting.
-fn other_program(received: &[u8]) -> String {
+fn wrong_program_message(received: &[u8]) -> String {
     format!("another program listens there: it says \"{}\"", received.escape_ascii())
 }
 
 /// Returns the error message for a peer that uses another version of the protocol.
-fn other_version(received: &[u8]) -> String {
-    let number = |greeting: &[u8]| greeting[NAME_BYTES..].trim_ascii().escape_ascii().to_string();
+fn wrong_version_message(received: &[u8]) -> String {
+    let number =
+        |greeting: &[u8]| greeting[GREETING_PREFIX_BYTES..].trim_ascii().escape_ascii().to_string();
     let (theirs, ours) = (number(received), number(GREETING));
     format!(
-        "it speaks version {theirs} of the protocol, but this program speaks version {ours}: \
-         build both programs from the same sources"
+        "the other program is incompatible: it speaks version {theirs} of the protocol, but this \
+         program speaks version {ours}; build both programs from the same sources"
     )
 }
 

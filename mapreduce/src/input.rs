@@ -11,9 +11,9 @@ use anyhow::{Context, Result, bail, ensure};
 use serde::{Deserialize, Serialize};
 
 /// The size above which a file is worth cutting, and the largest piece size that is suggested.
-const PIECE_BYTES: u64 = 16_000_000;
+const SUGGESTED_PIECE_BYTES: u64 = 16_000_000;
 /// A number of pieces that divides evenly among 2, 3, 4 or 6 workers, as do its multiples.
-const EVEN: u64 = 12;
+const PIECE_COUNT_MULTIPLE: u64 = 12;
 /// The maximum input size of a map task, which holds its input in memory.
 pub(crate) const TASK_BYTES_MAX: u64 = 4_000_000_000;
 
@@ -126,7 +126,7 @@ impl Input {
         ensure!(
             largest <= TASK_BYTES_MAX,
             "{} has {} MB, but a map task can take {} MB at most; cut the file with \
-             --split-bytes={PIECE_BYTES}, if the application can work on pieces of a file",
+             --split-bytes={SUGGESTED_PIECE_BYTES}, if the application can work on pieces of a file",
             shown(&self.file),
             self.bytes / 1_000_000,
             TASK_BYTES_MAX / 1_000_000
@@ -154,9 +154,9 @@ impl Input {
 /// Returns whether `path` leads through a directory whose contents differ for each process, as
 /// `/dev/stdin` does. The path must exist, which guarantees that its links do not form a cycle.
 fn depends_on_process(path: &Path) -> bool {
-    const PER_PROCESS: [&str; 3] = ["/dev/fd", "/proc/self", "/proc/thread-self"];
+    const PER_PROCESS_DIRECTORIES: [&str; 3] = ["/dev/fd", "/proc/self", "/proc/thread-self"];
     let is_per_process =
-        |path: &Path| PER_PROCESS.iter().any(|directory| path.starts_with(directory));
+        |path: &Path| PER_PROCESS_DIRECTORIES.iter().any(|directory| path.starts_with(directory));
     let link_depends = |link: &Path| {
         let target = fs::read_link(link).ok()?;
         let directory = crate::files::parent_of(link).canonicalize().ok()?;
@@ -173,10 +173,11 @@ fn depends_on_process(path: &Path) -> bool {
 pub(crate) fn advice(inputs: &[Input]) -> Option<String> {
     let total: u64 = inputs.iter().map(|input| input.bytes).sum();
     let largest = inputs.iter().max_by_key(|input| input.bytes)?;
-    if largest.bytes <= PIECE_BYTES || total / largest.bytes >= EVEN {
+    if largest.bytes <= SUGGESTED_PIECE_BYTES || total / largest.bytes >= PIECE_COUNT_MULTIPLE {
         return None;
     }
-    let pieces = largest.bytes.div_ceil(PIECE_BYTES).next_multiple_of(EVEN);
+    let pieces =
+        largest.bytes.div_ceil(SUGGESTED_PIECE_BYTES).next_multiple_of(PIECE_COUNT_MULTIPLE);
     let (name, megabytes) = (shown(&largest.file), largest.bytes / 1_000_000);
     Some(format!(
         "{name} ({megabytes} MB) is one map task, so a single thread works on it; --split-bytes={} would make it {pieces} \
@@ -237,7 +238,7 @@ mod tests {
                 .map(|bytes| Input { file: "f".into(), bytes: *bytes, changed: 0 })
                 .collect()
         };
-        for sizes in [&[][..], &[PIECE_BYTES], &[20_000_000; 12]] {
+        for sizes in [&[][..], &[SUGGESTED_PIECE_BYTES], &[20_000_000; 12]] {
             assert_eq!(advice(&inputs(sizes)), None, "{sizes:?}");
         }
         let inputs = inputs(&[5, 198_000_001, 6]);

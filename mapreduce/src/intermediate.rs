@@ -72,7 +72,7 @@ impl<'f> Output<'f> {
     fn begin(file: &'f mut File, header: Header, records: u64) -> Result<Self> {
         let file = BufWriter::with_capacity(2 * BLOCK_BYTES, file);
         let mut out = Self { file, block: Block::default(), bytes: 0 };
-        out.put(HEADER, &(header, records))?;
+        out.write_frame(HEADER, &(header, records))?;
         Ok(out)
     }
 
@@ -89,7 +89,7 @@ impl<'f> Output<'f> {
     /// Writes the block and begins the next one.
     fn end_block(&mut self) -> Result<()> {
         let mut block = std::mem::take(&mut self.block);
-        self.put(BLOCK, &block)?;
+        self.write_frame(BLOCK, &block)?;
         block.text.clear();
         block.lengths.clear();
         self.block = block;
@@ -108,7 +108,7 @@ impl<'f> Output<'f> {
 
     // lab: 1, helper
     /// Writes one frame: a length, followed by the labgob encoding of `value`.
-    fn put<T: Serialize>(&mut self, tag: Tag, value: &T) -> Result<()> {
+    fn write_frame<T: Serialize>(&mut self, tag: Tag, value: &T) -> Result<()> {
         let bytes = tag.encode(value)?;
         let length = u32::try_from(bytes.len())?;
         self.file.write_all(&length.to_le_bytes())?;
@@ -151,8 +151,12 @@ impl Reader {
             end: 0,
             left: 0,
         };
-        let (found, records): (Header, u64) = reader.frame(HEADER)?;
-        ensure!(found == header, "{} belongs to another job or task ({found:?})", path.display());
+        let (found, records): (Header, u64) = reader.read_frame(HEADER)?;
+        ensure!(
+            found == header,
+            "{} belongs to another job or task: its header is {found:?}",
+            path.display()
+        );
         reader.left = records;
         Ok(reader)
     }
@@ -165,7 +169,7 @@ impl Reader {
             return Ok(false);
         }
         if self.next == self.block.lengths.len() {
-            self.block = self.frame(BLOCK)?;
+            self.block = self.read_frame(BLOCK)?;
             (self.next, self.end) = (0, 0);
         }
         let &[key, value] = self.block.lengths.get(self.next..self.next + 2).unwrap_or_default()
@@ -191,7 +195,7 @@ impl Reader {
 
     // lab: 1, helper
     /// Appends all values of `key` to `values`. Returns false if no more records follow.
-    fn take(&mut self, key: &str, values: &mut Values) -> Result<bool> {
+    fn read_values_of_key(&mut self, key: &str, values: &mut Values) -> Result<bool> {
         while self.key() == key {
             values.push(self.value());
             if !self.advance()? {
@@ -210,8 +214,8 @@ impl Reader {
     }
 
     // lab: 1, helper
-    /// Reads a frame that `put` wrote.
-    fn frame<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T> {
+    /// Reads a frame that `write_frame` wrote.
+    fn read_frame<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T> {
         let mut read = || -> Result<T> {
             let mut length = [0; 4];
             self.file.read_exact(&mut length)?;
@@ -252,7 +256,7 @@ pub(crate) fn merge(
         values.clear();
         let mut same = Some((String::new(), first));
         while let Some((mut head, index)) = same {
-            if readers[index].take(&key, &mut values)? {
+            if readers[index].read_values_of_key(&key, &mut values)? {
                 head.clear();
                 head.push_str(readers[index].key());
                 heads.push(Reverse((head, index)));

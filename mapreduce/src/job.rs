@@ -17,7 +17,7 @@ use crate::{
 
 /// The maximum number of intermediate files (map tasks times reduce tasks), chosen so that their
 /// directory can still be listed.
-const INTERMEDIATE_MAX: u64 = 1_000_000;
+const INTERMEDIATE_FILES_MAX: u64 = 1_000_000;
 
 /// A planned job.
 pub(crate) struct Job {
@@ -72,13 +72,13 @@ impl Job {
         if done.is_empty() {
             ownership::make_room()?;
         }
-        self.adopt(done, place)?;
+        self.adopt_files_of_earlier_release(done, place)?;
         Ok(still_done(done, self.plan.reduces, place, Path::exists))
     }
 
     /// Takes over the files of a job that an earlier release started. That release kept
     /// intermediate files next to the results and did not mark the results.
-    fn adopt(&self, done: &[Task], place: &Workplace) -> Result<()> {
+    fn adopt_files_of_earlier_release(&self, done: &[Task], place: &Workplace) -> Result<()> {
         let adopt = |map, reduce| {
             let (theirs, ours) = (intermediate_name(map, reduce), place.intermediate(map, reduce));
             let header = Header { job: self.number, map, reduce };
@@ -147,18 +147,18 @@ impl Job {
 
     /// Returns the total input size of the map tasks in `done`.
     pub(crate) fn mapped_bytes(&self, done: &[Task]) -> u64 {
-        done.iter().filter_map(|task| self.split(*task)).map(|(_, bytes)| bytes).sum()
+        done.iter().filter_map(|task| self.map_input(*task)).map(|(_, bytes)| bytes).sum()
     }
 
     /// Returns the input of a map task and its size in bytes, or `None` if `task` is not one of
     /// this job's map tasks.
-    fn split(&self, task: Task) -> Option<&(Split, u64)> {
+    fn map_input(&self, task: Task) -> Option<&(Split, u64)> {
         if let Task::Map(map) = task { self.splits.get(map as usize) } else { None }
     }
 
     /// Returns the message that tells a worker to run `task`.
     pub(crate) fn order(&self, task: Task) -> TaskOrder {
-        let (job, split) = (self.number, self.split(task).map(|(split, _)| split.clone()));
+        let (job, split) = (self.number, self.map_input(task).map(|(split, _)| split.clone()));
         TaskOrder { job, task, split, maps: self.maps(), reduces: self.plan.reduces }
     }
 
@@ -179,8 +179,8 @@ fn check_size(plan: &Plan, split_bytes: Option<NonZeroU64>) -> Result<()> {
     }
     let reduces = plan.reduces;
     ensure!(
-        maps.saturating_mul(reduces.into()) <= INTERMEDIATE_MAX,
-        "{maps} map tasks and {reduces} reduce tasks would need more than {INTERMEDIATE_MAX} intermediate files; use fewer reduce tasks \
+        maps.saturating_mul(reduces.into()) <= INTERMEDIATE_FILES_MAX,
+        "{maps} map tasks and {reduces} reduce tasks would need more than {INTERMEDIATE_FILES_MAX} intermediate files; use fewer reduce tasks \
          (--reducers), larger pieces (--split-bytes) or fewer files"
     );
     Ok(())
@@ -217,12 +217,12 @@ fn still_done(
 mod tests {
     use super::*;
 
-    const ALL: [Task; 4] = [Task::Map(0), Task::Map(1), Task::Reduce(0), Task::Reduce(1)];
+    const ALL_TASKS: [Task; 4] = [Task::Map(0), Task::Map(1), Task::Reduce(0), Task::Reduce(1)];
 
     /// Returns the tasks that still count as done after the files in `lost` have disappeared.
-    fn without(lost: &[&str]) -> Vec<Task> {
+    fn done_tasks_after_losing(lost: &[&str]) -> Vec<Task> {
         let place = Workplace::of(Path::new(""), 1);
-        still_done(&ALL, 2, &place, |path| !lost.iter().any(|lost| path.ends_with(lost)))
+        still_done(&ALL_TASKS, 2, &place, |path| !lost.iter().any(|lost| path.ends_with(lost)))
     }
 
     /// Another job's files are never mistaken for this job's. The test uses checkpoints of a job
@@ -234,25 +234,31 @@ mod tests {
             Saved { job: rand::random(), plan, done: done.to_vec(), has_folder }
         };
         assert!(
-            !can_resume(&saved(&ALL[..3], true)),
+            !can_resume(&saved(&ALL_TASKS[..3], true)),
             "an unfinished job whose directory is gone must not be resumed"
         );
         assert!(
-            can_resume(&saved(&ALL, true)),
+            can_resume(&saved(&ALL_TASKS, true)),
             "a finished job must be resumable, because cleanup removes its directory first"
         );
         assert!(
-            can_resume(&saved(&ALL[..3], false)),
+            can_resume(&saved(&ALL_TASKS[..3], false)),
             "a job of an earlier release must be resumable without a directory"
         );
     }
 
     #[test]
     fn tasks_whose_files_are_lost_run_again_if_needed() {
-        assert_eq!(without(&[]), ALL);
-        assert_eq!(without(&["mr-out-1"]), [Task::Map(0), Task::Map(1), Task::Reduce(0)]);
-        assert_eq!(without(&["mr-out-1", "mr-0-0"]), [Task::Map(1), Task::Reduce(0)]);
+        assert_eq!(done_tasks_after_losing(&[]), ALL_TASKS);
+        assert_eq!(
+            done_tasks_after_losing(&["mr-out-1"]),
+            [Task::Map(0), Task::Map(1), Task::Reduce(0)]
+        );
+        assert_eq!(
+            done_tasks_after_losing(&["mr-out-1", "mr-0-0"]),
+            [Task::Map(1), Task::Reduce(0)]
+        );
         // The job was done, and its cleanup had already removed some intermediate files.
-        assert_eq!(without(&["mr-0-0", "mr-0-1", "mr-1-0"]), ALL);
+        assert_eq!(done_tasks_after_losing(&["mr-0-0", "mr-0-1", "mr-1-0"]), ALL_TASKS);
     }
 }

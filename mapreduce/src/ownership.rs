@@ -28,7 +28,7 @@ pub(crate) fn publish(pending: Pending) -> Result<()> {
 /// at `target` out of the way.
 pub(crate) fn claim(file: &Path, target: &Path) -> Result<()> {
     mark(file, target);
-    set_aside(target)
+    rename_user_file(target)
 }
 
 /// Marks a file as written by a job, without changing its contents or adding another file. The
@@ -38,7 +38,12 @@ pub(crate) fn claim(file: &Path, target: &Path) -> Result<()> {
 pub(crate) fn mark(file: &Path, target: &Path) {
     let marked = File::options().write(true).open(file).and_then(|file| {
         let found = file.metadata()?;
-        file.set_modified(marked(target, &found, SystemTime::now(), &place(target, &found)))
+        file.set_modified(time_with_checksum(
+            target,
+            &found,
+            SystemTime::now(),
+            &place(target, &found),
+        ))
     });
     // If marking fails, later jobs rename the file as if it were the user's.
     marked.ok();
@@ -50,8 +55,9 @@ pub(crate) fn is_of_a_job(path: &Path) -> bool {
     let Ok(time) = found.modified() else { return false };
     // A copy can keep the modification time and, on another disk or from a backup, even the inode
     // number. Its creation time is later, however.
-    let is_copy = found.created().is_ok_and(|born| millis(born) > millis(time));
-    let has_mark = |place: &str| marked(path, &found, time, place) == time;
+    let is_copy =
+        found.created().is_ok_and(|born| millis_since_epoch(born) > millis_since_epoch(time));
+    let has_mark = |place: &str| time_with_checksum(path, &found, time, place) == time;
     // The checksum that earlier releases stored in the modification time omits the inode numbers. A
     // file with such a checksum is assumed to have been moved if its inode changed long after its
     // contents.
@@ -66,21 +72,21 @@ fn place(path: &Path, found: &Metadata) -> String {
 }
 
 /// Returns `time` with its digits below a millisecond replaced by the file's checksum.
-fn marked(path: &Path, found: &Metadata, time: SystemTime, place: &str) -> SystemTime {
-    const NANOS: u32 = 1_000_000;
+fn time_with_checksum(path: &Path, found: &Metadata, time: SystemTime, place: &str) -> SystemTime {
+    const NANOS_PER_MILLI: u32 = 1_000_000;
     let (name, bytes, millis) =
-        (path.file_name().unwrap_or_default().display(), found.len(), millis(time));
-    let checksum = ihash(&format!("{name} {bytes} {millis}{place}")) % NANOS;
+        (path.file_name().unwrap_or_default().display(), found.len(), millis_since_epoch(time));
+    let checksum = ihash(&format!("{name} {bytes} {millis}{place}")) % NANOS_PER_MILLI;
     UNIX_EPOCH + Duration::from_millis(millis) + Duration::from_nanos(checksum.into())
 }
 
-fn millis(time: SystemTime) -> u64 {
+fn millis_since_epoch(time: SystemTime) -> u64 {
     time.duration_since(UNIX_EPOCH).unwrap_or_default().as_millis() as u64
 }
 
 /// Renames a user's file at `path` to an unused name that starts with `old-`, and prints a note.
 /// Does nothing if the file does not exist or a job wrote it.
-fn set_aside(path: &Path) -> Result<()> {
+fn rename_user_file(path: &Path) -> Result<()> {
     if is_of_a_job(path) || fs::symlink_metadata(path).is_err() {
         return Ok(());
     }
@@ -115,7 +121,7 @@ enum Name {
 
 /// Classifies a file name. Returns `None` for names such as `mr-out-final`, `mr-out-07` and
 /// `mr-2024-12-notes`.
-fn parse(name: &str) -> Option<Name> {
+fn classify_file_name(name: &str) -> Option<Name> {
     let is_number = |text: &str| text.parse::<u32>().is_ok_and(|number| number.to_string() == text);
     match name.strip_prefix("mr-")?.split_once('-')? {
         ("out", reduce) if is_number(reduce) => Some(Name::Result),
@@ -125,11 +131,11 @@ fn parse(name: &str) -> Option<Name> {
 }
 
 /// Returns the files in the working directory whose names a job could have chosen.
-fn find() -> Result<Vec<(PathBuf, Name)>> {
+fn find_files_with_job_names() -> Result<Vec<(PathBuf, Name)>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(".").context("cannot list the working directory")? {
         let path = PathBuf::from(entry?.file_name());
-        found.extend(path.to_str().and_then(parse).map(|name| (path.clone(), name)));
+        found.extend(path.to_str().and_then(classify_file_name).map(|name| (path.clone(), name)));
     }
     Ok(found)
 }
@@ -137,8 +143,9 @@ fn find() -> Result<Vec<(PathBuf, Name)>> {
 /// Rejects inputs that this job would remove or overwrite, such as the results of an earlier job
 /// (§3.1) in the same directory.
 pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
-    let in_danger =
-        find()?.into_iter().filter(|(path, name)| *name == Name::Result || is_of_a_job(path));
+    let in_danger = find_files_with_job_names()?
+        .into_iter()
+        .filter(|(path, name)| *name == Name::Result || is_of_a_job(path));
     // Compare canonical paths, because an input may be a link or be written as `./mr-out-0`.
     let in_danger: Vec<PathBuf> =
         in_danger.filter_map(|(path, _)| path.canonicalize().ok()).collect();
@@ -160,11 +167,11 @@ pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
 /// Removes the files of earlier jobs and renames other files that are named like results, because
 /// anything that reads `mr-out*` would mistake them for this job's output.
 pub(crate) fn make_room() -> Result<()> {
-    for (path, name) in find()? {
+    for (path, name) in find_files_with_job_names()? {
         if is_of_a_job(&path) {
             fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
         } else if name == Name::Result {
-            set_aside(&path)?;
+            rename_user_file(&path)?;
         }
     }
     Ok(())
@@ -177,7 +184,7 @@ mod tests {
     #[test]
     fn only_names_that_a_job_could_write_are_parsed() {
         assert_eq!(
-            ["mr-out-12", "mr-3-0"].map(parse),
+            ["mr-out-12", "mr-3-0"].map(classify_file_name),
             [Some(Name::Result), Some(Name::Intermediate)]
         );
         let others = [
@@ -192,14 +199,14 @@ mod tests {
             "mr-socket",
         ];
         for name in others {
-            assert_eq!(parse(name), None, "{name}");
+            assert_eq!(classify_file_name(name), None, "{name}");
         }
     }
 
     /// Two directories, one for jobs and one for copies.
-    struct Folders([tempfile::TempDir; 2]);
+    struct JobAndCopyFolders([tempfile::TempDir; 2]);
 
-    impl Folders {
+    impl JobAndCopyFolders {
         fn new() -> Self {
             Self([(); 2].map(|()| tempfile::tempdir().unwrap()))
         }
@@ -210,7 +217,7 @@ mod tests {
         }
 
         /// Returns a path in the second directory.
-        fn elsewhere(&self, name: &str) -> PathBuf {
+        fn path_in_copy_folder(&self, name: &str) -> PathBuf {
             self.0[1].path().join(name)
         }
 
@@ -220,7 +227,7 @@ mod tests {
             self.path(name)
         }
 
-        fn names(&self) -> Vec<String> {
+        fn file_names(&self) -> Vec<String> {
             let entries = fs::read_dir(&self.0[0]).unwrap();
             let mut names: Vec<_> =
                 entries.map(|e| e.unwrap().file_name().into_string().unwrap()).collect();
@@ -238,7 +245,7 @@ mod tests {
 
     #[test]
     fn a_modified_result_belongs_to_the_user() {
-        let place = Folders::new();
+        let place = JobAndCopyFolders::new();
         fs::rename(place.publish("mr-out-1"), place.path("mr-out-2")).unwrap();
         assert!(!is_of_a_job(&place.path("mr-out-2")), "renamed");
         let result = place.publish("mr-out-1");
@@ -257,7 +264,7 @@ mod tests {
         // The user's file is renamed rather than overwritten.
         place.publish("mr-out-1");
         place.publish("mr-out-1");
-        assert_eq!(place.names(), ["mr-out-1", "mr-out-2", "old-2-mr-out-1", "old-mr-out-1"]);
+        assert_eq!(place.file_names(), ["mr-out-1", "mr-out-2", "old-2-mr-out-1", "old-mr-out-1"]);
         assert_eq!(fs::read(place.path("old-2-mr-out-1")).unwrap(), b"a note");
     }
 
@@ -265,8 +272,8 @@ mod tests {
     /// copying or moving, preserving as much metadata as it can.
     #[test]
     fn copied_results_belong_to_the_user() {
-        let place = Folders::new();
-        let copied = place.elsewhere("mr-out-0");
+        let place = JobAndCopyFolders::new();
+        let copied = place.path_in_copy_folder("mr-out-0");
         copy(&place.publish("mr-out-0"), &copied);
         assert!(
             !is_of_a_job(&copied),
@@ -275,14 +282,19 @@ mod tests {
         fs::remove_file(&copied).unwrap();
         fs::hard_link(place.path("mr-out-0"), &copied).unwrap();
         assert!(!is_of_a_job(&copied), "linked");
-        fs::rename(place.publish("mr-out-1"), place.elsewhere("mr-out-1")).unwrap();
-        assert!(!is_of_a_job(&place.elsewhere("mr-out-1")), "moved");
+        fs::rename(place.publish("mr-out-1"), place.path_in_copy_folder("mr-out-1")).unwrap();
+        assert!(!is_of_a_job(&place.path_in_copy_folder("mr-out-1")), "moved");
         // A restored file has the same name and directory, and perhaps the same inode number.
-        let (result, backup) = (place.publish("mr-out-2"), place.elsewhere("backup"));
+        let (result, backup) = (place.publish("mr-out-2"), place.path_in_copy_folder("backup"));
         copy(&result, &backup);
-        let time = millis(result.metadata().unwrap().modified().unwrap());
+        let time = millis_since_epoch(result.metadata().unwrap().modified().unwrap());
         // Repeat until the file system's clock has advanced.
-        while result.metadata().unwrap().created().is_ok_and(|born| millis(born) <= time) {
+        while result
+            .metadata()
+            .unwrap()
+            .created()
+            .is_ok_and(|born| millis_since_epoch(born) <= time)
+        {
             fs::remove_file(&result).unwrap();
             copy(&backup, &result);
         }
@@ -291,20 +303,24 @@ mod tests {
 
     #[test]
     fn a_link_to_a_result_belongs_to_the_user() {
-        let place = Folders::new();
-        std::os::unix::fs::symlink(place.publish("mr-out-1"), place.elsewhere("mr-out-1")).unwrap();
-        assert!(!is_of_a_job(&place.elsewhere("mr-out-1")));
+        let place = JobAndCopyFolders::new();
+        std::os::unix::fs::symlink(
+            place.publish("mr-out-1"),
+            place.path_in_copy_folder("mr-out-1"),
+        )
+        .unwrap();
+        assert!(!is_of_a_job(&place.path_in_copy_folder("mr-out-1")));
     }
 
     /// A symbolic link belongs to the user, wherever it points. The test creates two dangling
     /// links, one named like a result and one with the name to which the first would be renamed.
     #[test]
     fn dangling_links_are_not_replaced() {
-        let place = Folders::new();
+        let place = JobAndCopyFolders::new();
         for name in ["mr-out-1", "old-mr-out-1"] {
             std::os::unix::fs::symlink("nowhere", place.path(name)).unwrap();
         }
         place.publish("mr-out-1");
-        assert_eq!(place.names(), ["mr-out-1", "old-2-mr-out-1", "old-mr-out-1"]);
+        assert_eq!(place.file_names(), ["mr-out-1", "old-2-mr-out-1", "old-mr-out-1"]);
     }
 }

@@ -29,23 +29,29 @@ pub(crate) struct Snapshot {
 
 impl Snapshot {
     /// Returns the bytes of input mapped per second, once a map task is done.
-    fn speed(&self) -> Option<f64> {
+    fn mapped_bytes_per_second(&self) -> Option<f64> {
         (self.mapped_now > 0 && self.seconds > 0.0).then(|| self.mapped_now as f64 / self.seconds)
     }
 
     /// Formats the speed and the remainder of the map phase, such as
     /// `, 312 MB/s, 120 MB left (0.4 s)`. The text is empty until the speed is known.
     fn speed_text(&self) -> String {
-        let Some(speed) = self.speed() else { return String::new() };
+        let Some(speed) = self.mapped_bytes_per_second() else { return String::new() };
         let left = self.input.saturating_sub(self.mapped) as f64;
-        format!(", {} MB/s, {} MB left ({:.1} s)", megabytes(speed), megabytes(left), left / speed)
+        format!(
+            ", {} MB/s, {} MB left ({:.1} s)",
+            format_megabytes(speed),
+            format_megabytes(left),
+            left / speed
+        )
     }
 
     /// Formats the input size and the mapping speed, such as ` (198 MB at 312 MB/s)`.
-    fn mapped(&self) -> String {
-        let speed =
-            self.speed().map_or(String::new(), |speed| format!(" at {} MB/s", megabytes(speed)));
-        format!(" ({} MB{speed})", megabytes(self.input as f64))
+    fn input_size_and_speed_text(&self) -> String {
+        let speed = self
+            .mapped_bytes_per_second()
+            .map_or(String::new(), |speed| format!(" at {} MB/s", format_megabytes(speed)));
+        format!(" ({} MB{speed})", format_megabytes(self.input as f64))
     }
 
     /// Formats the worker count, such as `1 worker (2 threads)`. Threads are omitted if each worker
@@ -59,7 +65,7 @@ impl Snapshot {
 }
 
 /// Formats bytes as megabytes with two or three digits: `0.52`, `3.3`, `198`.
-fn megabytes(bytes: f64) -> String {
+fn format_megabytes(bytes: f64) -> String {
     let megabytes = bytes / 1e6;
     let places = if megabytes < 1.0 { 2 } else { usize::from(megabytes < 100.0) };
     format!("{megabytes:.places$}")
@@ -122,7 +128,8 @@ impl Progress {
                 ));
             } else if done == all && self.over == index {
                 self.over += 1;
-                let input = if index == 0 { now.mapped() } else { String::new() };
+                let input =
+                    if index == 0 { now.input_size_and_speed_text() } else { String::new() };
                 eprintln!(
                     "{phase}: {all} tasks done{input}, {again} reassigned so far, {}",
                     now.workers_text()
@@ -147,6 +154,6 @@ mod tests {
         // An earlier coordinator has mapped 40 MB of the 140 MB.
         (now.mapped, now.mapped_now) = (140_000_000, 100_000_000);
         assert_eq!(now.speed_text(), ", 200 MB/s, 58.0 MB left (0.3 s)");
-        assert_eq!(megabytes(520_000.0), "0.52");
+        assert_eq!(format_megabytes(520_000.0), "0.52");
     }
 }

@@ -120,7 +120,7 @@ pub(crate) async fn connect(address: &Address) -> io::Result<Box<dyn Wire>> {
             if fs::metadata(path).is_ok_and(|found| !found.file_type().is_socket()) {
                 return Err(io::Error::new(
                     io::ErrorKind::InvalidData,
-                    "it exists and is not a socket",
+                    "the path cannot be used, because it exists and is not a socket",
                 ));
             }
             Box::new(UnixStream::connect(path).await?)
@@ -150,9 +150,9 @@ impl Listener {
     pub(crate) async fn bind(address: &Address, place: &Workplace) -> Result<Self> {
         let socket = match address {
             Address::Unix(path) => {
-                check_free(path).await?;
+                check_socket_path_is_free(path).await?;
                 Socket::Unix(
-                    bind_over(path, place)
+                    bind_replacing_socket(path, place)
                         .with_context(|| format!("cannot listen on {address}"))?,
                 )
             }
@@ -207,7 +207,7 @@ impl Drop for Listener {
 
 /// Rejects a path that is in use. A socket without a listener is accepted, because a killed
 /// coordinator leaves one behind.
-async fn check_free(path: &Path) -> Result<()> {
+async fn check_socket_path_is_free(path: &Path) -> Result<()> {
     let Ok(metadata) = fs::symlink_metadata(path) else { return Ok(()) };
     if !metadata.file_type().is_socket() {
         bail!("{} exists and is not a socket", path.display());
@@ -220,7 +220,7 @@ async fn check_free(path: &Path) -> Result<()> {
 
 /// Listens on `path`, replacing any existing socket. This uses a rename because waiting workers
 /// take a missing socket to mean that the job has ended.
-fn bind_over(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
+fn bind_replacing_socket(path: &Path, place: &Workplace) -> io::Result<UnixListener> {
     let temporary = place.on_the_way_to(path).join(format!("mr-socket-{}", std::process::id()));
     let listener = UnixListener::bind(&temporary)?;
     if let Err(error) = fs::rename(&temporary, path) {
@@ -271,7 +271,7 @@ mod tests {
         fs::create_dir(place.own()).unwrap();
         let path = folder.path().join("socket");
         drop(UnixListener::bind(&path).unwrap());
-        let listener = bind_over(&path, &place).unwrap();
+        let listener = bind_replacing_socket(&path, &place).unwrap();
         assert!(UnixStream::connect(&path).await.is_ok());
         let made = listener.local_addr().unwrap();
         assert_ne!(
@@ -286,7 +286,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("socket");
         std::os::unix::fs::symlink("nowhere", &path).unwrap();
-        let error = check_free(&path).await.unwrap_err().to_string();
+        let error = check_socket_path_is_free(&path).await.unwrap_err().to_string();
         assert!(error.ends_with("exists and is not a socket"), "{error}");
     }
 }

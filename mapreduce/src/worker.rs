@@ -56,7 +56,7 @@ pub struct Options {
 /// # Errors
 /// If there is no coordinator, or the job has failed.
 pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
-    run_as(None, app, options).await
+    run_with_app_name(None, app, options).await
 }
 
 /// Works like [`run`], but only for a job whose application has this name, including its argument.
@@ -66,10 +66,10 @@ pub async fn run(app: Box<dyn Application>, options: Options) -> Result<()> {
 /// Fails like [`run`], and also if the job runs another application. The job then continues without
 /// this worker.
 pub async fn run_named(name: &str, app: Box<dyn Application>, options: Options) -> Result<()> {
-    run_as(Some(name.to_owned()), app, options).await
+    run_with_app_name(Some(name.to_owned()), app, options).await
 }
 
-async fn run_as(
+async fn run_with_app_name(
     app_name: Option<String>,
     app: Box<dyn Application>,
     options: Options,
@@ -149,7 +149,7 @@ impl Worker {
         let deadline = Instant::now() + self.options.retry;
         loop {
             let error = match connect(address).await {
-                Ok(wire) => return Ok(Some(client_of(wire))),
+                Ok(wire) => return Ok(Some(client_on_connection(wire))),
                 Err(error) => error,
             };
             if self.over.load(Ordering::Relaxed) {
@@ -165,14 +165,14 @@ impl Worker {
                 return Ok(None);
             }
             if Instant::now() >= deadline {
-                bail!("no coordinator at {address}: {error}{}", self.advice());
+                bail!("no coordinator at {address}: {error}{}", self.missing_coordinator_advice());
             }
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
     }
 
     /// Returns advice for the user when no coordinator is found.
-    fn advice(&self) -> String {
+    fn missing_coordinator_advice(&self) -> String {
         let begin = match self.options.coordinator {
             Address::Unix(_) => "start `mrcoordinator FILE...` in this directory",
             Address::Tcp(_) => "start `mrcoordinator --listen ADDRESS FILE...` there",
@@ -195,14 +195,14 @@ impl Worker {
     ) -> Result<End> {
         loop {
             if let Some(report) = unsent.clone() {
-                if client.report(long_deadline(), report).await.is_err() {
+                if client.report(context_with_long_deadline(), report).await.is_err() {
                     return Ok(End::Lost);
                 }
                 if let Some(Report { result: Err(reason), .. }) = unsent.take() {
                     bail!("{reason}");
                 }
             }
-            match client.ask(long_deadline()).await {
+            match client.ask(context_with_long_deadline()).await {
                 Ok(Order::Run(order)) => *unsent = self.do_task(order).await?,
                 Ok(Order::Wait) => {}
                 Ok(Order::Exit { failure: None }) => return Ok(End::Done),
@@ -219,7 +219,7 @@ impl Worker {
     async fn do_task(self: &Arc<Self>, order: TaskOrder) -> Result<Option<Report>> {
         let worker = Arc::clone(self);
         let (job, task) = (order.job, order.task);
-        let Some(place) = self.workplace(job)? else { return Ok(None) };
+        let Some(place) = self.find_job_files(job)? else { return Ok(None) };
         let there = place.clone();
         let work =
             move || panic::catch_unwind(AssertUnwindSafe(|| worker.runner.run(&order, &there)));
@@ -241,7 +241,7 @@ impl Worker {
 
     /// Finds the job's files, either in the working directory or next to the coordinator's socket.
     /// Returns `None` if the job may have just ended.
-    fn workplace(&self, job: u64) -> Result<Option<Workplace>> {
+    fn find_job_files(&self, job: u64) -> Result<Option<Workplace>> {
         let next_to_socket = match &self.options.coordinator {
             Address::Unix(socket) => socket.parent(),
             Address::Tcp(_) => None,
@@ -267,10 +267,10 @@ impl Worker {
 /// # Errors
 /// Fails if there is no coordinator at `address`.
 pub async fn client(address: &Address) -> std::io::Result<CoordinatorClient> {
-    connect(address).await.map(client_of)
+    connect(address).await.map(client_on_connection)
 }
 
-fn client_of(wire: Box<dyn Wire>) -> CoordinatorClient {
+fn client_on_connection(wire: Box<dyn Wire>) -> CoordinatorClient {
     let NewClient { client, dispatch } =
         CoordinatorClient::new(client::Config::default(), transport(wire, REPLY, REQUEST));
     // The dispatcher ends when the connection closes. Pending calls then fail and report the error.
@@ -279,7 +279,7 @@ fn client_of(wire: Box<dyn Wire>) -> CoordinatorClient {
 }
 
 /// Returns an RPC context whose deadline is `CALL_TIME_MAX` from now.
-fn long_deadline() -> context::Context {
+fn context_with_long_deadline() -> context::Context {
     let mut context = context::current();
     context.deadline = std::time::Instant::now() + CALL_TIME_MAX;
     context

@@ -23,20 +23,20 @@ use crate::{
 };
 
 /// The start of the directory's name, which is followed by the job's ID.
-const PREFIX: &str = "mr-job-";
+const JOB_FOLDER_PREFIX: &str = "mr-job-";
 /// The number of hexadecimal digits of the job's ID in the directory's name.
-const NUMBER_DIGITS: usize = 16;
+const JOB_ID_HEX_DIGITS: usize = 16;
 /// A file in the directory that the job keeps locked while it runs.
-const LOCK: &str = "lock";
+const LOCK_FILE: &str = "lock";
 /// The contents of the lock file, which identify the directory to users and to the next job.
 const PURPOSE: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// The subdirectory for intermediate files.
-const INTERMEDIATE: &str = "intermediate";
+const INTERMEDIATE_FOLDER: &str = "intermediate";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
-const INPUTS: &str = "inputs";
+const INPUTS_FILE: &str = "inputs";
 const INPUTS_TAG: Tag = Tag::new("mapreduce inputs 1");
 /// The file that records the name and argument of the job's application.
-const APPLICATION: &str = "application";
+const APPLICATION_FILE: &str = "application";
 
 /// Where the files of a job are.
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ impl Workplace {
     /// Returns the paths of the files of `job`, whose coordinator runs in `folder`.
     pub(crate) fn of(folder: &Path, job: u64) -> Self {
         let own = folder.join(folder_name(job));
-        let apart = own.join(INTERMEDIATE);
+        let apart = own.join(INTERMEDIATE_FOLDER);
         // A coordinator of an earlier release may keep intermediate files next to the results.
         let intermediate = if apart.is_dir() { apart } else { folder.to_owned() };
         Self { folder: folder.to_owned(), own, intermediate }
@@ -70,7 +70,7 @@ impl Workplace {
 
     /// Records the state of the inputs, so that workers can check that they read the same files.
     pub(crate) fn record_inputs(&self, inputs: &[Input]) -> Result<()> {
-        let mut pending = self.begin(self.own.join(INPUTS))?;
+        let mut pending = self.begin(self.own.join(INPUTS_FILE))?;
         pending
             .file()
             .write_all(&INPUTS_TAG.encode(inputs)?)
@@ -119,7 +119,7 @@ impl Workplace {
     /// Returns the job's application. The first worker to call this makes `proposed` the
     /// application. The choice outlasts a restart of the coordinator, as the finished tasks do.
     pub(crate) fn choose_application(&self, proposed: &str) -> std::io::Result<String> {
-        let path = self.own.join(APPLICATION);
+        let path = self.own.join(APPLICATION_FILE);
         if !path.exists() {
             let readable = fs::Permissions::from_mode(0o666);
             let mut file = tempfile::Builder::new().permissions(readable).tempfile_in(&self.own)?;
@@ -136,7 +136,7 @@ impl Workplace {
 
     /// Reads the record of the inputs. It is empty if the coordinator is of an earlier release.
     pub(crate) fn recorded_inputs(&self) -> Result<RecordedInputs> {
-        let path = self.own.join(INPUTS);
+        let path = self.own.join(INPUTS_FILE);
         let cannot = || format!("cannot read {}", path.display());
         let inputs: Vec<Input> = match fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
@@ -194,8 +194,8 @@ impl Held {
         let mut place = Workplace::of(Path::new(""), job);
         let stays = place.exists();
         let cannot = "cannot write files in this directory";
-        let lock = hold(&place.own).context(cannot)?;
-        place.intermediate = place.own.join(INTERMEDIATE);
+        let lock = create_and_lock_folder(&place.own).context(cannot)?;
+        place.intermediate = place.own.join(INTERMEDIATE_FOLDER);
         fs::create_dir_all(&place.intermediate).context(cannot)?;
         Ok(Self { place, _lock: lock, stays })
     }
@@ -204,7 +204,7 @@ impl Held {
 impl Drop for Held {
     fn drop(&mut self) {
         if !self.stays
-            && let Err(error) = remove(&self.place.own)
+            && let Err(error) = remove_job_folder(&self.place.own)
         {
             eprintln!("cannot remove {}: {error}", self.place.own.display());
         }
@@ -212,8 +212,8 @@ impl Drop for Held {
 }
 
 /// Creates the directory if necessary, and locks it.
-fn hold(own: &Path) -> std::io::Result<File> {
-    let path = own.join(LOCK);
+fn create_and_lock_folder(own: &Path) -> std::io::Result<File> {
+    let path = own.join(LOCK_FILE);
     loop {
         fs::create_dir_all(own)?;
         let mut lock = match OpenOptions::new().create(true).append(true).open(&path) {
@@ -237,8 +237,8 @@ pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
         let entry = entry?;
         let path = PathBuf::from(entry.file_name());
         let is_name = |name: &str| {
-            let number = name.strip_prefix(PREFIX).unwrap_or_default();
-            number.len() == NUMBER_DIGITS && u64::from_str_radix(number, 16).is_ok()
+            let number = name.strip_prefix(JOB_FOLDER_PREFIX).unwrap_or_default();
+            number.len() == JOB_ID_HEX_DIGITS && u64::from_str_radix(number, 16).is_ok()
         };
         if path.to_str().is_some_and(is_name) && path != ours.own && entry.file_type()?.is_dir() {
             remove_if_dead(&path).with_context(|| format!("cannot remove {}", path.display()))?;
@@ -248,7 +248,7 @@ pub(crate) fn remove_dead(ours: &Workplace) -> Result<()> {
 }
 
 fn remove_if_dead(own: &Path) -> std::io::Result<()> {
-    let Ok(mut lock) = OpenOptions::new().read(true).append(true).open(own.join(LOCK)) else {
+    let Ok(mut lock) = OpenOptions::new().read(true).append(true).open(own.join(LOCK_FILE)) else {
         // Either the directory's job died before writing anything, or the directory contains
         // unrelated files. In the second case, the removal fails as intended.
         fs::remove_dir(own).ok();
@@ -258,11 +258,11 @@ fn remove_if_dead(own: &Path) -> std::io::Result<()> {
     // Accept any prefix of `PURPOSE`, because the job may have died while writing the lock file.
     let is_ours = std::io::Read::read_to_string(&mut lock, &mut received).is_ok()
         && PURPOSE.starts_with(&received);
-    if is_ours && lock.try_lock().is_ok() { remove(own) } else { Ok(()) }
+    if is_ours && lock.try_lock().is_ok() { remove_job_folder(own) } else { Ok(()) }
 }
 
 /// Removes the directory. The lock file, which identifies it as a job's, is removed last.
-fn remove(own: &Path) -> std::io::Result<()> {
+fn remove_job_folder(own: &Path) -> std::io::Result<()> {
     // The rename is atomic, so from this moment on no worker can publish a file, however busy it
     // is.
     let gone = own.with_file_name(folder_name(rand::random()));
@@ -271,16 +271,16 @@ fn remove(own: &Path) -> std::io::Result<()> {
         let entry = entry?;
         if entry.file_type()?.is_dir() {
             fs::remove_dir_all(entry.path())?;
-        } else if entry.file_name() != LOCK {
+        } else if entry.file_name() != LOCK_FILE {
             fs::remove_file(entry.path())?;
         }
     }
-    fs::remove_file(gone.join(LOCK))?;
+    fs::remove_file(gone.join(LOCK_FILE))?;
     fs::remove_dir(gone)
 }
 
 fn folder_name(job: u64) -> String {
-    format!("{PREFIX}{job:0NUMBER_DIGITS$x}")
+    format!("{JOB_FOLDER_PREFIX}{job:0NUMBER_DIGITS$x}")
 }
 
 #[cfg(test)]
@@ -297,7 +297,7 @@ mod tests {
         {
             let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
-            fs::write(own.join(LOCK), received).expect("the write succeeds");
+            fs::write(own.join(LOCK_FILE), received).expect("the write succeeds");
             remove_if_dead(&own).expect("the directory can be inspected");
             assert_eq!(!own.exists(), is_removed, "{received:?}");
         }
@@ -309,10 +309,11 @@ mod tests {
     fn the_folder_of_a_living_job_stays() {
         let folder = tempfile::tempdir().expect("a folder");
         let own = folder.path().join(folder_name(1));
-        drop(hold(&own).expect("a new folder"));
-        let lock = hold(&own).expect("a dead job's directory can be locked again");
+        drop(create_and_lock_folder(&own).expect("a new folder"));
+        let lock =
+            create_and_lock_folder(&own).expect("a dead job's directory can be locked again");
         remove_if_dead(&own).expect("the directory can be inspected");
-        assert!(own.join(LOCK).exists(), "the directory of a running job was removed");
+        assert!(own.join(LOCK_FILE).exists(), "the directory of a running job was removed");
         drop(lock);
         remove_if_dead(&own).expect("the directory can be removed");
         assert!(!own.exists(), "the directory of a dead job must be removed");

@@ -38,7 +38,7 @@ impl JobDirectory {
     }
 
     /// Returns the names of all files except the inputs.
-    fn names(&self) -> Vec<String> {
+    fn file_names_except_inputs(&self) -> Vec<String> {
         let entries = fs::read_dir(self.folder.path()).expect("the path exists");
         let names = entries
             .map(|entry| entry.expect("the path exists").file_name().into_string().expect("text"));
@@ -63,7 +63,7 @@ fn options(reduces: u32) -> coordinator::Options {
 }
 
 /// Runs a job with one worker that has this many threads. The worker's result is ignored.
-fn run_with(
+fn run_job_with_one_worker(
     options: coordinator::Options,
     app: Box<dyn Application>,
     threads: usize,
@@ -91,11 +91,11 @@ fn run_with(
 }
 
 fn run(options: coordinator::Options) -> Result<Summary> {
-    run_with(options, apps::application("wc")?, 1)
+    run_job_with_one_worker(options, apps::application("wc")?, 1)
 }
 
 /// Returns an application that deletes the second input while it reads the first.
-fn losing_b() -> Box<dyn Application> {
+fn app_that_deletes_second_input() -> Box<dyn Application> {
     Box::new(Functions {
         map: |_: &str, _: &[u8], _: &mut Emit<'_>| {
             fs::rename("b", "lost").expect("the path exists");
@@ -111,7 +111,8 @@ fn losing_b() -> Box<dyn Application> {
 fn a_restarted_coordinator_keeps_finished_tasks() {
     let place = JobDirectory::new();
     let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
-    let error = run_with(job(), losing_b(), 1).expect_err("an input has gone");
+    let error = run_job_with_one_worker(job(), app_that_deletes_second_input(), 1)
+        .expect_err("an input has gone");
     assert!(format!("{error:#}").contains("cannot read b"), "{error:#}");
     fs::rename("lost", "b").expect("the path exists");
     let nowhere = Address::Unix("no/such/folder".into());
@@ -122,7 +123,7 @@ fn a_restarted_coordinator_keeps_finished_tasks() {
         summary.counts.attempts, 2,
         "only one map task and the reduce task should have remained"
     );
-    assert_eq!(place.names(), ["mr-out-0"]);
+    assert_eq!(place.file_names_except_inputs(), ["mr-out-0"]);
 }
 
 /// An earlier job's results are removed even if the coordinator that should have removed them died
@@ -139,12 +140,16 @@ fn a_restarted_coordinator_removes_old_results() {
         split_bytes: pieces,
         ..options(1)
     };
-    run_with(job(), apps::application("indexer").expect("the application exists"), 1)
-        .expect_err("the indexer requires whole files");
+    run_job_with_one_worker(
+        job(),
+        apps::application("indexer").expect("the application exists"),
+        1,
+    )
+    .expect_err("the indexer requires whole files");
     fs::rename("apart/mr-out-1", "mr-out-1").expect("the path exists");
     fs::remove_dir("apart").expect("the directory is empty");
     run(job()).expect("the job succeeds");
-    assert_eq!(place.names(), ["mr-out-0"]);
+    assert_eq!(place.file_names_except_inputs(), ["mr-out-0"]);
 }
 
 /// With `--keep`, only the last job's intermediate files remain, and their size is reported.
@@ -156,7 +161,7 @@ fn kept_files_belong_to_the_last_job() {
     };
     keep(3);
     let summary = keep(1);
-    assert_eq!(place.names(), ["mr-0-0", "mr-1-0", "mr-out-0"]);
+    assert_eq!(place.file_names_except_inputs(), ["mr-0-0", "mr-1-0", "mr-out-0"]);
     let bytes = |name| fs::metadata(name).expect("the path exists").len();
     assert_eq!(summary.intermediate_bytes, bytes("mr-0-0") + bytes("mr-1-0"));
 }
@@ -169,7 +174,10 @@ fn kept_files_overwrite_no_user_files() {
         fs::write(name, "mine").expect("the write succeeds");
     }
     run(coordinator::Options { keep: true, ..options(1) }).expect("the job succeeds");
-    assert_eq!(place.names(), ["mr-0-0", "mr-0-1", "mr-1-0", "mr-2-0", "mr-out-0", "old-mr-1-0"]);
+    assert_eq!(
+        place.file_names_except_inputs(),
+        ["mr-0-0", "mr-0-1", "mr-1-0", "mr-2-0", "mr-out-0", "old-mr-1-0"]
+    );
     for name in ["mr-0-1", "mr-2-0", "old-mr-1-0"] {
         assert_eq!(fs::read(name).expect("the path exists"), b"mine", "{name}");
     }
@@ -183,7 +191,8 @@ fn only_the_jobs_own_files_are_taken_over() {
     let place = JobDirectory::new();
     let job = || coordinator::Options { checkpoint: Some("save".into()), ..options(1) };
     for (number, folder) in [("2", ""), ("4", ""), ("4", "intermediate")] {
-        run_with(job(), losing_b(), 1).expect_err("an input has gone");
+        run_job_with_one_worker(job(), app_that_deletes_second_input(), 1)
+            .expect_err("an input has gone");
         fs::rename("lost", "b").expect("the path exists");
         let saved = fs::read("save").expect("the path exists");
         let (ours, theirs) = (b"checkpoint 4", format!("checkpoint {number}"));
@@ -194,7 +203,7 @@ fn only_the_jobs_own_files_are_taken_over() {
         fs::write("save", [&saved[..at], theirs.as_bytes(), &saved[at + ours.len()..]].concat())
             .expect("the write succeeds");
         let own = place
-            .names()
+            .file_names_except_inputs()
             .into_iter()
             .find(|name| name.starts_with("mr-job-"))
             .expect("the unfinished job's directory is kept");
@@ -210,7 +219,7 @@ fn only_the_jobs_own_files_are_taken_over() {
             2,
             "{number} {folder}"
         );
-        assert_eq!(place.names(), [theirs, "mr-out-0"]);
+        assert_eq!(place.file_names_except_inputs(), [theirs, "mr-out-0"]);
         fs::remove_file(theirs).expect("the path exists");
     }
 }
@@ -235,10 +244,11 @@ fn a_lost_result_fails_the_job() {
             String::new()
         },
     };
-    let error =
-        run_with(options(1), Box::new(cleaning), 1).expect_err("there is no result").to_string();
+    let error = run_job_with_one_worker(options(1), Box::new(cleaning), 1)
+        .expect_err("there is no result")
+        .to_string();
     assert!(error.contains("cannot rename to mr-out-0"), "{error}");
-    assert_eq!(place.names(), [""; 0]);
+    assert_eq!(place.file_names_except_inputs(), [""; 0]);
 }
 
 /// `--timeout` sets the time that a worker has for its task. One client takes the only task and
@@ -275,7 +285,8 @@ fn a_worker_keeps_to_its_share_of_open_files() {
         getrlimit(Resource::RLIMIT_NOFILE).expect("the limit on open files can be read");
     let job = coordinator::Options { split_bytes: NonZeroU64::new(5), ..options(1) };
     setrlimit(Resource::RLIMIT_NOFILE, 64, hard).expect("lowering the limit is always allowed");
-    let ended = run_with(job, apps::application("wc").expect("the application exists"), 100);
+    let ended =
+        run_job_with_one_worker(job, apps::application("wc").expect("the application exists"), 100);
     setrlimit(Resource::RLIMIT_NOFILE, soft, hard).expect("the original limit can be restored");
     ended.expect("the job stays within the limit on open files");
     assert_eq!(fs::read_to_string("mr-out-0").expect("a result"), "three 1\ntwo 1\nword 100\n");

@@ -69,7 +69,7 @@ impl Directory {
     }
 
     /// Returns the sorted lines of all output files.
-    fn results(&self) -> Vec<String> {
+    fn sorted_output_lines(&self) -> Vec<String> {
         let texts = (0..10)
             .filter_map(|reduce| fs::read_to_string(self.path(&format!("mr-out-{reduce}"))).ok());
         let mut lines: Vec<String> = texts.collect::<String>().lines().map(str::to_owned).collect();
@@ -116,7 +116,7 @@ impl Drop for Process {
     }
 }
 
-const COUNTS: [&str; 3] = ["fig 1", "pear 1", "plum 2"];
+const EXPECTED_WORD_COUNTS: [&str; 3] = ["fig 1", "pear 1", "plum 2"];
 
 #[test]
 fn a_path_that_depends_on_the_process_is_refused() {
@@ -139,7 +139,7 @@ fn ordinary_links_are_followed() {
     let coordinator = directory.start(COORDINATOR, &["link", "here/here/b"]);
     directory.worker("wc").exits_with(0);
     coordinator.exits_with(0);
-    assert_eq!(directory.results(), COUNTS);
+    assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
 
 #[test]
@@ -167,7 +167,7 @@ fn an_input_that_changes_fails_the_job() {
         directory.write("b", text);
         kill(worker.pid(), Signal::SIGCONT).unwrap();
         coordinator.fails_with("b has changed since the job began");
-        assert_eq!(directory.results(), [""; 0]);
+        assert_eq!(directory.sorted_output_lines(), [""; 0]);
     }
 }
 
@@ -179,7 +179,7 @@ fn a_worker_with_another_application_is_refused() {
     directory.worker("indexer").fails_with("this job runs `stop`, but this worker runs `indexer`");
     kill(first.pid(), Signal::SIGCONT).unwrap();
     coordinator.exits_with(0);
-    assert_eq!(directory.results(), COUNTS);
+    assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
 
 #[test]
@@ -198,7 +198,7 @@ fn the_application_and_its_argument_survive_a_restart() {
         .fails_with("this job runs `grep:plum`, but this worker runs `grep:fig`");
     directory.worker("grep:plum").exits_with(0);
     coordinator.exits_with(0);
-    assert_eq!(directory.results(), ["a: pear plum plum (1x)"]);
+    assert_eq!(directory.sorted_output_lines(), ["a: pear plum plum (1x)"]);
 }
 
 #[test]
@@ -210,12 +210,12 @@ fn host_and_port_mean_tcp() {
     let address = line.trim().strip_prefix("listening on tcp://").expect(&line);
     directory.start(WORKER, &["wc", "--threads=1", "--coordinator", address]).exits_with(0);
     coordinator.exits_with(0);
-    assert_eq!(directory.results(), COUNTS);
+    assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
 
 #[test]
 fn words_that_are_split_at_marks_get_a_note() {
-    const NOTE: &str = "note: marks, line 2: the combining mark U+093F";
+    const EXPECTED_NOTE: &str = "note: marks, line 2: the combining mark U+093F";
     let text = "plain\r\nकिताब re\u{301}sume\u{301}\r\n";
     let utf16: Vec<u8> =
         format!("\u{FEFF}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
@@ -224,12 +224,15 @@ fn words_that_are_split_at_marks_get_a_note() {
         directory.write("marks", bytes);
         let coordinator = directory.start(COORDINATOR, &["marks"]);
         let errors = directory.worker("wc").exits_with(0);
-        assert!(errors.contains(NOTE), "{errors}");
+        assert!(errors.contains(EXPECTED_NOTE), "{errors}");
         coordinator.exits_with(0);
-        assert_eq!(directory.results(), ["plain 1", "re 1", "sume 1", "क 1", "त 1", "ब 1"]);
+        assert_eq!(
+            directory.sorted_output_lines(),
+            ["plain 1", "re 1", "sume 1", "क 1", "त 1", "ब 1"]
+        );
         for (app, has_note) in [("wc", true), ("indexer", true), ("grep:a", false)] {
             let errors = directory.start(SEQUENTIAL, &[app, "marks"]).exits_with(0);
-            assert_eq!(errors.contains(NOTE), has_note, "{app}: {errors}");
+            assert_eq!(errors.contains(EXPECTED_NOTE), has_note, "{app}: {errors}");
         }
     }
 }

@@ -30,7 +30,7 @@ impl Group {
     }
 
     /// Commits `count` commands with up to `window` in flight, and returns the elapsed time.
-    fn commit(&mut self, count: u64, window: u64) -> Duration {
+    fn time_commits(&mut self, count: u64, window: u64) -> Duration {
         let start = Instant::now();
         let (leader, applied) = (&self.leader, &mut self.applied);
         self.runtime.block_on(async {
@@ -90,19 +90,19 @@ async fn start_group() -> (Raft, mpsc::UnboundedReceiver<()>) {
 }
 
 /// Benchmarks commits with different numbers of commands in flight.
-fn commands_in_flight(c: &mut Criterion) {
+fn bench_commands_in_flight(c: &mut Criterion) {
     let mut bench = c.benchmark_group("commit/in flight");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for window in [1, 64, 256, 1024] {
         let mut group = Group::new();
         bench.bench_function(BenchmarkId::from_parameter(window), |b| {
-            b.iter_custom(|count| group.commit(count, window));
+            b.iter_custom(|count| group.time_commits(count, window));
         });
     }
 }
 
 /// Benchmarks commits with a short log and with a long log.
-fn log_length(c: &mut Criterion) {
+fn bench_log_length(c: &mut Criterion) {
     let mut bench = c.benchmark_group("commit/entries in the log");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for entries in [1_000, 100_000] {
@@ -120,16 +120,16 @@ fn time_commits_at_log_length(entries: u64, count: u64) -> Duration {
     let mut left = count;
     while left > 0 {
         let mut group = Group::new();
-        group.commit(entries, 1024);
+        group.time_commits(entries, 1024);
         // Warm up first, because the first commits of a new group are slow for any length of the
         // log.
-        group.commit(200, 1);
+        group.time_commits(200, 1);
         let round = left.min(1000);
-        total += group.commit(round, 1);
+        total += group.time_commits(round, 1);
         left -= round;
     }
     total
 }
 
-criterion_group!(benches, commands_in_flight, log_length);
+criterion_group!(benches, bench_commands_in_flight, bench_log_length);
 criterion_main!(benches);

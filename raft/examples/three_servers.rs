@@ -7,7 +7,7 @@ use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, apply_channel};
 const SERVERS: usize = 3;
 
 /// Starts a server, and returns it with the channel on which it delivers committed commands.
-fn server(net: &Network, me: usize) -> (Raft, ApplyReceiver) {
+fn start_server(net: &Network, me: usize) -> (Raft, ApplyReceiver) {
     let peer = |to: usize| {
         let end = net.make_end(format!("{me} to {to}"));
         net.connect(format!("{me} to {to}"), format!("server {to}"));
@@ -37,7 +37,7 @@ async fn submit(rafts: &[Raft], command: &'static str) {
 async fn main() {
     let net = Network::new(1, Latency::None);
     let (rafts, applied): (Vec<Raft>, Vec<ApplyReceiver>) =
-        (0..SERVERS).map(|me| server(&net, me)).unzip();
+        (0..SERVERS).map(|me| start_server(&net, me)).unzip();
     submit(&rafts, "hello").await;
     for (me, applied) in applied.iter().enumerate() {
         if let Some(ApplyMsg::Command { index, command }) = applied.recv().await {

@@ -27,13 +27,13 @@ pub(crate) fn save(persister: &Persister, persist: Persist) {
         head: HEAD.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.
         keep: head.last_included_index + 1..from,
-        append: records(&entries),
+        append: encode_entries(&entries),
         snapshot,
     });
 }
 
 /// Encodes each entry as a record. All records share one allocation.
-fn records(entries: &[Entry]) -> Vec<Bytes> {
+fn encode_entries(entries: &[Entry]) -> Vec<Bytes> {
     let mut bytes = Vec::with_capacity(entries.iter().map(|entry| entry.command.len() + 16).sum());
     let mut encode = |entry| {
         let start = bytes.len();

@@ -39,8 +39,9 @@ pub(crate) use trace;
 /// test, so it avoids `write!`, which takes three times as long.
 pub(crate) fn tail(log: &Log) -> impl std::fmt::Display {
     /// The maximum number of entries shown.
-    const COUNT: Index = 6;
-    let first = (log.last_included_index() + 1).max((log.last_index() + 1).saturating_sub(COUNT));
+    const ENTRIES_SHOWN_MAX: Index = 6;
+    let first = (log.last_included_index() + 1)
+        .max((log.last_index() + 1).saturating_sub(ENTRIES_SHOWN_MAX));
     std::fmt::from_fn(move |f| {
         let (mut text, mut digits) = (String::with_capacity(64), itoa::Buffer::new());
         for (index, term) in
@@ -152,7 +153,7 @@ pub(crate) fn report_vote(core: &Core, args: &RequestVoteArgs, reply: &RequestVo
         last_index = core.log.last_index(),
         last_term = core.log.last_term(),
         vote_granted = reply.vote_granted,
-        why = (!reply.vote_granted).then(|| refusal(core, args)),
+        why = (!reply.vote_granted).then(|| vote_refusal_reason(core, args)),
         "asked for a vote"
     );
 }
@@ -165,7 +166,7 @@ pub(crate) fn report_refusal(core: &Core, prev: Index, reply: &AppendEntriesRepl
 }
 
 /// Explains which step of *RequestVote* (Figure 2) denies this vote, given the voter's state.
-fn refusal(core: &Core, args: &RequestVoteArgs) -> String {
+fn vote_refusal_reason(core: &Core, args: &RequestVoteArgs) -> String {
     if args.term < core.current_term {
         return format!("its term {} is older than {}", args.term, core.current_term);
     }

@@ -35,7 +35,7 @@ impl Model {
     }
 
     /// Asserts that `log` has the same entries and terms as this model.
-    fn agrees_with(&self, log: &Log) {
+    fn assert_matches_log(&self, log: &Log) {
         assert_eq!(log.last_included_index(), self.dropped as Index);
         assert_eq!(Some(log.last_included_term()), self.known_term(self.dropped as Index));
         assert_eq!(log.last_index(), self.last_index());
@@ -80,7 +80,7 @@ fn for_random_logs(check: impl Fn(&mut SmallRng, Model, Log)) {
 }
 
 /// Returns a log whose entries have these terms.
-fn of_terms(terms: &[Term]) -> Log {
+fn log_with_terms(terms: &[Term]) -> Log {
     let entry = |&term| Entry { term, command: Bytes::new() };
     Log::restore(0, 0, terms.iter().map(entry).collect())
 }
@@ -102,7 +102,7 @@ fn an_empty_log_ends_before_the_first_index() {
 /// term.
 #[test]
 fn entries_are_found_by_index() {
-    for_random_logs(|_, model, log| model.agrees_with(&log));
+    for_random_logs(|_, model, log| model.assert_matches_log(&log));
 }
 
 /// A slice has the entries from its first index on, without a gap, and no more than were asked for.
@@ -163,8 +163,8 @@ fn a_slice_from_within_the_snapshot_is_empty() {
 /// Checks `last_index_of_term_at_most` on fixed examples: within a term, between terms, before the
 /// first entry and after the last.
 #[test]
-fn the_last_index_of_a_term_by_hand() {
-    let log = of_terms(&[2, 2, 2, 5, 5, 7]);
+fn the_last_index_of_a_term_is_right_in_fixed_examples() {
+    let log = log_with_terms(&[2, 2, 2, 5, 5, 7]);
     let cases = [
         ((6, 7), 6),
         ((6, 6), 5),
@@ -188,7 +188,7 @@ fn the_last_index_of_a_term_by_hand() {
 /// known and too high. That search can stop just before the snapshot's last entry. An index that is
 /// even lower to begin with is returned unchanged.
 #[test]
-fn the_last_index_of_a_term_by_brute_force() {
+fn the_last_index_of_a_term_matches_a_linear_search() {
     for_random_logs(|_, model, log| {
         for index in 0..model.last_index() + 3 {
             for term in 0..=log.last_term() + 1 {
@@ -215,7 +215,7 @@ fn truncation_removes_the_tail() {
         let index = rng.random_range(model.dropped as Index + 1..=model.last_index() + 1);
         log.truncate_from(index);
         model.all.truncate(index as usize - 1);
-        model.agrees_with(&log);
+        model.assert_matches_log(&log);
     });
 }
 
@@ -234,7 +234,7 @@ fn compaction_removes_the_front() {
             model.dropped = rng.random_range(model.dropped + 1..=model.all.len());
             let index = model.dropped as Index;
             log.compact(index, model.known_term(index).unwrap());
-            model.agrees_with(&log);
+            model.assert_matches_log(&log);
         }
     });
 }
@@ -279,7 +279,7 @@ fn a_log_matches_the_model_through_many_changes() {
                     assert_eq!(log.append(entry), model.last_index());
                 }
             }
-            model.agrees_with(&log);
+            model.assert_matches_log(&log);
         }
     }
 }
@@ -301,20 +301,20 @@ fn restoring_is_the_same_as_appending() {
 #[test]
 #[should_panic(expected = "older term")]
 fn an_entry_of_an_older_term_cannot_follow_a_newer_one() {
-    of_terms(&[3]).append(Entry { term: 2, command: Bytes::new() });
+    log_with_terms(&[3]).append(Entry { term: 2, command: Bytes::new() });
 }
 
 /// Decreasing terms are also refused when a log is restored.
 #[test]
 #[should_panic(expected = "terms decrease")]
 fn a_saved_log_with_decreasing_terms_is_not_accepted() {
-    of_terms(&[3, 2]);
+    log_with_terms(&[3, 2]);
 }
 
 /// The first entry must not have a lower term than the snapshot.
 #[test]
 #[should_panic(expected = "terms decrease")]
 #[cfg(debug_assertions)]
-fn a_saved_log_whose_terms_decrease_is_refused() {
+fn a_saved_entry_with_a_lower_term_than_the_snapshot_is_refused() {
     Log::restore(5, 9, vec![Entry { term: 3, command: Bytes::new() }]);
 }

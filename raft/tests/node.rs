@@ -134,12 +134,12 @@ async fn a_server_refuses_partly_undecodable_state() {
 /// applied, although no later event prompts the server to deliver the remaining batches.
 #[tokio::test(start_paused = true)]
 async fn commands_that_are_committed_together_are_all_applied() {
-    const COUNT: u64 = 5000;
+    const COMMAND_COUNT: u64 = 5000;
     let (raft, applied) = leader(&Persister::new()).await;
-    for index in 1..=COUNT {
+    for index in 1..=COMMAND_COUNT {
         assert_eq!(raft.start("x").0, index);
     }
-    for index in 1..=COUNT {
+    for index in 1..=COMMAND_COUNT {
         let message = timeout(TIMEOUT, applied.recv()).await.expect("all commands are delivered");
         assert_eq!(message, Some(ApplyMsg::Command { index, command: "x".into() }));
     }

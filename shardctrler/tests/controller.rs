@@ -19,7 +19,7 @@ fn leave(gids: &[Gid]) -> Command {
     Command::Leave { gids: gids.to_vec() }
 }
 
-fn newest(ctrler: &mut ShardCtrler) -> Config {
+fn newest_config(ctrler: &mut ShardCtrler) -> Config {
     ctrler.apply(Command::Query { num: NEWEST }).expect("no query is refused")
 }
 
@@ -41,7 +41,7 @@ fn check_refused(command: Command, wanted: Refusal) {
 #[test]
 fn configuration_0_has_no_groups() {
     let mut ctrler = ShardCtrler::default();
-    let zero = newest(&mut ctrler);
+    let zero = newest_config(&mut ctrler);
     assert_eq!(zero, Config { num: 0, shards: [NO_GROUP; N_SHARDS], groups: BTreeMap::new() });
 }
 
@@ -93,7 +93,7 @@ fn a_join_or_leave_needs_at_least_one_group() {
 fn a_move_changes_one_shard_and_the_next_join_rebalances() {
     let mut ctrler = two_groups();
     for shard in 0..N_SHARDS {
-        let before = newest(&mut ctrler);
+        let before = newest_config(&mut ctrler);
         let after = ctrler.apply(Command::Move { shard, gid: 1 }).expect("a good move");
         let mut wanted = Config { num: before.num + 1, ..before };
         wanted.shards[shard] = 1;
@@ -115,7 +115,7 @@ fn when_the_last_group_leaves_no_shard_has_an_owner() {
 #[test]
 fn a_gid_can_be_used_again_and_history_stays_as_it_was() {
     let mut ctrler = two_groups();
-    let first = newest(&mut ctrler);
+    let first = newest_config(&mut ctrler);
     ctrler.apply(leave(&[1])).expect("group 1 is there");
     let servers = BTreeMap::from([(1, vec!["elsewhere".to_owned()])]);
     let again = ctrler.apply(Command::Join { servers }).expect("group 1 is not there");
@@ -160,7 +160,7 @@ fn a_snapshot_holds_all_configurations() {
 #[test]
 fn servers_of_returns_the_owners_servers() {
     let mut ctrler = two_groups();
-    let config = newest(&mut ctrler);
+    let config = newest_config(&mut ctrler);
     assert_eq!(config.servers_of(0), Some(&["1a".to_owned(), "1b".to_owned()][..]));
     assert_eq!(Config::default().servers_of(0), None);
 }

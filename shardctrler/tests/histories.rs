@@ -23,7 +23,7 @@ fn command() -> impl Strategy<Value = Command> {
 }
 
 /// Copies the controller through a snapshot.
-fn copy(ctrler: &ShardCtrler) -> ShardCtrler {
+fn copy_through_snapshot(ctrler: &ShardCtrler) -> ShardCtrler {
     let mut snapshot = Vec::new();
     ctrler.snapshot(&mut snapshot);
     let mut restored = ShardCtrler::default();
@@ -33,7 +33,7 @@ fn copy(ctrler: &ShardCtrler) -> ShardCtrler {
 }
 
 /// Applies one command, and compares the states before and after it.
-fn step(ctrler: &mut ShardCtrler, command: Command) {
+fn apply_and_check(ctrler: &mut ShardCtrler, command: Command) {
     let before = ctrler.clone();
     let newest = before.configs().last().expect("configuration 0");
     match ctrler.apply(command.clone()) {
@@ -59,7 +59,7 @@ proptest! {
     fn commands_take_effect_completely_or_not_at_all(commands in vec(command(), 1..30)) {
         let mut ctrler = ShardCtrler::default();
         for command in commands {
-            step(&mut ctrler, command);
+            apply_and_check(&mut ctrler, command);
         }
     }
 
@@ -70,7 +70,7 @@ proptest! {
         let (mut one, mut other) = (ShardCtrler::default(), ShardCtrler::default());
         for (at, command) in commands.into_iter().enumerate() {
             if at == restart_at {
-                other = copy(&one);
+                other = copy_through_snapshot(&one);
             }
             prop_assert_eq!(one.apply(command.clone()), other.apply(command));
         }

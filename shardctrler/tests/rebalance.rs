@@ -9,12 +9,12 @@ use shardctrler::{Gid, N_SHARDS, NO_GROUP, rebalance};
 type Shards = [Gid; N_SHARDS];
 
 /// Returns the number of shards that each of `groups` owns.
-fn counts(shards: &Shards, groups: &[Gid]) -> Vec<usize> {
+fn shards_per_group(shards: &Shards, groups: &[Gid]) -> Vec<usize> {
     groups.iter().map(|gid| shards.iter().filter(|&owner| owner == gid).count()).collect()
 }
 
 /// Returns the number of shards whose owner has changed.
-fn moved(before: &Shards, after: &Shards) -> usize {
+fn count_moved_shards(before: &Shards, after: &Shards) -> usize {
     before.iter().zip(after).filter(|(before, after)| before != after).count()
 }
 
@@ -28,7 +28,7 @@ fn fewest_moves_by_trying_all(before: &Shards, groups: &[Gid]) -> usize {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
     let (quota, larger) = (N_SHARDS / groups.len(), (N_SHARDS % groups.len()) as u32);
-    let counts = counts(before, groups);
+    let counts = shards_per_group(before, groups);
     let kept = |choice: u32| -> usize {
         let quota = |position: usize| quota + (choice >> position & 1) as usize;
         counts.iter().enumerate().map(|(position, &count)| count.min(quota(position))).sum()
@@ -38,13 +38,13 @@ fn fewest_moves_by_trying_all(before: &Shards, groups: &[Gid]) -> usize {
 }
 
 /// Rebalances, and checks that the result is even, uses only `groups`, and takes `fewest` moves.
-fn check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
+fn rebalance_and_check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
     let mut after = *before;
     rebalance(&mut after, groups);
     if groups.is_empty() {
         assert_eq!(after, [NO_GROUP; N_SHARDS]);
     } else {
-        let counts = counts(&after, groups);
+        let counts = shards_per_group(&after, groups);
         assert_eq!(counts.iter().sum::<usize>(), N_SHARDS, "{before:?} to {groups:?}: {after:?}");
         let (most, least) = (counts.iter().max(), counts.iter().min());
         assert!(
@@ -52,7 +52,7 @@ fn check(before: &Shards, groups: &[Gid], fewest: usize) -> Shards {
             "{before:?} to {groups:?}: {after:?}"
         );
     }
-    assert_eq!(moved(before, &after), fewest, "{before:?} to {groups:?}: {after:?}");
+    assert_eq!(count_moved_shards(before, &after), fewest, "{before:?} to {groups:?}: {after:?}");
     let mut again = after;
     rebalance(&mut again, groups);
     assert_eq!(again, after, "an even assignment must not change");
@@ -69,9 +69,9 @@ fn fewest_moves_by_listing_all(before: &Shards, groups: &[Gid]) -> usize {
             *owner = groups[code % base];
             code /= base;
         }
-        let counts = counts(&after, groups);
+        let counts = shards_per_group(&after, groups);
         if counts.iter().max() <= counts.iter().min().map(|least| least + 1).as_ref() {
-            fewest = fewest.min(moved(before, &after));
+            fewest = fewest.min(count_moved_shards(before, &after));
         }
     }
     fewest
@@ -107,7 +107,8 @@ fn the_optimum_is_reached_in_all_small_cases() {
         for of_1 in 0..=N_SHARDS - unowned {
             for of_2 in 0..=N_SHARDS - unowned - of_1 {
                 for of_3 in 0..=N_SHARDS - unowned - of_1 - of_2 {
-                    cases += check_all_subsets(&owned([unowned, of_1, of_2, of_3]));
+                    cases +=
+                        check_all_subsets(&assignment_with_counts([unowned, of_1, of_2, of_3]));
                 }
             }
         }
@@ -116,7 +117,7 @@ fn the_optimum_is_reached_in_all_small_cases() {
 }
 
 /// Assigns `counts[gid]` shards to each gid from 0 (no owner) to 3, and the rest to group 4.
-fn owned(counts: [usize; 4]) -> Shards {
+fn assignment_with_counts(counts: [usize; 4]) -> Shards {
     let mut shards = [4; N_SHARDS];
     let owners = (0..).zip(counts).flat_map(|(gid, count)| std::iter::repeat_n(gid, count));
     shards.iter_mut().zip(owners).for_each(|(shard, gid)| *shard = gid);
@@ -128,25 +129,25 @@ fn owned(counts: [usize; 4]) -> Shards {
 fn check_all_subsets(before: &Shards) -> usize {
     for chosen in 0..64 {
         let groups: Vec<Gid> = (1..=6).filter(|gid| chosen >> (gid - 1) & 1 == 1).collect();
-        check(before, &groups, fewest_moves_by_trying_all(before, &groups));
+        rebalance_and_check(before, &groups, fewest_moves_by_trying_all(before, &groups));
     }
     64
 }
 
 /// One change of the set of groups, or a Move.
 #[derive(Clone, Debug)]
-enum Change {
+enum ConfigChange {
     Join(BTreeSet<Gid>),
     Leave(BTreeSet<Gid>),
     Move(usize, Gid),
 }
 
-fn change() -> impl Strategy<Value = Change> {
+fn random_change() -> impl Strategy<Value = ConfigChange> {
     let gids = || btree_set(1..=20_u64, 1..4);
     prop_oneof![
-        3 => gids().prop_map(Change::Join),
-        3 => gids().prop_map(Change::Leave),
-        1 => (0..N_SHARDS, 1..=20_u64).prop_map(|(shard, gid)| Change::Move(shard, gid)),
+        3 => gids().prop_map(ConfigChange::Join),
+        3 => gids().prop_map(ConfigChange::Leave),
+        1 => (0..N_SHARDS, 1..=20_u64).prop_map(|(shard, gid)| ConfigChange::Move(shard, gid)),
     ]
 }
 
@@ -156,7 +157,7 @@ fn fewest_moves(before: &Shards, groups: &[Gid]) -> usize {
     if groups.is_empty() {
         return before.iter().filter(|&&gid| gid != NO_GROUP).count();
     }
-    let mut counts = counts(before, groups);
+    let mut counts = shards_per_group(before, groups);
     counts.sort_unstable_by(|a, b| b.cmp(a));
     let quota =
         |position: usize| N_SHARDS / groups.len() + usize::from(position < N_SHARDS % groups.len());
@@ -169,13 +170,13 @@ fn fewest_moves(before: &Shards, groups: &[Gid]) -> usize {
 }
 
 /// Applies a history to an empty controller, checks every step, and returns the final assignment.
-fn follow(changes: &[Change]) -> Shards {
+fn apply_changes_and_check(changes: &[ConfigChange]) -> Shards {
     let (mut groups, mut shards) = (BTreeSet::new(), [NO_GROUP; N_SHARDS]);
     for change in changes {
         match change {
-            Change::Join(gids) => groups.extend(gids),
-            Change::Leave(gids) => groups.retain(|gid| !gids.contains(gid)),
-            Change::Move(shard, gid) => {
+            ConfigChange::Join(gids) => groups.extend(gids),
+            ConfigChange::Leave(gids) => groups.retain(|gid| !gids.contains(gid)),
+            ConfigChange::Move(shard, gid) => {
                 if groups.contains(gid) {
                     shards[*shard] = *gid;
                 }
@@ -183,7 +184,7 @@ fn follow(changes: &[Change]) -> Shards {
             }
         }
         let groups: Vec<Gid> = groups.iter().copied().collect();
-        shards = check(&shards, &groups, fewest_moves(&shards, &groups));
+        shards = rebalance_and_check(&shards, &groups, fewest_moves(&shards, &groups));
     }
     shards
 }
@@ -193,8 +194,8 @@ proptest! {
 
     /// Checks ten thousand random histories, each with up to twenty changes.
     #[test]
-    fn every_step_of_a_history_is_even_and_minimal(changes in proptest::collection::vec(change(), 1..=20)) {
-        prop_assert_eq!(follow(&changes), follow(&changes));
+    fn every_step_of_a_history_is_even_and_minimal(changes in proptest::collection::vec(random_change(), 1..=20)) {
+        prop_assert_eq!(apply_changes_and_check(&changes), apply_changes_and_check(&changes));
     }
 
     /// The order in which the groups are listed must not affect the result.

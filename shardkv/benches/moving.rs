@@ -21,7 +21,7 @@ use labrpc::Latency;
 use shardkv::key2shard;
 use tokio::task::JoinHandle;
 
-const KEYS: usize = 100_000;
+const KEY_COUNT: usize = 100_000;
 const MOVES: u32 = 5;
 
 /// Enough time for a client that was sent to the wrong group to wait its 100 ms and retry.
@@ -29,9 +29,9 @@ const RETRY_TIME: Duration = Duration::from_millis(300);
 
 /// The duration of the slowest operation on each shard since the last reset, in microseconds.
 #[derive(Default)]
-struct Pauses([AtomicU64; 10]);
+struct LongestLatencyPerShard([AtomicU64; 10]);
 
-impl Pauses {
+impl LongestLatencyPerShard {
     fn record(&self, shard: usize, took: Duration) {
         self.0[shard].fetch_max(took.as_micros() as u64, Ordering::Relaxed);
     }
@@ -50,12 +50,12 @@ impl Pauses {
     }
 }
 
-async fn fill(cluster: &Cluster) {
+async fn put_initial_keys(cluster: &Cluster) {
     const CLERKS: usize = 100;
     let tasks = (0..CLERKS).map(|first| {
         let mut clerk = cluster.clerk();
         tokio::spawn(async move {
-            for key in (first..KEYS).step_by(CLERKS) {
+            for key in (first..KEY_COUNT).step_by(CLERKS) {
                 clerk.put(&format!("{} of {key}", key % 10), "sixteen bytes ok").await;
             }
         })
@@ -66,7 +66,11 @@ async fn fill(cluster: &Cluster) {
 }
 
 /// Starts one client per shard, which writes until `stop` is set.
-fn write(cluster: &Cluster, pauses: &Arc<Pauses>, stop: &Arc<AtomicBool>) -> Vec<JoinHandle<()>> {
+fn start_writers(
+    cluster: &Cluster,
+    pauses: &Arc<LongestLatencyPerShard>,
+    stop: &Arc<AtomicBool>,
+) -> Vec<JoinHandle<()>> {
     let client = |digit: usize| {
         let (mut clerk, pauses, stop) = (cluster.clerk(), pauses.clone(), stop.clone());
         tokio::spawn(async move {
@@ -81,13 +85,14 @@ fn write(cluster: &Cluster, pauses: &Arc<Pauses>, stop: &Arc<AtomicBool>) -> Vec
     (0..10).map(client).collect()
 }
 
-async fn measure(latency: Latency) {
+async fn measure_shard_moves(latency: Latency) {
     let cluster = Cluster::start(2, latency);
     let alone = cluster.join(1).await;
-    cluster.served(&alone).await;
-    fill(&cluster).await;
-    let (pauses, stop) = (Arc::new(Pauses::default()), Arc::new(AtomicBool::new(false)));
-    let clients = write(&cluster, &pauses, &stop);
+    cluster.wait_until_served(&alone).await;
+    put_initial_keys(&cluster).await;
+    let (pauses, stop) =
+        (Arc::new(LongestLatencyPerShard::default()), Arc::new(AtomicBool::new(false)));
+    let clients = start_writers(&cluster, &pauses, &stop);
     tokio::time::sleep(Duration::from_secs(1)).await;
     for _ in 0..MOVES {
         tokio::time::sleep(RETRY_TIME).await;
@@ -97,7 +102,7 @@ async fn measure(latency: Latency) {
         pauses.reset();
         let start = Instant::now();
         let shared = cluster.join(2).await;
-        cluster.served(&shared).await;
+        cluster.wait_until_served(&shared).await;
         let took = start.elapsed();
         tokio::time::sleep(RETRY_TIME).await;
         let moving = pauses.longest(|shard| shared.shards[shard] == 2);
@@ -108,7 +113,7 @@ async fn measure(latency: Latency) {
              shard"
         );
         let alone = cluster.leave(2).await;
-        cluster.served(&alone).await;
+        cluster.wait_until_served(&alone).await;
     }
     stop.store(true, Ordering::Relaxed);
     for client in clients {
@@ -125,7 +130,7 @@ fn main() {
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_time().build().expect("a runtime");
     runtime.block_on(async {
-        measure(Latency::None).await;
-        measure(Latency::Slow).await;
+        measure_shard_moves(Latency::None).await;
+        measure_shard_moves(Latency::Slow).await;
     });
 }

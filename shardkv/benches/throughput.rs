@@ -15,7 +15,7 @@ use tokio::runtime::Runtime;
 const CLERKS: usize = 240;
 
 /// Makes every clerk put its own key `count` times, and returns the elapsed time.
-fn put(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration {
+fn time_puts(runtime: &Runtime, clerks: &mut Vec<Clerk>, count: u64) -> Duration {
     let start = Instant::now();
     let tasks = clerks.drain(..).enumerate().map(|(number, mut clerk)| {
         runtime.spawn(async move {
@@ -44,16 +44,16 @@ fn throughput(c: &mut Criterion) {
             let cluster = Cluster::start(groups, Latency::None);
             for gid in 1..=groups {
                 let config = cluster.join(gid as u64).await;
-                cluster.served(&config).await;
+                cluster.wait_until_served(&config).await;
             }
             let clerks = (0..CLERKS).map(|_| cluster.clerk()).collect();
             (cluster, clerks)
         });
-        put(&runtime, &mut clerks, 1);
+        time_puts(&runtime, &mut clerks, 1);
         bench.bench_function(BenchmarkId::from_parameter(groups), |b| {
             b.iter_custom(|count| {
                 let rounds = count.div_ceil(CLERKS as u64);
-                put(&runtime, &mut clerks, rounds)
+                time_puts(&runtime, &mut clerks, rounds)
                     .mul_f64(count as f64 / (rounds * CLERKS as u64) as f64)
             });
         });

@@ -19,7 +19,7 @@ use crate::{
 };
 
 /// How long to wait before asking the controller for a newer configuration, as in the course.
-const CONFIG_PAUSE: Duration = Duration::from_millis(100);
+const CONFIG_QUERY_PAUSE: Duration = Duration::from_millis(100);
 
 /// A client. It makes one call at a time, and retries forever.
 pub struct Clerk {
@@ -70,10 +70,10 @@ impl Clerk {
         // retries.
         let request = self.identity.request(command);
         loop {
-            if let Some(Ok(value)) = self.ask(shard, &request).await {
+            if let Some(Ok(value)) = self.send_to_shard_owner(shard, &request).await {
                 return value;
             }
-            tokio::time::sleep(CONFIG_PAUSE).await;
+            tokio::time::sleep(CONFIG_QUERY_PAUSE).await;
             self.config = self.controller.newest().await;
         }
     }
@@ -81,7 +81,7 @@ impl Clerk {
     // lab: 4B, helper
     /// Sends the request to the shard's owner in our configuration. Returns `None` if the shard has
     /// no owner, or none of the owner's servers answers.
-    async fn ask(
+    async fn send_to_shard_owner(
         &mut self,
         shard: usize,
         request: &Request<Command>,
@@ -91,7 +91,7 @@ impl Clerk {
             self.groups.insert(servers.to_vec(), self.directory.group(servers));
         }
         let group = self.groups.get_mut(servers)?;
-        ActiveTransport::send(group, request, attempt).await
+        ActiveTransport::send(group, request, send_to_server_once).await
     }
 }
 
@@ -100,7 +100,7 @@ struct WrongGroup;
 
 // lab: 4B, helper
 /// Sends the request to one server, once.
-async fn attempt(
+async fn send_to_server_once(
     server: Server,
     request: Request<Command>,
 ) -> Result<Option<Result<String, WrongGroup>>, RpcError> {

@@ -54,7 +54,7 @@ impl Shared {
                 self.rsm.inspect(|group| Some(group.arrivals().get(&id)?.installed))
         {
             let step = if installed {
-                self.settle(id, &mut source).await
+                self.complete_transfer(id, &mut source).await
             } else {
                 self.fetch(id, &mut source).await
             };
@@ -79,7 +79,7 @@ impl Shared {
     // lab: 4B, helper
     /// Asks the source to delete its copy, now that we have committed the data, and then records
     /// that the transfer is complete. Returns `None` if either step fails.
-    async fn settle(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
+    async fn complete_transfer(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         source.ask_all(|server| delete(server, id)).await?;
         self.trace(id, 0, "deleted");
         self.rsm.submit(Command::Settle(id)).await.ok()?;

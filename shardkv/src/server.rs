@@ -41,15 +41,15 @@ impl ShardKvServer {
             killed: CancellationToken::new(),
         });
         let server = ShardKvServer { shared };
-        server.until_killed(
+        server.spawn_until_killed(
             server.shared.clone().follow_configurations(shardctrler::Clerk::new(&controller)),
         );
-        server.until_killed(server.shared.clone().move_shards());
+        server.spawn_until_killed(server.shared.clone().move_shards());
         server
     }
 
     /// Runs `forever` as a background task until the server is killed.
-    fn until_killed(&self, forever: impl Future<Output = ()> + Send + 'static) {
+    fn spawn_until_killed(&self, forever: impl Future<Output = ()> + Send + 'static) {
         let killed = self.shared.killed.clone();
         tokio::spawn(async move { killed.run_until_cancelled(forever).await });
     }

@@ -39,8 +39,8 @@ impl ShardKvServer {
     }
 }
 
-/// Lists the shards by state. A shard is "not settled" if it has arrived but its transfer is not
-/// complete, and "parked" if it has no owner but this group keeps its data.
+/// Lists the shards by state. The list includes shards that have arrived but whose transfer is not
+/// complete, and shards that have no owner but whose data this group keeps.
 fn describe(group: &ShardKv) -> String {
     let with = |wanted: fn(&Status) -> bool| -> Vec<usize> {
         let shards = group.shards().iter().enumerate();
@@ -56,6 +56,6 @@ fn describe(group: &ShardKv) -> String {
     let settling: Vec<usize> = settling.map(|(id, _)| id.shard).collect();
     let num = group.config().num;
     format!(
-        "configuration {num}, serving {serving:?}, arriving {arriving:?}, not settled {settling:?}, leaving {leaving:?}, parked {parked:?}"
+        "configuration {num}; shards: serving {serving:?}, arriving {arriving:?}, arrived but transfer unfinished {settling:?}, leaving {leaving:?}, kept without an owner {parked:?}"
     )
 }

@@ -8,14 +8,14 @@ use labgob::Decoder;
 use shardkv::{Command, HandOver, Output, ShardKv, Status};
 
 const KEY: &str = KEYS[0];
-const A: u64 = 100;
-const B: u64 = 101;
+const GID_A: u64 = 100;
+const GID_B: u64 = 101;
 
 /// Returns two groups at configuration 1, which assigns all shards to A.
 fn two_groups() -> (ShardKv, ShardKv) {
-    let (mut a, mut b) = (ShardKv::new(A), ShardKv::new(B));
+    let (mut a, mut b) = (ShardKv::new(GID_A), ShardKv::new(GID_B));
     for group in [&mut a, &mut b] {
-        group.apply(Command::Reconfigure(config(1, [A; 10])));
+        group.apply(Command::Reconfigure(config(1, [GID_A; 10])));
     }
     (a, b)
 }
@@ -28,7 +28,7 @@ fn reconfigure(groups: [&mut ShardKv; 2], num: u64, gid: u64) {
 }
 
 /// Returns the ID of the transfer of shard 0 in configuration `num`.
-fn id(num: u64) -> HandOver {
+fn transfer_id(num: u64) -> HandOver {
     HandOver { shard: 0, num }
 }
 
@@ -50,7 +50,7 @@ fn only_the_next_configuration_is_applied() {
     a.apply(append(1, 1, KEY, "x"));
     let before = a.clone();
     for num in [0, 1, 3] {
-        a.apply(Command::Reconfigure(config(num, [B; 10])));
+        a.apply(Command::Reconfigure(config(num, [GID_B; 10])));
     }
     assert!(a == before, "every configuration except the next one must be ignored");
 }
@@ -59,17 +59,17 @@ fn only_the_next_configuration_is_applied() {
 fn no_group_serves_a_shard_between_its_reassignment_and_its_arrival() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
-    reconfigure([&mut a, &mut b], 2, B);
+    reconfigure([&mut a, &mut b], 2, GID_B);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
-    install(&mut b, &a, id(2));
+    install(&mut b, &a, transfer_id(2));
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY).as_deref()), (None, Some("x")));
 }
 
 #[test]
 fn an_arrived_shard_is_served_without_waiting_for_the_others() {
     let (mut a, mut b) = two_groups();
-    reconfigure([&mut a, &mut b], 2, B);
-    install(&mut b, &a, id(2));
+    reconfigure([&mut a, &mut b], 2, GID_B);
+    install(&mut b, &a, transfer_id(2));
     assert!(serves(&b, 0) && !serves(&b, 1));
 }
 
@@ -78,15 +78,15 @@ fn the_source_keeps_the_contents_until_it_is_asked_to_delete() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
     let bytes = a.bytes();
-    reconfigure([&mut a, &mut b], 2, B);
-    install(&mut b, &a, id(2));
-    assert!(pull(&a, id(2)).is_some());
+    reconfigure([&mut a, &mut b], 2, GID_B);
+    install(&mut b, &a, transfer_id(2));
+    assert!(pull(&a, transfer_id(2)).is_some());
     assert!(
         a.bytes() == bytes && bytes > Some(0),
         "a departing shard must count towards the source's size until it is deleted"
     );
-    a.apply(Command::Delete(id(2)));
-    assert!(pull(&a, id(2)).is_none());
+    a.apply(Command::Delete(transfer_id(2)));
+    assert!(pull(&a, transfer_id(2)).is_none());
     assert_eq!(a.bytes(), Some(0));
 }
 
@@ -100,9 +100,9 @@ fn a_client_command_exposes_its_client_and_serial_number() {
 #[test]
 fn a_repeated_message_changes_nothing() {
     let (mut a, mut b) = two_groups();
-    reconfigure([&mut a, &mut b], 2, B);
-    let contents = pull(&a, id(2)).expect("the source has the shard");
-    let late = Command::Install { id: id(2), contents };
+    reconfigure([&mut a, &mut b], 2, GID_B);
+    let contents = pull(&a, transfer_id(2)).expect("the source has the shard");
+    let late = Command::Install { id: transfer_id(2), contents };
     b.apply(late.clone());
     b.apply(append(1, 1, KEY, "x"));
     b.apply(late.clone());
@@ -111,7 +111,7 @@ fn a_repeated_message_changes_nothing() {
         Some("x"),
         "a repeated Install must not undo an append before the transfer is complete"
     );
-    b.apply(Command::Settle(id(2)));
+    b.apply(Command::Settle(transfer_id(2)));
     b.apply(late);
     assert_eq!(
         get(&mut b, KEY).as_deref(),
@@ -119,17 +119,17 @@ fn a_repeated_message_changes_nothing() {
         "a repeated Install must not undo an append after the transfer is complete"
     );
     // The next transfer of the same shard has another ID.
-    reconfigure([&mut b, &mut a], 3, A);
-    b.apply(Command::Delete(id(2)));
-    assert!(pull(&b, id(3)).is_some());
+    reconfigure([&mut b, &mut a], 3, GID_A);
+    b.apply(Command::Delete(transfer_id(2)));
+    assert!(pull(&b, transfer_id(3)).is_some());
 }
 
 #[test]
 fn the_next_owner_recognises_a_retry() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
-    reconfigure([&mut a, &mut b], 2, B);
-    install(&mut b, &a, id(2));
+    reconfigure([&mut a, &mut b], 2, GID_B);
+    install(&mut b, &a, transfer_id(2));
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
@@ -138,9 +138,9 @@ fn the_next_owner_recognises_a_retry() {
 fn a_request_at_the_wrong_group_is_not_recorded_in_a_session() {
     let (mut a, mut b) = two_groups();
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
-    reconfigure([&mut a, &mut b], 2, B);
+    reconfigure([&mut a, &mut b], 2, GID_B);
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::WrongGroup);
-    install(&mut b, &a, id(2));
+    install(&mut b, &a, transfer_id(2));
     assert_eq!(b.apply(append(1, 1, KEY, "x")), Output::Answer(Some(String::new())));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
@@ -152,14 +152,14 @@ fn a_shard_without_an_owner_is_kept_but_not_served() {
     reconfigure([&mut a, &mut b], 2, 0);
     assert_eq!((get(&mut a, KEY), get(&mut b, KEY)), (None, None));
     let mut returned = a.clone();
-    returned.apply(Command::Reconfigure(config(3, [A; 10])));
+    returned.apply(Command::Reconfigure(config(3, [GID_A; 10])));
     assert_eq!(
         get(&mut returned, KEY).as_deref(),
         Some("x"),
         "the last owner must serve the shard again with its data"
     );
-    reconfigure([&mut a, &mut b], 3, B);
-    install(&mut b, &a, id(3));
+    reconfigure([&mut a, &mut b], 3, GID_B);
+    install(&mut b, &a, transfer_id(3));
     assert_eq!(
         get(&mut b, KEY).as_deref(),
         Some("x"),
@@ -171,14 +171,17 @@ fn a_shard_without_an_owner_is_kept_but_not_served() {
 fn a_shard_that_is_reassigned_before_it_arrives_is_passed_on() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
-    for (num, gid) in [(2, B), (3, A), (4, B)] {
+    for (num, gid) in [(2, GID_B), (3, GID_A), (4, GID_B)] {
         reconfigure([&mut a, &mut b], num, gid);
     }
-    assert!(pull(&b, id(3)).is_none(), "B cannot pass the shard on before it has received it");
-    install(&mut b, &a, id(2));
+    assert!(
+        pull(&b, transfer_id(3)).is_none(),
+        "B cannot pass the shard on before it has received it"
+    );
+    install(&mut b, &a, transfer_id(2));
     assert!(!serves(&b, 0), "B must pass this data on to A, and not serve it until it returns");
-    install(&mut a, &b, id(3));
-    install(&mut b, &a, id(4));
+    install(&mut a, &b, transfer_id(3));
+    install(&mut b, &a, transfer_id(4));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
 
@@ -186,11 +189,11 @@ fn a_shard_that_is_reassigned_before_it_arrives_is_passed_on() {
 fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
-    reconfigure([&mut a, &mut b], 2, B);
+    reconfigure([&mut a, &mut b], 2, GID_B);
     reconfigure([&mut a, &mut b], 3, 0);
-    install(&mut b, &a, id(2));
+    install(&mut b, &a, transfer_id(2));
     assert!(matches!(b.shards()[0], Status::Parked(_)));
-    b.apply(Command::Reconfigure(config(4, [B; 10])));
+    b.apply(Command::Reconfigure(config(4, [GID_B; 10])));
     assert_eq!(get(&mut b, KEY).as_deref(), Some("x"));
 }
 
@@ -198,8 +201,8 @@ fn a_shard_that_loses_its_owner_in_transit_is_kept_by_the_destination() {
 fn a_snapshot_includes_unfinished_transfers() {
     let (mut a, mut b) = two_groups();
     a.apply(append(1, 1, KEY, "x"));
-    reconfigure([&mut a, &mut b], 2, B);
-    install(&mut b, &a, id(2));
+    reconfigure([&mut a, &mut b], 2, GID_B);
+    install(&mut b, &a, transfer_id(2));
     reconfigure([&mut a, &mut b], 3, 0);
     for group in [a, b] {
         let mut bytes = Vec::new();

@@ -48,24 +48,24 @@ impl Groups {
     fn step(&mut self) {
         let group = self.rng.random_range(0..GROUPS);
         match self.rng.random_range(0..60) {
-            0 => self.ask_for_a_change(),
-            1..=9 => self.take_next(group),
+            0 => self.add_random_config(),
+            1..=9 => self.apply_next_config(group),
             10..=34 => self.advance_hand_over(group),
             35..=39 => self.repeat_old_message(),
-            _ => self.append_somewhere(group),
+            _ => self.send_append_to_group(group),
         }
         self.check_owners();
     }
 
     /// Creates a configuration that assigns each shard to a random group, or to none.
-    fn ask_for_a_change(&mut self) {
+    fn add_random_config(&mut self) {
         let mut shards = [0; N_SHARDS];
         shards.fill_with(|| self.rng.random_range(0..=GROUPS as u64));
         self.configs.push(config(self.configs.len() as u64, shards));
     }
 
     /// Makes a group apply its next configuration, if there is one.
-    fn take_next(&mut self, group: usize) {
+    fn apply_next_config(&mut self, group: usize) {
         let next = self.groups[group].config().num as usize + 1;
         if let Some(config) = self.configs.get(next) {
             self.groups[group].apply(Command::Reconfigure(config.clone()));
@@ -76,12 +76,12 @@ impl Groups {
     fn advance_hand_over(&mut self, destination: usize) {
         let ids: Vec<HandOver> = self.groups[destination].arrivals().keys().copied().collect();
         if let Some(&id) = ids.choose(&mut self.rng) {
-            self.advance(destination, id);
+            self.perform_transfer_step(destination, id);
         }
     }
 
     /// Performs the next step of a transfer, if the source is ready for it.
-    fn advance(&mut self, destination: usize, id: HandOver) {
+    fn perform_transfer_step(&mut self, destination: usize, id: HandOver) {
         let arrival = self.groups[destination].arrivals()[&id].clone();
         let source = (0..GROUPS).find(|gid| arrival.from == [format!("server of {}", gid + 1)]);
         let source = source.expect("the source is one of the groups");
@@ -108,7 +108,7 @@ impl Groups {
 
     /// Sends the client's append to a group that may or may not own the key. Sometimes the reply is
     /// lost, and the client retries.
-    fn append_somewhere(&mut self, group: usize) {
+    fn send_append_to_group(&mut self, group: usize) {
         let (key, value) = self.pending.take().unwrap_or_else(|| {
             self.serial += 1;
             (KEYS[self.serial as usize % KEYS.len()], format!(" {}", self.serial))
@@ -137,21 +137,21 @@ impl Groups {
     }
 
     /// Assigns all shards to group 1, brings every group up to date, and completes all transfers.
-    fn finish(&mut self) {
+    fn move_all_shards_to_group_1(&mut self) {
         self.configs.push(config(self.configs.len() as u64, [1; N_SHARDS]));
         // Each iteration completes at least one step, so `STEPS` iterations are enough.
         for _ in 0..STEPS {
             for group in 0..GROUPS {
-                self.take_next(group);
+                self.apply_next_config(group);
                 let ids: Vec<HandOver> = self.groups[group].arrivals().keys().copied().collect();
-                ids.into_iter().for_each(|id| self.advance(group, id));
+                ids.into_iter().for_each(|id| self.perform_transfer_step(group, id));
             }
         }
     }
 
     /// Asserts that all transfers are complete, and that only group 1 has data and its values are
     /// right.
-    fn check_end(&mut self) {
+    fn check_final_state(&mut self) {
         for group in &self.groups {
             assert!(
                 group.arrivals().is_empty() && group.departures().is_empty(),
@@ -176,8 +176,8 @@ fn no_append_is_lost_or_duplicated_and_no_shard_is_served_by_two_groups() {
     for seed in 0..WALKS {
         let mut groups = Groups::new(seed);
         (0..STEPS).for_each(|_| groups.step());
-        groups.finish();
-        groups.check_end();
+        groups.move_all_shards_to_group_1();
+        groups.check_final_state();
         appends += groups.serial;
     }
     assert!(

@@ -18,8 +18,9 @@ impl Group {
     pub(crate) async fn start(clerks: usize) -> Group {
         let net = Network::new(1, Latency::None);
         let servers = (0..SERVERS).map(|me| start_server(&net, me)).collect();
-        let clerks =
-            (0..clerks).map(|clerk| KvClerk::new(&ends(&net, &format!("clerk-{clerk}")))).collect();
+        let clerks = (0..clerks)
+            .map(|clerk| KvClerk::new(&server_endpoints(&net, &format!("clerk-{clerk}"))))
+            .collect();
         let mut group = Group { servers, net, clerks };
         group.put(1).await;
         group
@@ -27,7 +28,7 @@ impl Group {
 
     /// Makes every clerk put its own key `count` times, one put after the other.
     pub(crate) async fn put(&mut self, count: u64) {
-        self.put_on(count, |clerk| {
+        self.put_with_keys(count, |clerk| {
             let key = format!("key-{clerk}");
             move |_| key.clone()
         })
@@ -36,7 +37,7 @@ impl Group {
 
     /// Like [`Group::put`], but with other keys: clerk number `c` uses the key `keys(c)(p)` for its
     /// put number `p`.
-    pub(crate) async fn put_on<K>(&mut self, count: u64, keys: impl Fn(usize) -> K)
+    pub(crate) async fn put_with_keys<K>(&mut self, count: u64, keys: impl Fn(usize) -> K)
     where
         K: Fn(u64) -> String + Send + 'static,
     {
@@ -64,7 +65,7 @@ impl Drop for Group {
 }
 
 /// Returns one endpoint for each server. `name` is the prefix of the endpoints' names.
-fn ends(net: &Network, name: &str) -> Vec<End> {
+fn server_endpoints(net: &Network, name: &str) -> Vec<End> {
     let end = |to: usize| {
         let name = format!("{name}-{to}");
         let end = net.make_end(&name);
@@ -76,7 +77,7 @@ fn ends(net: &Network, name: &str) -> Vec<End> {
 }
 
 fn start_server(net: &Network, me: usize) -> KvServer {
-    let peers = ends(net, &format!("server-{me}")).iter().map(End::client).collect();
+    let peers = server_endpoints(net, &format!("server-{me}")).iter().map(End::client).collect();
     let server = KvServer::start(peers, me, Persister::new(), None);
     net.add_server(me, server.services());
     server

@@ -34,15 +34,15 @@ impl Group {
     }
 
     /// Creates a group that already stores this many keys.
-    fn filled(clerks: u64, keys: u64) -> Group {
+    fn with_stored_keys(clerks: u64, keys: u64) -> Group {
         let mut filled = Group::new(clerks as usize);
         let own_keys = |clerk| move |put| format!("key-{clerk}-{put}");
-        filled.runtime.block_on(filled.group.put_on(keys / clerks, own_keys));
+        filled.runtime.block_on(filled.group.put_with_keys(keys / clerks, own_keys));
         filled
     }
 
     /// Creates a group whose session table already holds this many clients.
-    fn remembering(clerks: u64, clients: u64) -> Group {
+    fn with_client_sessions(clerks: u64, clients: u64) -> Group {
         let Group { runtime, group } = Group::new(clerks as usize);
         let leader =
             group.servers.iter().find(|server| server.raft().get_state().1).expect("a leader");
@@ -63,7 +63,7 @@ impl Group {
     }
 
     /// Makes every clerk put its own key `count` times, and returns the elapsed time.
-    fn put(&mut self, count: u64) -> Duration {
+    fn time_puts(&mut self, count: u64) -> Duration {
         let start = Instant::now();
         self.runtime.block_on(self.group.put(count));
         start.elapsed()
@@ -71,7 +71,7 @@ impl Group {
 }
 
 /// Measures puts per second with different numbers of clerks.
-fn puts(c: &mut Criterion) {
+fn bench_puts_by_clerk_count(c: &mut Criterion) {
     let mut bench = c.benchmark_group("puts/clerks");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for clerks in [1, 64, 256, 1024] {
@@ -81,7 +81,7 @@ fn puts(c: &mut Criterion) {
             // down accordingly.
             b.iter_custom(|count| {
                 let rounds = count.div_ceil(clerks as u64);
-                group.put(rounds).mul_f64(count as f64 / (rounds * clerks as u64) as f64)
+                group.time_puts(rounds).mul_f64(count as f64 / (rounds * clerks as u64) as f64)
             });
         });
     }
@@ -93,32 +93,36 @@ const CLERKS: u64 = 64;
 /// Measures puts on the group that `fill` creates with `size` keys or sessions. The group is filled
 /// lazily, so that filling it costs no time and does not appear in the profile when this benchmark
 /// is skipped.
-fn puts_of(bench: &mut BenchmarkGroup<'_, WallTime>, size: u64, fill: fn(u64, u64) -> Group) {
+fn bench_puts_on_filled_group(
+    bench: &mut BenchmarkGroup<'_, WallTime>,
+    size: u64,
+    fill: fn(u64, u64) -> Group,
+) {
     let mut filled = None;
     bench.bench_function(BenchmarkId::from_parameter(size), |b| {
         let group = filled.get_or_insert_with(|| fill(CLERKS, size));
         b.iter_custom(|count| {
             let rounds = count.div_ceil(CLERKS);
-            group.put(rounds).mul_f64(count as f64 / (rounds * CLERKS) as f64)
+            group.time_puts(rounds).mul_f64(count as f64 / (rounds * CLERKS) as f64)
         });
     });
 }
 
 /// Checks that the cost of a put does not depend on the number of keys, log entries or sessions. No
 /// snapshots are taken, so the log has one entry per key.
-fn size(c: &mut Criterion) {
+fn bench_puts_by_state_size(c: &mut Criterion) {
     let mut bench = c.benchmark_group("puts/keys and log entries before");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for keys in [1_000, 10_000, 100_000, 1_000_000] {
-        puts_of(&mut bench, keys, Group::filled);
+        bench_puts_on_filled_group(&mut bench, keys, Group::with_stored_keys);
     }
     bench.finish();
     let mut bench = c.benchmark_group("puts/clients before");
     bench.throughput(Throughput::Elements(1)).sample_size(10);
     for clients in [1_000, 100_000] {
-        puts_of(&mut bench, clients, Group::remembering);
+        bench_puts_on_filled_group(&mut bench, clients, Group::with_client_sessions);
     }
 }
 
-criterion_group!(benches, puts, size);
+criterion_group!(benches, bench_puts_by_clerk_count, bench_puts_by_state_size);
 criterion_main!(benches);

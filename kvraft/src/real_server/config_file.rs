@@ -26,7 +26,7 @@ pub(super) struct MergedArgs {
 impl MergedArgs {
     /// Converts an error from parsing the arguments. If the invalid flag came from the
     /// configuration file, the message includes the file's path.
-    pub(super) fn explain(&self, error: clap::Error) -> anyhow::Error {
+    pub(super) fn explain_parse_error(&self, error: clap::Error) -> anyhow::Error {
         let Some(ContextValue::String(argument)) = error.get(ContextKind::InvalidArg) else {
             return error.into();
         };
@@ -46,7 +46,7 @@ impl MergedArgs {
 ///
 /// # Errors
 /// Returns an error if the file cannot be read or is not a table of settings.
-pub(super) fn merge(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
+pub(super) fn merge_config_file_args(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
     let is_flag = |flag: &str, arg: &OsString| {
         arg.to_str()
             .and_then(|arg| arg.strip_prefix(flag))
@@ -64,7 +64,7 @@ pub(super) fn merge(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
     let path = expand_tilde(path.into()).map_err(|problem| Usage(problem.into()))?;
     let mut args: Vec<OsString> = command_line.iter().take(1).cloned().collect();
     let mut names = Vec::new();
-    for (name, value) in read(&path)? {
+    for (name, value) in read_toml_table(&path)? {
         let flag = format!("--{name}");
         if !flags.iter().any(|arg| is_flag(&flag, arg)) {
             args.extend(
@@ -77,7 +77,7 @@ pub(super) fn merge(command_line: Vec<OsString>) -> Result<MergedArgs, Usage> {
     Ok(MergedArgs { command_line: args, file: Some((path, names)) })
 }
 
-fn read(path: &Path) -> Result<Table, Usage> {
+fn read_toml_table(path: &Path) -> Result<Table, Usage> {
     let text = plain_text::read(path, FILE_BYTES_MAX).map_err(|error| file_error(path, &error))?;
     text.parse().map_err(|error| file_error(path, &error))
 }
@@ -122,7 +122,7 @@ mod tests {
         let path = file.path().to_str().expect("UTF-8");
         for config in [&["--config", path][..], &[&format!("--config={path}")]] {
             let command_line = [&["kvserver"], config, &["--id=2"]].concat();
-            let merged = merge(command_line.iter().map(OsString::from).collect())
+            let merged = merge_config_file_args(command_line.iter().map(OsString::from).collect())
                 .expect("it is TOML")
                 .command_line;
             let merged: Vec<&str> = merged.iter().filter_map(|arg| arg.to_str()).collect();
@@ -136,7 +136,7 @@ mod tests {
         let command_line: Vec<OsString> =
             ["kvctl", "put", "--", "--config", "no.such.file"].map(Into::into).into();
         assert_eq!(
-            merge(command_line.clone()).expect("nothing is read").command_line,
+            merge_config_file_args(command_line.clone()).expect("nothing is read").command_line,
             command_line
         );
     }

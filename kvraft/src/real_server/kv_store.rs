@@ -8,7 +8,7 @@ use redis_front_end::{ClientOptions, Dispatcher, ShutdownLock};
 
 use super::{
     redis::{SLOTS, SlotOwner, Store, StoreAdapter},
-    settings::ANSWER_MS_MAX,
+    settings::DEFAULT_WRITE_TIMEOUT_MS,
     status::{Members, StatusReporter},
 };
 use crate::{KvClerk, kv::Command};
@@ -81,8 +81,10 @@ impl KvFrontEnd {
             persister,
             redis: None,
         };
-        let client_options =
-            ClientOptions { redirect: false, write_timeout: Duration::from_millis(ANSWER_MS_MAX) };
+        let client_options = ClientOptions {
+            redirect: false,
+            write_timeout: Duration::from_millis(DEFAULT_WRITE_TIMEOUT_MS),
+        };
         KvFrontEnd(Arc::new(Dispatcher::new(
             StoreAdapter { store, reporter },
             client_options,

@@ -5,7 +5,7 @@ use tracing_subscriber::{filter::Targets, fmt, layer::SubscriberExt, util::Subsc
 
 /// Starts logging this project's events at level INFO and above. The labs' trace events and those
 /// of other libraries are left out.
-pub(super) fn start() {
+pub(super) fn start_logging() {
     let lines = fmt::layer().with_writer(std::io::stderr).with_target(false).with_ansi(false);
     let ours = Targets::new()
         .with_targets(["labrpc", "raft", "kvraft"].map(|name| (name, LevelFilter::INFO)));

@@ -12,15 +12,17 @@ const REQUEST_BYTES_MAX: usize = 8 << 10;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The response to a client that exceeds the connection limit.
-pub(super) const TOO_MANY_CLIENTS: &str =
+pub(super) const TOO_MANY_CLIENTS_RESPONSE: &str =
     "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
 
 /// Answers one HTTP request, and closes the connection.
 pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> io::Result<()> {
-    let path = tokio::time::timeout(REQUEST_TIMEOUT, path(&mut wire)).await??;
+    let path = tokio::time::timeout(REQUEST_TIMEOUT, read_request_path(&mut wire)).await??;
     // Ignore the query parameters that Prometheus may add.
     let (status, text) = match path.as_deref().and_then(|path| path.split('?').next()) {
-        Some("/metrics") => ("200 OK", render(&reporter.report().await, &reporter.persister)),
+        Some("/metrics") => {
+            ("200 OK", render_prometheus_metrics(&reporter.report().await, &reporter.persister))
+        }
         _ => ("404 Not Found", "not found; try GET /metrics\n".into()),
     };
     let head = format!(
@@ -32,7 +34,7 @@ pub(super) async fn serve(mut wire: Box<dyn Wire>, reporter: StatusReporter) -> 
 }
 
 /// Reads a request and returns its path, or `None` if the method is not GET.
-async fn path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
+async fn read_request_path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
     let mut request = Vec::new();
     while !request.windows(4).any(|end| end == b"\r\n\r\n") {
         if wire.read_buf(&mut request).await? == 0 || request.len() > REQUEST_BYTES_MAX {
@@ -44,7 +46,7 @@ async fn path(wire: &mut Box<dyn Wire>) -> io::Result<Option<String>> {
 }
 
 /// Formats the metrics in the text format of Prometheus.
-fn render(server: &ServerStatus, persister: &Persister) -> String {
+fn render_prometheus_metrics(server: &ServerStatus, persister: &Persister) -> String {
     let store_bytes_max = persister.bytes_max().unwrap_or_default() as u64;
     let metrics = [
         ("raft_term", "gauge", "Latest term seen.", server.term),
@@ -125,7 +127,7 @@ mod tests {
             drop(client);
         };
         let mut wire: Box<dyn Wire> = Box::new(server);
-        tokio::join!(path(&mut wire), client_task).0
+        tokio::join!(read_request_path(&mut wire), client_task).0
     }
 
     #[tokio::test]
@@ -162,8 +164,9 @@ mod tests {
     #[tokio::test]
     async fn an_endless_request_is_rejected() {
         let (mut client, server) = duplex(REQUEST_BYTES_MAX);
-        let reader =
-            tokio::spawn(async move { path(&mut (Box::new(server) as Box<dyn Wire>)).await });
+        let reader = tokio::spawn(async move {
+            read_request_path(&mut (Box::new(server) as Box<dyn Wire>)).await
+        });
         client
             .write_all(&[b'x'; 4 * REQUEST_BYTES_MAX])
             .await
@@ -183,7 +186,7 @@ mod tests {
         };
         let persister = Persister::new().limited(9);
         persister.count(Some(8));
-        let page = render(&server, &persister);
+        let page = render_prometheus_metrics(&server, &persister);
         let samples: Vec<&str> = page.lines().filter(|line| !line.starts_with('#')).collect();
         let expected = [
             "raft_term 7",

@@ -77,10 +77,11 @@ where
     F: Future<Output = anyhow::Result<()>>,
 {
     exit_on_panic();
-    let merged = config_file::merge(env::args_os().collect()).map_err(anyhow::Error::from);
+    let merged =
+        config_file::merge_config_file_args(env::args_os().collect()).map_err(anyhow::Error::from);
     let outcome = merged.and_then(|merged| {
-        let arguments =
-            parse_arguments(&merged.command_line).map_err(|error| merged.explain(error))?;
+        let arguments = parse_arguments(&merged.command_line)
+            .map_err(|error| merged.explain_parse_error(error))?;
         let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build()?;
         let outcome = runtime.block_on(run(arguments));
         runtime.shutdown_background();

@@ -53,7 +53,11 @@ fn are_loopback(addresses: &[SocketAddr]) -> bool {
 }
 
 /// Rejects an address that other machines can reach, unless TLS or `--insecure` is enabled.
-pub(super) async fn check(address: &str, party: &Party, insecure: bool) -> anyhow::Result<()> {
+pub(super) async fn reject_unprotected_public_address(
+    address: &str,
+    party: &Party,
+    insecure: bool,
+) -> anyhow::Result<()> {
     let found: Vec<SocketAddr> =
         lookup_host(address).await.map_err(|error| Usage(format!("{address}: {error}")))?.collect();
     if party.is_secure() || insecure || are_loopback(&found) {
@@ -68,7 +72,7 @@ pub(super) async fn check(address: &str, party: &Party, insecure: bool) -> anyho
 
 impl Port {
     pub(super) async fn open(address: &str, party: &Party, insecure: bool) -> anyhow::Result<Port> {
-        check(address, party, insecure).await?;
+        reject_unprotected_public_address(address, party, insecure).await?;
         let socket = TcpListener::bind(address)
             .await
             .with_context(|| format!("cannot listen at {address}"))?;
@@ -112,7 +116,8 @@ impl Port {
             let (stream, from) = next_connection(&self.socket).await;
             let Ok(permit) = permits.clone().try_acquire_owned() else {
                 tracing::warn!(
-                    "{protocol}: dropped {from}, because {limit} clients are already connected"
+                    "{protocol}: closed the connection from {from}, because {limit} clients are \
+                     already connected"
                 );
                 // A client that uses TLS gets no reply, because that would need a handshake first.
                 // The write can fail only if the client has already disconnected.
@@ -157,7 +162,7 @@ mod tests {
 
     use super::*;
 
-    async fn port(address: &str) -> Port {
+    async fn open_test_port(address: &str) -> Port {
         let party = Party::new("lab", "me").expect("the names are valid");
         Port::open(address, &party, true).await.expect("a free port")
     }
@@ -166,14 +171,14 @@ mod tests {
     #[tokio::test]
     async fn only_a_loopback_port_allows_clients_without_tls() {
         assert!(
-            port("127.0.0.1:0")
+            open_test_port("127.0.0.1:0")
                 .await
                 .allow_plaintext_on_loopback()
                 .expect("the socket is bound")
                 .allows_plaintext
         );
         assert!(
-            !port("0.0.0.0:0")
+            !open_test_port("0.0.0.0:0")
                 .await
                 .allow_plaintext_on_loopback()
                 .expect("the socket is bound")
@@ -190,7 +195,7 @@ mod tests {
     /// With a limit of one client, a second client is rejected until the first has disconnected.
     #[tokio::test]
     async fn one_client_too_many_gets_an_error() {
-        let port = Port { clients_max: 1, ..port("127.0.0.1:0").await };
+        let port = Port { clients_max: 1, ..open_test_port("127.0.0.1:0").await };
         let address = port.address().expect("the socket is bound");
         tokio::spawn(port.serve("test", "full", |mut wire| async move {
             wire.write_all(b"here").await?;
@@ -212,7 +217,7 @@ mod tests {
     /// A connection that sends nothing must not count towards the connection limit forever.
     #[tokio::test(start_paused = true)]
     async fn waiting_for_the_first_byte_times_out() {
-        let port = port("127.0.0.1:0").await;
+        let port = open_test_port("127.0.0.1:0").await;
         let _silent = TcpStream::connect(port.address().expect("the socket is bound"))
             .await
             .expect("the server is listening");

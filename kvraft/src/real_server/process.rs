@@ -48,7 +48,7 @@ impl ServerProcess {
     /// # Errors
     /// Returns an error if the settings are invalid, or a port or the directory is in use.
     pub async fn take(settings: Settings, group: &str) -> anyhow::Result<ServerProcess> {
-        log::start();
+        log::start_logging();
         let me = settings.id;
         let own = own_address(&settings)?;
         let name = |id: ServerId| format!("{group}-{id}");
@@ -59,7 +59,7 @@ impl ServerProcess {
         }
         let ends = settings.peers.iter().enumerate();
         let peers: Vec<End> = ends.map(|(id, address)| party.end_to(&name(id), address)).collect();
-        port::check(&own, &party, settings.insecure).await?;
+        port::reject_unprotected_public_address(&own, &party, settings.insecure).await?;
         if let Some(folder) = &settings.data {
             let checked = Raft::check_directory(folder, &peers, me).await;
             checked.with_context(|| format!("{} was left unchanged", folder.display()))?;
@@ -80,7 +80,9 @@ impl ServerProcess {
                 opened.map_err(|error| anyhow::anyhow!("{error}"))?
             }
             None => {
-                tracing::warn!("no --data: this server will lose its state when it exits");
+                tracing::warn!(
+                    "--data was not given, so this server will lose its state when it exits"
+                );
                 Persister::new()
             }
         };
@@ -170,7 +172,7 @@ impl ServerProcess {
         let reporter = self.reporter(raft);
         if let Some(port) = self.metrics {
             let reporter = reporter.clone();
-            tokio::spawn(port.serve("metrics", metrics::TOO_MANY_CLIENTS, move |wire| {
+            tokio::spawn(port.serve("metrics", metrics::TOO_MANY_CLIENTS_RESPONSE, move |wire| {
                 metrics::serve(wire, reporter.clone())
             }));
         }

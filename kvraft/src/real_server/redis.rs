@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use raft::Term;
 use redis_front_end::{Batch, Group, Node};
 
-use super::status::{SILENT, ServerStatus, StatusReporter};
+use super::status::{ServerStatus, StatusReporter, UNRESPONSIVE_ROLE};
 use crate::kv::Command;
 
 /// The number of slots into which Redis Cluster divides all keys.
@@ -140,13 +140,13 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
     async fn groups(&self) -> Vec<Group> {
         let group = |SlotOwner { slots, servers }| Group {
             slots,
-            servers: servers.into_iter().map(node).collect(),
+            servers: servers.into_iter().map(to_redis_cluster_node).collect(),
         };
         self.store.parts().await.into_iter().map(group).collect()
     }
 
     async fn status(&self) -> Node {
-        node(self.reporter.report().await)
+        to_redis_cluster_node(self.reporter.report().await)
     }
 
     fn size_limit(&self) -> Option<usize> {
@@ -159,7 +159,15 @@ impl<S: Store> redis_front_end::Store for StoreAdapter<S> {
 }
 
 /// Converts a server's status to the front end's description of a cluster node.
-fn node(status: ServerStatus) -> Node {
+fn to_redis_cluster_node(status: ServerStatus) -> Node {
     let ServerStatus { name, role, term, commit_index, last_applied, redis, .. } = status;
-    Node { name, is_down: role == SILENT, role, term, commit_index, last_applied, address: redis }
+    Node {
+        name,
+        is_down: role == UNRESPONSIVE_ROLE,
+        role,
+        term,
+        commit_index,
+        last_applied,
+        address: redis,
+    }
 }

@@ -16,7 +16,7 @@ const STORE_BYTES_MAX: usize = labgob::ENCODED_BYTES_MAX - (64 << 20);
 
 /// The default time limit for a write. It is below one second, because redis-rb retries after one
 /// second, sooner than the other common clients, and the reply needs some time to arrive.
-pub(super) const ANSWER_MS_MAX: u64 = 800;
+pub(super) const DEFAULT_WRITE_TIMEOUT_MS: u64 = 800;
 
 /// The settings that all server programs share.
 #[derive(Args, Clone, Debug)]
@@ -43,7 +43,7 @@ pub struct Settings {
     #[arg(long)]
     pub(super) accept_loss: bool,
     /// The size limit for all keys and values, in bytes; writes beyond it are refused
-    #[arg(long, value_name = "BYTES", default_value_t = STORE_BYTES_MAX, value_parser = store_bytes_max)]
+    #[arg(long, value_name = "BYTES", default_value_t = STORE_BYTES_MAX, value_parser = parse_store_bytes_max)]
     pub(super) store_bytes_max: usize,
     /// The address to listen on, if it differs from this server's address in --peers
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
@@ -63,7 +63,7 @@ pub struct Settings {
     pub(super) elsewhere: FollowerMode,
     /// The time limit for a Redis write, in milliseconds; keep it below the timeout after which
     /// your clients retry
-    #[arg(long, value_name = "MILLISECONDS", default_value_t = ANSWER_MS_MAX)]
+    #[arg(long, value_name = "MILLISECONDS", default_value_t = DEFAULT_WRITE_TIMEOUT_MS)]
     pub(super) answer_ms_max: u64,
     /// The address at which to serve /metrics for Prometheus
     #[arg(long, value_name = "ADDRESS", value_parser = address)]
@@ -87,7 +87,7 @@ pub(super) enum FollowerMode {
 }
 
 /// Parses the value of `--store-bytes-max`, and rejects a value above the maximum.
-fn store_bytes_max(text: &str) -> anyhow::Result<usize> {
+fn parse_store_bytes_max(text: &str) -> anyhow::Result<usize> {
     let bytes: usize = text.parse()?;
     anyhow::ensure!(bytes <= STORE_BYTES_MAX, "the maximum is {STORE_BYTES_MAX}");
     Ok(bytes)
@@ -147,7 +147,7 @@ mod tests {
     /// It must always be possible to send the whole store to a follower that has fallen behind.
     #[test]
     fn a_store_fits_into_one_message() {
-        assert_eq!(store_bytes_max(&STORE_BYTES_MAX.to_string()).ok(), Some(STORE_BYTES_MAX));
-        assert!(store_bytes_max(&(STORE_BYTES_MAX + 1).to_string()).is_err());
+        assert_eq!(parse_store_bytes_max(&STORE_BYTES_MAX.to_string()).ok(), Some(STORE_BYTES_MAX));
+        assert!(parse_store_bytes_max(&(STORE_BYTES_MAX + 1).to_string()).is_err());
     }
 }

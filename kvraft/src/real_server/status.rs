@@ -17,10 +17,10 @@ use tarpc::{context, server::Serve};
 const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A store with less free space than this is reported as full.
-const FULL_BYTES: usize = 4 << 10;
+const FREE_BYTES_MIN: usize = 4 << 10;
 
 /// The role that is reported for a server that does not answer.
-pub(super) const SILENT: &str = "silent";
+pub(super) const UNRESPONSIVE_ROLE: &str = "silent";
 
 /// The status of one server.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -106,7 +106,7 @@ impl StatusReporter {
             log_entries: status.last_index + 1 - status.first_index,
             raft_state_bytes: self.persister.raft_state_size() as u64,
             snapshot_bytes: self.persister.snapshot_size() as u64,
-            is_full: !self.persister.has_room(FULL_BYTES),
+            is_full: !self.persister.has_room(FREE_BYTES_MIN),
             redis: self.redis.clone(),
         }
     }
@@ -145,11 +145,11 @@ pub async fn ask_within(servers: &[End], patience: Duration) -> Vec<Option<Serve
 /// A cache of the last known status of each server. Servers that are down are still reported,
 /// because a client that never hears of a server cannot turn to it when the others fail.
 #[derive(Debug, Default)]
-pub struct Members(Mutex<HashMap<String, Member>>);
+pub struct Members(Mutex<HashMap<String, CachedMemberStatus>>);
 
 /// The cached information about one server.
 #[derive(Debug)]
-struct Member {
+struct CachedMemberStatus {
     status: ServerStatus,
     /// The last term in which the server was seen to be the leader.
     leader_term: Term,
@@ -178,8 +178,8 @@ impl Members {
             } else {
                 before.map_or(0, |before| before.leader_term)
             };
-            known.insert(name, Member { status: status.clone(), leader_term });
-            let role = if is_silent { SILENT.into() } else { status.role };
+            known.insert(name, CachedMemberStatus { status: status.clone(), leader_term });
+            let role = if is_silent { UNRESPONSIVE_ROLE.into() } else { status.role };
             members.push((leader_term, is_silent, ServerStatus { role, ..status }));
         }
         let latest_leader_term = members.iter().map(|(leader_term, ..)| *leader_term).max();

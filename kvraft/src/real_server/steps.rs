@@ -16,15 +16,15 @@ use serde::{Deserialize, Serialize};
 use crate::values::Values;
 
 /// The approximate number of keys in one page of a scan.
-const SCAN_KEYS: usize = 10_000;
+const KEYS_PER_SCAN_PAGE: usize = 10_000;
 const SCAN_PAGES_MAX: usize = 64;
 /// The overhead of each key in a list of keys, in bytes.
-const NAME_BYTES: usize = 8;
+const LISTED_KEY_OVERHEAD_BYTES: usize = 8;
 /// The length of the longest value that [`Step::Add`] can produce.
-const NUMBER_BYTES: usize = 20;
+const INTEGER_TEXT_BYTES_MAX: usize = 20;
 
-const NO_INTEGER: &str = "ERR value is not an integer or out of range";
-const OVERFLOW: &str = "ERR increment or decrement would overflow";
+const NOT_AN_INTEGER_ERROR: &str = "ERR value is not an integer or out of range";
+const OVERFLOW_ERROR: &str = "ERR increment or decrement would overflow";
 
 /// A list of operations from Redis clients that are executed atomically.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,7 +72,7 @@ impl Steps {
         let mut answers = String::new();
         let limits = self.steps.first().filter(|step| matches!(step, Step::Limits { .. }));
         if limits == Some(&Step::Limits { is_pipelined: true })
-            && self.reply_bound(values) > PIPELINED_REPLY_BYTES_MAX
+            && self.reply_bytes_upper_bound(values) > PIPELINED_REPLY_BYTES_MAX
         {
             Frame::postponed().write(&mut answers);
             return answers;
@@ -88,7 +88,7 @@ impl Steps {
                     execute_step(step, values);
                 }
                 Frame::Error(REPLY_TOO_LARGE.into())
-            } else if refuses_writes && outgrows_value(&step, values) {
+            } else if refuses_writes && exceeds_value_size_limit(&step, values) {
                 Frame::Error(VALUE_TOO_LARGE.into())
             } else {
                 replied += bytes;
@@ -101,8 +101,8 @@ impl Steps {
 
     /// Returns an upper bound for the size of the values in the reply. The bound allows for earlier
     /// steps enlarging each value before it is read.
-    fn reply_bound(&self, values: &Values) -> usize {
-        let growth = self.new_bytes() + NUMBER_BYTES;
+    fn reply_bytes_upper_bound(&self, values: &Values) -> usize {
+        let growth = self.new_bytes() + INTEGER_TEXT_BYTES_MAX;
         let bound = |step: &Step| {
             step.values_returned().saturating_mul(growth).saturating_add(reply_bytes(step, values))
         };
@@ -119,14 +119,14 @@ fn reply_bytes(step: &Step, values: &Values) -> usize {
             pairs.first().map_or(0, |(key, _)| values.length(key))
         }
         Step::Part(key, first, last) => byte_range(values.length(key), *first, *last).len(),
-        Step::Keys => values.keys().map(name_bytes).sum(),
+        Step::Keys => values.keys().map(listed_key_bytes).sum(),
         _ => 0,
     }
 }
 
 /// Returns whether a step would make a value too large. Only an append can do that, because the
 /// size of a command is limited.
-fn outgrows_value(step: &Step, values: &Values) -> bool {
+fn exceeds_value_size_limit(step: &Step, values: &Values) -> bool {
     matches!(step, Step::Append(key, more) if values.length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
 }
 
@@ -144,7 +144,7 @@ fn execute_step(step: Step, values: &mut Values) -> Frame {
             values.append(&key, &value);
             count(values.length(&key))
         }
-        Step::Add(key, number) => add(values, key, number),
+        Step::Add(key, number) => add_to_stored_integer(values, key, number),
         Step::Delete(keys) => count(keys.iter().filter(|key| values.remove(key).is_some()).count()),
         Step::Take(key) => Frame::bulk_or_null(values.remove(&key)),
         Step::Part(key, first, last) => {
@@ -190,12 +190,12 @@ fn set(
 }
 
 /// Adds `number` to the integer that is stored under `key`, and replies with the sum.
-fn add(values: &mut Values, key: String, number: i64) -> Frame {
+fn add_to_stored_integer(values: &mut Values, key: String, number: i64) -> Frame {
     let value = values.get(&key).unwrap_or("0");
     let Some(old) = text::number(value.as_bytes()) else {
-        return Frame::Error(NO_INTEGER.into());
+        return Frame::Error(NOT_AN_INTEGER_ERROR.into());
     };
-    let Some(sum) = old.checked_add(number) else { return Frame::Error(OVERFLOW.into()) };
+    let Some(sum) = old.checked_add(number) else { return Frame::Error(OVERFLOW_ERROR.into()) };
     values.insert(&key, &sum.to_string());
     Frame::Integer(sum)
 }
@@ -215,19 +215,21 @@ fn byte_range(length: usize, first: i64, last: i64) -> Range<usize> {
 }
 
 /// Returns the number of bytes that a key takes in a list of keys.
-fn name_bytes(key: &str) -> usize {
-    key.len() + NAME_BYTES
+fn listed_key_bytes(key: &str) -> usize {
+    key.len() + LISTED_KEY_OVERHEAD_BYTES
 }
 
 /// Returns one page of a scan. The map has no stable order to resume from, so each page iterates
 /// over all keys and selects those in a range of slots. A large map has more keys per page, to
 /// limit the number of pages.
 fn scan(values: &Values, first: u16) -> Frame {
-    let pages = (values.len() / SCAN_KEYS).clamp(1, SCAN_PAGES_MAX) as u16;
+    let pages = (values.len() / KEYS_PER_SCAN_PAGE).clamp(1, SCAN_PAGES_MAX) as u16;
     let mut end = first.saturating_add(SLOTS / pages);
     let in_slots = |slots: Range<u16>| values.keys().filter(move |key| slots.contains(&slot(key)));
     let is_small_store = values.bytes() <= REPLY_BYTES_MAX;
-    while !is_small_store && in_slots(first..end).map(name_bytes).sum::<usize>() > REPLY_BYTES_MAX {
+    while !is_small_store
+        && in_slots(first..end).map(listed_key_bytes).sum::<usize>() > REPLY_BYTES_MAX
+    {
         if end == first + 1 {
             return Frame::Error(REPLY_TOO_LARGE.into());
         }
@@ -293,7 +295,7 @@ mod tests {
     }
 
     /// Returns a map in which the value of `k` is just over half the size limit, and that value.
-    fn half_full() -> (Values, String) {
+    fn map_with_half_limit_value() -> (Values, String) {
         let (mut values, half) = (Values::default(), "x".repeat(REPLY_BYTES_MAX / 2 + 1));
         values.insert("k", &half);
         (values, half)
@@ -301,7 +303,7 @@ mod tests {
 
     #[test]
     fn a_step_that_would_exceed_a_limit_is_refused_and_changes_nothing() {
-        let ((mut values, half), k) = (half_full(), || "k".to_owned());
+        let ((mut values, half), k) = (map_with_half_limit_value(), || "k".to_owned());
         let refused = [
             Step::Get(k()),
             Step::GetAll(vec![k(); 300]),
@@ -332,7 +334,7 @@ mod tests {
     /// Replaying it must not stop a server from starting.
     #[test]
     fn an_entry_without_limits_keeps_its_effects_and_has_a_limited_reply() {
-        let ((mut values, half), k) = (half_full(), || "k".to_owned());
+        let ((mut values, half), k) = (map_with_half_limit_value(), || "k".to_owned());
         let steps = [
             vec![Step::Append(k(), half.clone())],
             vec![Step::Get(k()); 20],
@@ -411,13 +413,13 @@ mod tests {
         assert_eq!(execute_one(values, Step::Add("n".into(), -3)), Frame::Integer(-3));
         assert_eq!(
             execute_one(values, Step::Add("n".into(), i64::MIN)),
-            Frame::Error(OVERFLOW.into())
+            Frame::Error(OVERFLOW_ERROR.into())
         );
         for wrong in ["", "01", "+1", " 1", "1.0", "9223372036854775808"] {
             execute_one(values, set("n", wrong, Condition::Always, false));
             assert_eq!(
                 execute_one(values, Step::Add("n".into(), 1)),
-                Frame::Error(NO_INTEGER.into()),
+                Frame::Error(NOT_AN_INTEGER_ERROR.into()),
                 "{wrong:?}"
             );
         }
@@ -477,7 +479,7 @@ mod tests {
     #[test]
     fn a_scan_finds_every_key_once() {
         let values = &mut Values::default();
-        for number in 0..3 * SCAN_KEYS {
+        for number in 0..3 * KEYS_PER_SCAN_PAGE {
             values.insert(&number.to_string(), "");
         }
         let (mut next, mut found, mut pages) = (0, 0, 0);

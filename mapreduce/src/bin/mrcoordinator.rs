@@ -17,7 +17,7 @@ use mapreduce::{Address, SOCKET_DEFAULT, Settings, command, coordinator};
 /// `sort mr-out-*` shows them all. They replace the results of an earlier job. No other file is
 /// removed or overwritten.
 #[derive(Parser)]
-#[command(version, after_help = LIMITS)]
+#[command(version, after_help = LIMITS_HELP)]
 struct Arguments {
     /// Input files; each is one map task
     #[arg(required = true)]
@@ -58,7 +58,7 @@ struct Arguments {
     json: bool,
 }
 
-const LIMITS: &str = "Limits:
+const LIMITS_HELP: &str = "Limits:
   4000 MB          of input in a map task: a file, or a piece that --split-bytes cuts from it
   1000000          map tasks times reduce tasks
 Input is read as UTF-8, unless a byte order mark indicates UTF-16.

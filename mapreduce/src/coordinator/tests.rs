@@ -36,18 +36,18 @@ fn service() -> (Arc<Service>, TempDir) {
 }
 
 /// Reports a result and returns the state of the job afterwards.
-fn report(service: &Service, task: Task, result: Result<u64, &str>) -> End {
+fn report_task_result(service: &Service, task: Task, result: Result<u64, &str>) -> End {
     let result = result.map_err(str::to_owned);
     service.take_report(Report { job: service.job.number, task, result });
     service.state().end.clone()
 }
 
-const MAP: Task = Task::Map(0);
+const MAP_TASK: Task = Task::Map(0);
 const DISK_FULL: Result<u64, &str> = Err("the disk is full");
 
 /// Connects a worker, runs `say`, and disconnects. Returns after the service has noticed the
 /// disconnection.
-async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)) {
+async fn run_worker_session(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)) {
     let (ours, theirs) = tokio::io::duplex(1000);
     service.state().connections += 1;
     let worker = async {
@@ -65,9 +65,9 @@ async fn visit(service: &Arc<Service>, say: impl AsyncFnOnce(&CoordinatorClient)
 #[tokio::test]
 async fn a_late_failure_of_a_finished_task_is_ignored() {
     let (service, _folder) = service();
-    assert_eq!(report(&service, MAP, Ok(3)), End::Running);
+    assert_eq!(report_task_result(&service, MAP_TASK, Ok(3)), End::Running);
     assert_eq!(
-        report(&service, MAP, DISK_FULL),
+        report_task_result(&service, MAP_TASK, DISK_FULL),
         End::Running,
         "another worker has completed the task"
     );
@@ -79,10 +79,11 @@ async fn a_report_for_another_job_is_ignored() {
     let (service, _folder) = service();
     let job = service.job.number.wrapping_add(1);
     for result in [Ok(3), Err("the disk is full".into())] {
-        service.take_report(Report { job, task: MAP, result });
+        service.take_report(Report { job, task: MAP_TASK, result });
     }
     assert!(
-        !service.state().scheduler.done().contains(&MAP) && service.state().end == End::Running
+        !service.state().scheduler.done().contains(&MAP_TASK)
+            && service.state().end == End::Running
     );
 }
 
@@ -124,8 +125,8 @@ async fn a_disconnected_worker_loses_its_task() {
         let Order::Run(TaskOrder { job, task, .. }) = order else { panic!("{order:?}") };
         (job, task)
     };
-    visit(&service, async |worker| assert_eq!(take(worker).await.1, MAP)).await;
-    visit(&service, async |worker| {
+    run_worker_session(&service, async |worker| assert_eq!(take(worker).await.1, MAP_TASK)).await;
+    run_worker_session(&service, async |worker| {
         let (job, task) = take(worker).await;
         for result in [Err("no room".into()), Ok(1)] {
             worker
@@ -136,7 +137,7 @@ async fn a_disconnected_worker_loses_its_task() {
     })
     .await;
     assert_eq!(service.start.elapsed(), Duration::ZERO);
-    let (map, own) = (MAP, Some(std::process::id()));
+    let (map, own) = (MAP_TASK, Some(std::process::id()));
     let entries: Vec<_> = journal::read(&folder.path().join("journal"));
     let events = [
         (None, Event::Began { maps: 1, reduces: 1, done: Vec::new() }),
@@ -158,8 +159,8 @@ async fn a_disconnected_worker_loses_its_task() {
 #[tokio::test]
 async fn a_failed_job_reports_its_first_failure() {
     let (service, _folder) = service();
-    report(&service, MAP, DISK_FULL);
-    let end = report(&service, MAP, Err("the job has gone"));
+    report_task_result(&service, MAP_TASK, DISK_FULL);
+    let end = report_task_result(&service, MAP_TASK, Err("the job has gone"));
     assert_eq!(end, End::Failed("the disk is full".into()));
     let order = service.order(1).await;
     assert!(
@@ -178,9 +179,12 @@ async fn the_coordinator_waits_until_the_last_worker_has_left() {
     };
     assert!(!know(1).await, "the expected worker has not connected yet");
     let short = async |_: &CoordinatorClient| tokio::time::sleep(GRACE_MAX / 2).await;
-    let (noticed, ()) = tokio::join!(know(1), visit(&service, short));
+    let (noticed, ()) = tokio::join!(know(1), run_worker_session(&service, short));
     assert!(noticed, "the coordinator must notice that the worker has left");
-    visit(&service, async |_| assert!(!know(1).await, "the worker is still connected")).await;
+    run_worker_session(&service, async |_| {
+        assert!(!know(1).await, "the worker is still connected")
+    })
+    .await;
     assert!(know(1).await, "the only expected worker has left");
     assert!(!know(2).await, "the second expected worker has not connected yet");
 }
@@ -190,14 +194,14 @@ async fn the_coordinator_waits_until_the_last_worker_has_left() {
 #[tokio::test]
 async fn finished_tasks_are_checkpointed() {
     let (service, folder) = service();
-    let tasks = [MAP, Task::Reduce(0)];
+    let tasks = [MAP_TASK, Task::Reduce(0)];
     for done in 0..=tasks.len() {
         let saved = Checkpoint::new(folder.path().join("save"))
             .load(&service.job.plan)
             .expect("the checkpoint is valid");
         assert_eq!(saved.expect("the checkpoint exists").done, tasks[..done]);
         if let Some(task) = tasks.get(done) {
-            report(&service, *task, Ok(1));
+            report_task_result(&service, *task, Ok(1));
         }
     }
 }
@@ -238,6 +242,6 @@ async fn a_failed_checkpoint_ends_the_job() {
     let save = folder.path().join("save");
     std::fs::remove_file(&save).expect("the checkpoint exists");
     std::fs::create_dir(&save).expect("the write succeeds");
-    let end = report(&service, MAP, Ok(1));
+    let end = report_task_result(&service, MAP_TASK, Ok(1));
     assert!(matches!(&end, End::Failed(why) if why.ends_with("save is a directory")), "{end:?}");
 }

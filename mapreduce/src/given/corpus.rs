@@ -17,7 +17,7 @@ pub const BOOKS: [(&str, usize); 8] = [
 ];
 
 /// The number of words from which the books are generated.
-const VOCABULARY: usize = 20_000;
+const VOCABULARY_SIZE: usize = 20_000;
 const LINE_CHARS: usize = 70;
 const SYLLABLES: [&str; 20] = [
     "ba", "con", "da", "el", "fi", "gor", "hu", "in", "ka", "lo", "mer", "na", "or", "pe", "qui",
@@ -31,15 +31,15 @@ const SYLLABLES: [&str; 20] = [
 pub fn generate(folder: &Path, seed: u64) -> io::Result<()> {
     fs::create_dir_all(folder)?;
     let mut rng = SmallRng::seed_from_u64(seed);
-    let words: Vec<String> = (0..VOCABULARY).map(word).collect();
+    let words: Vec<String> = (0..VOCABULARY_SIZE).map(word_of_rank).collect();
     for (name, bytes) in BOOKS {
-        fs::write(folder.join(name), book(&words, bytes, &mut rng))?;
+        fs::write(folder.join(name), generate_book(&words, bytes, &mut rng))?;
     }
     Ok(())
 }
 
 /// Returns the word with this frequency rank. As in natural language, frequent words are short.
-fn word(rank: usize) -> String {
+fn word_of_rank(rank: usize) -> String {
     let mut word = SYLLABLES[rank % SYLLABLES.len()].to_owned();
     let mut rest = rank / SYLLABLES.len();
     while rest > 0 {
@@ -51,7 +51,7 @@ fn word(rank: usize) -> String {
 
 /// Generates a text that follows Zipf's law: the word of rank r occurs 1/r times as often as the
 /// first. Drawing the logarithm of the rank uniformly gives this distribution.
-fn book(words: &[String], bytes: usize, rng: &mut SmallRng) -> String {
+fn generate_book(words: &[String], bytes: usize, rng: &mut SmallRng) -> String {
     let mut text = String::with_capacity(bytes + LINE_CHARS);
     let mut line = 0;
     while text.len() < bytes {

@@ -4,18 +4,18 @@ use std::sync::LazyLock;
 
 /// The number of bytes classified at once, with one bit of a mask for each. A loop over single
 /// bytes would usually mispredict the branch at the end of a word.
-const BLOCK: usize = u64::BITS as usize;
+const BLOCK_BYTES: usize = u64::BITS as usize;
 /// The number of bytes that are tested together as one integer.
-const LANE: usize = size_of::<u64>();
+const LANE_BYTES: usize = size_of::<u64>();
 /// A mask with the highest bit of each of the eight bytes set.
-const HIGHS: u64 = repeated(0x80);
+const HIGH_BITS_MASK: u64 = repeat_in_every_byte(0x80);
 /// Multiplying a `u64` by this constant gathers the highest bits of its eight bytes in the highest
 /// byte of the product.
-const GATHER: u64 = 0x0002_0408_1020_4081;
+const GATHER_HIGH_BITS_MULTIPLIER: u64 = 0x0002_0408_1020_4081;
 
 /// Returns a `u64` in which all eight bytes equal `byte`.
-const fn repeated(byte: u8) -> u64 {
-    u64::from_ne_bytes([byte; LANE])
+const fn repeat_in_every_byte(byte: u8) -> u64 {
+    u64::from_ne_bytes([byte; LANE_BYTES])
 }
 
 /// All letters.
@@ -67,18 +67,18 @@ pub fn for_each_word(contents: &[u8], mut each: impl FnMut(&str)) {
 fn for_each_word_of(text: &str, each: &mut impl FnMut(&str)) {
     let (blocks, rest) = text.as_bytes().as_chunks();
     // The zero padding ends the last word.
-    let mut last = [0; BLOCK];
+    let mut last = [0; BLOCK_BYTES];
     last[..rest.len()].copy_from_slice(rest);
     let (mut start, mut ascii_from) = (None, 0);
     for (number, block) in blocks.iter().chain([&last]).enumerate() {
         if !block.is_ascii() {
-            ascii_from = (number + 1) * BLOCK;
+            ascii_from = (number + 1) * BLOCK_BYTES;
         }
-        let inside = possible_letters(block);
+        let inside = possible_letter_mask(block);
         // One bit for each byte at which a word starts or has just ended.
         let mut edges = inside ^ (inside << 1 | u64::from(start.is_some()));
         while edges != 0 {
-            let at = number * BLOCK + edges.trailing_zeros() as usize;
+            let at = number * BLOCK_BYTES + edges.trailing_zeros() as usize;
             edges &= edges - 1;
             match start.take() {
                 None => start = Some(at),
@@ -98,20 +98,23 @@ fn for_each_word_of_any_script(text: &str, each: &mut impl FnMut(&str)) {
 
 /// Returns a mask with a bit set for each byte that is an ASCII letter or is not ASCII.
 #[inline]
-fn possible_letters(block: &[u8; BLOCK]) -> u64 {
-    block.as_chunks::<LANE>().0.iter().rfold(0, |bits, lane| {
+fn possible_letter_mask(block: &[u8; BLOCK_BYTES]) -> u64 {
+    block.as_chunks::<LANE_BYTES>().0.iter().rfold(0, |bits, lane| {
         let bytes = u64::from_le_bytes(*lane);
-        bits << LANE | ((letters(bytes) | bytes) & HIGHS).wrapping_mul(GATHER) >> 56
+        bits << LANE_BYTES
+            | ((mark_ascii_letters(bytes) | bytes) & HIGH_BITS_MASK)
+                .wrapping_mul(GATHER_HIGH_BITS_MULTIPLIER)
+                >> 56
     })
 }
 
 /// Sets the highest bit of each byte that is an ASCII letter. The other bits are meaningless.
 #[inline]
-fn letters(bytes: u64) -> u64 {
+fn mark_ascii_letters(bytes: u64) -> u64 {
     // Convert to lower case and clear the highest bit, so that no sum carries into the next byte.
-    let lower = (bytes | repeated(0x20)) & !HIGHS;
-    let from_a = lower + repeated(0x80 - b'a');
-    let beyond_z = lower + repeated(0x7F - b'z');
+    let lower = (bytes | repeat_in_every_byte(0x20)) & !HIGH_BITS_MASK;
+    let from_a = lower + repeat_in_every_byte(0x80 - b'a');
+    let beyond_z = lower + repeat_in_every_byte(0x7F - b'z');
     from_a & !beyond_z & !bytes
 }
 
@@ -146,11 +149,12 @@ mod tests {
     #[test]
     fn each_ascii_byte_is_classified_correctly() {
         for byte in 0..=u8::MAX {
-            for place in 0..LANE {
+            for place in 0..LANE_BYTES {
                 let mut bytes = *b"a@z`Z{A[";
                 bytes[place] = byte;
-                let found =
-                    letters(u64::from_le_bytes(bytes)).to_le_bytes().map(|byte| byte & 0x80 != 0);
+                let found = mark_ascii_letters(u64::from_le_bytes(bytes))
+                    .to_le_bytes()
+                    .map(|byte| byte & 0x80 != 0);
                 assert_eq!(
                     found,
                     bytes.map(|byte| byte.is_ascii_alphabetic()),

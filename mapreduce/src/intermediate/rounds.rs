@@ -35,15 +35,19 @@ pub(crate) fn merge_in_rounds(
     each: impl FnMut(&str, &Values) -> Result<()>,
 ) -> Result<()> {
     while sources.len() > open_max {
-        merge_some(&mut sources, open_max, place)?;
+        merge_oldest_sources(&mut sources, open_max, place)?;
     }
-    merge(open(&Vec::from(sources))?, each)
+    merge(open_readers(&Vec::from(sources))?, each)
 }
 
 // lab: 1, helper
 /// Replaces several of the `sources` with one merged file. It merges no more files than necessary
 /// and takes the oldest first, so that no record is copied much more often than another.
-fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace) -> Result<()> {
+fn merge_oldest_sources(
+    sources: &mut VecDeque<Source>,
+    open_max: usize,
+    place: &Workplace,
+) -> Result<()> {
     let count = open_max.min(sources.len() - open_max + 1);
     let batch = sources.drain(..count).collect();
     sources.push_back(merge_into_file(batch, place)?);
@@ -54,7 +58,7 @@ fn merge_some(sources: &mut VecDeque<Source>, open_max: usize, place: &Workplace
 /// Merges sorted files into one file of the same format.
 fn merge_into_file(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
     let header = sources[0].header;
-    let readers = open(&sources)?;
+    let readers = open_readers(&sources)?;
     let records = readers.iter().map(|reader| reader.left).sum();
     let mut file = NamedTempFile::new_in(place.own())?;
     let mut out = Output::begin(file.as_file_mut(), header, records)?;
@@ -65,7 +69,7 @@ fn merge_into_file(sources: Vec<Source>, place: &Workplace) -> Result<Source> {
 
 // lab: 1, helper
 /// Opens a reader for each source.
-fn open(sources: &[Source]) -> Result<Vec<Reader>> {
+fn open_readers(sources: &[Source]) -> Result<Vec<Reader>> {
     sources.iter().map(|source| Reader::open(&source.path, source.header)).collect()
 }
 
@@ -91,7 +95,7 @@ mod tests {
         };
         let mut sources: VecDeque<Source> = (0..9).map(source).collect();
         while sources.len() > 3 {
-            merge_some(&mut sources, 3, &place).unwrap();
+            merge_oldest_sources(&mut sources, 3, &place).unwrap();
             assert!(
                 sources.iter().map(|source| source._temporary.is_some()).is_sorted(),
                 "a merged file is queued before an original file"

@@ -2,7 +2,7 @@ use super::*;
 
 const HEADER: Header = Header { job: 7, map: 1, reduce: 2 };
 
-fn file(groups: &[(&str, &[&str])]) -> tempfile::NamedTempFile {
+fn write_intermediate_file(groups: &[(&str, &[&str])]) -> tempfile::NamedTempFile {
     let groups: Vec<(&str, Values)> =
         groups.iter().map(|(key, values)| (*key, values.iter().copied().collect())).collect();
     let groups: Vec<Group<'_>> = groups.iter().map(|(key, values)| (*key, values)).collect();
@@ -12,7 +12,7 @@ fn file(groups: &[(&str, &[&str])]) -> tempfile::NamedTempFile {
     file
 }
 
-fn merged(files: &[&tempfile::NamedTempFile]) -> Result<Vec<(String, Vec<String>)>> {
+fn merge_files(files: &[&tempfile::NamedTempFile]) -> Result<Vec<(String, Vec<String>)>> {
     let readers =
         files.iter().map(|file| Reader::open(file.path(), HEADER)).collect::<Result<_>>()?;
     let mut all = Vec::new();
@@ -23,8 +23,8 @@ fn merged(files: &[&tempfile::NamedTempFile]) -> Result<Vec<(String, Vec<String>
     Ok(all)
 }
 
-/// Builds one expected element of the result of `merged`: a key and its values.
-fn row(key: &str, values: &[&str]) -> (String, Vec<String>) {
+/// Builds one expected element of the result of `merge_files`: a key and its values.
+fn key_with_values(key: &str, values: &[&str]) -> (String, Vec<String>) {
     (key.to_owned(), values.iter().copied().map(str::to_owned).collect())
 }
 
@@ -38,15 +38,19 @@ fn file_tags_are_unchanged() {
 
 #[test]
 fn any_text_is_read_back_unchanged() {
-    let first = file(&[("", &["empty key"]), ("a b", &["x\ny"]), ("naïve\n", &["", "日本"])]);
-    let second = file(&[("a b", &["z"]), ("zz", &[""])]);
+    let first = write_intermediate_file(&[
+        ("", &["empty key"]),
+        ("a b", &["x\ny"]),
+        ("naïve\n", &["", "日本"]),
+    ]);
+    let second = write_intermediate_file(&[("a b", &["z"]), ("zz", &[""])]);
     let expected = [
-        row("", &["empty key"]),
-        row("a b", &["x\ny", "z"]),
-        row("naïve\n", &["", "日本"]),
-        row("zz", &[""]),
+        key_with_values("", &["empty key"]),
+        key_with_values("a b", &["x\ny", "z"]),
+        key_with_values("naïve\n", &["", "日本"]),
+        key_with_values("zz", &[""]),
     ];
-    assert_eq!(merged(&[&first, &second]).unwrap(), expected);
+    assert_eq!(merge_files(&[&first, &second]).unwrap(), expected);
 }
 
 #[test]
@@ -54,15 +58,21 @@ fn a_key_may_have_many_long_values_and_files_may_be_empty() {
     // Together these values are too large for a single block.
     let value = "v".repeat(30_000);
     let values = vec![value.as_str(); 10];
-    let large = file(&[("a", &["1"]), ("k", &values)]);
-    let empty = file(&[]);
-    assert_eq!(merged(&[&empty, &large, &empty]).unwrap(), [row("a", &["1"]), row("k", &values)]);
+    let large = write_intermediate_file(&[("a", &["1"]), ("k", &values)]);
+    let empty = write_intermediate_file(&[]);
+    assert_eq!(
+        merge_files(&[&empty, &large, &empty]).unwrap(),
+        [key_with_values("a", &["1"]), key_with_values("k", &values)]
+    );
 }
 
 /// Records whose key and value are both empty are written and read back like any others.
 #[test]
 fn records_without_text_are_records() {
-    assert_eq!(merged(&[&file(&[("", &["", ""])])]).unwrap(), [row("", &["", ""])]);
+    assert_eq!(
+        merge_files(&[&write_intermediate_file(&[("", &["", ""])])]).unwrap(),
+        [key_with_values("", &["", ""])]
+    );
 }
 
 #[test]
@@ -75,7 +85,7 @@ fn a_failed_write_is_an_error() {
 
 #[test]
 fn foreign_and_damaged_files_are_refused() {
-    let good = file(&[("a", &["1", "2"])]);
+    let good = write_intermediate_file(&[("a", &["1", "2"])]);
     let other = Header { job: 8, ..HEADER };
     assert!(
         Reader::open(good.path(), other).is_err(),
@@ -85,6 +95,6 @@ fn foreign_and_damaged_files_are_refused() {
     for length in 0..bytes.len() {
         let cut = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(cut.path(), &bytes[..length]).unwrap();
-        assert!(merged(&[&cut]).is_err(), "a file truncated to {length} bytes was accepted");
+        assert!(merge_files(&[&cut]).is_err(), "a file truncated to {length} bytes was accepted");
     }
 }

@@ -15,7 +15,7 @@ fn scheduler(maps: u32, reduces: u32) -> Scheduler {
 }
 
 /// Creates a scheduler whose timeout is so long that a task is assigned twice only as a backup.
-fn long_deadline(maps: u32) -> Scheduler {
+fn scheduler_with_long_timeout(maps: u32) -> Scheduler {
     Scheduler::new(maps, 0, Settings { timeout: seconds(1000), ..Settings::default() })
 }
 
@@ -94,7 +94,7 @@ fn a_worker_that_has_gone_is_not_waited_for() {
 
 #[test]
 fn a_straggler_gets_one_backup() {
-    let mut job = long_deadline(4);
+    let mut job = scheduler_with_long_timeout(4);
     for worker in 0..4 {
         assert_eq!(job.assign(worker, seconds(0)), Run(Map(worker as u32)));
     }
@@ -131,7 +131,7 @@ fn a_straggler_gets_one_backup() {
 
 #[test]
 fn the_longest_running_task_gets_the_first_backup() {
-    let mut job = long_deadline(4);
+    let mut job = scheduler_with_long_timeout(4);
     for worker in 0..4 {
         assert_eq!(job.assign(worker, seconds(worker)), Run(Map(worker as u32)));
     }
@@ -144,7 +144,7 @@ fn the_longest_running_task_gets_the_first_backup() {
 /// tasks take 30, 12 and 20 seconds.
 #[test]
 fn one_slow_task_does_not_delay_backups() {
-    let mut job = long_deadline(4);
+    let mut job = scheduler_with_long_timeout(4);
     for (worker, since) in [(0, 0), (1, 20), (2, 20), (3, 40)] {
         assert_eq!(job.assign(worker, seconds(since)), Run(Map(worker as u32)));
     }
@@ -155,7 +155,7 @@ fn one_slow_task_does_not_delay_backups() {
 
 #[test]
 fn no_backup_within_ten_seconds() {
-    let mut job = long_deadline(2);
+    let mut job = scheduler_with_long_timeout(2);
     assert_eq!(job.assign(1, seconds(0)), Run(Map(0)));
     assert_eq!(job.assign(2, seconds(0)), Run(Map(1)));
     assert!(job.report(Map(0), Duration::from_millis(10)));
@@ -208,7 +208,7 @@ struct Model {
 impl Model {
     fn step(&mut self, event: &Event) {
         match event {
-            Event::Ask(worker) => self.ask(*worker),
+            Event::Ask(worker) => self.request_task_and_check(*worker),
             Event::Finish(index) if !self.running.is_empty() => {
                 let (_, task, _) = self.running.swap_remove(index.index(self.running.len()));
                 assert_eq!(self.job.report(task, self.now), self.done.insert(task));
@@ -226,7 +226,7 @@ impl Model {
         }
     }
 
-    fn ask(&mut self, worker: WorkerId) {
+    fn request_task_and_check(&mut self, worker: WorkerId) {
         match self.job.assign(worker, self.now) {
             Run(task) => {
                 assert!(!self.done.contains(&task), "{task:?} was assigned although it is done");
@@ -267,7 +267,7 @@ proptest! {
         for _ in 0..=(maps + reduces) {
             model.now += seconds(61);
             model.running.clear();
-            model.ask(100);
+            model.request_task_and_check(100);
             if let Some((_, task, _)) = model.running.pop() {
                 prop_assert_eq!(model.job.report(task, model.now), model.done.insert(task));
             }

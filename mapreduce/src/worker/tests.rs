@@ -14,7 +14,7 @@ use tokio::{
 use super::*;
 use crate::{Emit, Functions, Split, Task, Values, greeting, rpc::Coordinator};
 
-const JOB: u64 = 7;
+const JOB_ID: u64 = 7;
 
 /// A request from the worker.
 #[derive(Debug)]
@@ -59,7 +59,7 @@ struct Fixture {
 impl Fixture {
     fn new() -> Fixture {
         let folder = tempfile::tempdir().expect("a folder");
-        fs::create_dir(Workplace::of(folder.path(), JOB).own())
+        fs::create_dir(Workplace::of(folder.path(), JOB_ID).own())
             .expect("the job's directory can be created");
         fs::write(folder.path().join("input"), "a b").expect("an input");
         let socket = UnixListener::bind(folder.path().join("socket")).expect("a socket");
@@ -67,13 +67,16 @@ impl Fixture {
     }
 
     /// Starts a worker that waits for coordinators and uses `map` as its map function.
-    fn start(&self, map: impl Fn() + Send + Sync + 'static) -> tokio::task::JoinHandle<Result<()>> {
+    fn start_worker(
+        &self,
+        map: impl Fn() + Send + Sync + 'static,
+    ) -> tokio::task::JoinHandle<Result<()>> {
         tokio::spawn(run(app(map), options(&self.folder, Duration::from_secs(60))))
     }
 
     /// Runs the next mock coordinator until it has received `count` requests or the worker
     /// disconnects.
-    async fn hear(&self, order: Order, count: usize) -> Vec<WorkerRequest> {
+    async fn collect_worker_requests(&self, order: Order, count: usize) -> Vec<WorkerRequest> {
         let (heard, mut all) = unbounded_channel();
         let mut wire: Box<dyn Wire> = Box::new(self.socket.accept().await.expect("a worker").0);
         greeting::exchange(&mut wire).await.expect("the worker sends its greeting");
@@ -119,7 +122,7 @@ fn options(folder: &TempDir, retry: Duration) -> Options {
 
 fn map_task() -> Order {
     let split = Some(Split { file: PathBuf::from("input"), range: None });
-    Order::Run(TaskOrder { job: JOB, task: Task::Map(0), split, maps: 1, reduces: 1 })
+    Order::Run(TaskOrder { job: JOB_ID, task: Task::Map(0), split, maps: 1, reduces: 1 })
 }
 
 /// A user who starts the worker first gets an error. The test uses a directory in which no
@@ -139,8 +142,8 @@ async fn a_missing_coordinator_is_an_error() {
 #[tokio::test]
 async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
     let fixture = Fixture::new();
-    let worker = fixture.start(|| ());
-    let first = fixture.hear(map_task(), 2).await;
+    let worker = fixture.start_worker(|| ());
+    let first = fixture.collect_worker_requests(map_task(), 2).await;
     assert!(
         matches!(
             &first[..],
@@ -148,7 +151,7 @@ async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
         ),
         "{first:?}"
     );
-    let next = fixture.hear(map_task(), 1).await;
+    let next = fixture.collect_worker_requests(map_task(), 1).await;
     assert!(
         matches!(&next[..], [WorkerRequest::Report(Report { task: Task::Map(0), .. })]),
         "{next:?}"
@@ -161,10 +164,10 @@ async fn an_unanswered_report_is_sent_first_to_the_next_coordinator() {
 #[tokio::test]
 async fn no_report_is_sent_for_a_finished_job() {
     let fixture = Fixture::new();
-    let own = Workplace::of(fixture.folder.path(), JOB).own().to_owned();
+    let own = Workplace::of(fixture.folder.path(), JOB_ID).own().to_owned();
     let worker =
-        fixture.start(move || fs::remove_dir_all(&own).expect("the job's directory exists"));
-    let received = fixture.hear(map_task(), 2).await;
+        fixture.start_worker(move || fs::remove_dir_all(&own).expect("the job's directory exists"));
+    let received = fixture.collect_worker_requests(map_task(), 2).await;
     assert!(matches!(received[..], [WorkerRequest::Ask, WorkerRequest::Ask]), "{received:?}");
     worker.abort();
 }
@@ -174,8 +177,8 @@ async fn no_report_is_sent_for_a_finished_job() {
 #[tokio::test]
 async fn a_panic_is_reported() {
     let fixture = Fixture::new();
-    let worker = fixture.start(|| panic::resume_unwind(Box::new("out of luck")));
-    let received = fixture.hear(map_task(), 2).await;
+    let worker = fixture.start_worker(|| panic::resume_unwind(Box::new("out of luck")));
+    let received = fixture.collect_worker_requests(map_task(), 2).await;
     let [WorkerRequest::Ask, WorkerRequest::Report(Report { result: Err(reason), .. })] =
         &received[..]
     else {
@@ -190,10 +193,10 @@ async fn a_panic_is_reported() {
 #[tokio::test]
 async fn a_worker_in_another_directory_fails_at_its_second_task() {
     let fixture = Fixture::new();
-    fs::remove_dir(Workplace::of(fixture.folder.path(), JOB).own())
+    fs::remove_dir(Workplace::of(fixture.folder.path(), JOB_ID).own())
         .expect("the job's directory is empty");
-    let worker = fixture.start(|| ());
-    let received = fixture.hear(map_task(), 3).await;
+    let worker = fixture.start_worker(|| ());
+    let received = fixture.collect_worker_requests(map_task(), 3).await;
     assert!(matches!(received[..], [WorkerRequest::Ask, WorkerRequest::Ask]), "{received:?}");
     let error = worker
         .await
@@ -211,7 +214,7 @@ async fn a_worker_exits_when_one_thread_learns_that_the_job_is_over() {
     let two = NonZeroUsize::MIN.saturating_add(1);
     let options = Options { threads: two, ..options(&fixture.folder, Duration::ZERO) };
     let worker = tokio::spawn(run(app(|| ()), options));
-    fixture.hear(Order::Exit { failure: None }, usize::MAX).await;
+    fixture.collect_worker_requests(Order::Exit { failure: None }, usize::MAX).await;
     drop(fixture.socket);
     worker.await.expect("no panic").expect("the job is over");
 }
@@ -223,7 +226,9 @@ async fn a_worker_exits_when_one_thread_learns_that_the_job_is_over() {
 async fn late_answers_are_waited_for() {
     let fixture = Fixture { silence: Duration::from_secs(60), ..Fixture::new() };
     let worker = tokio::spawn(run(app(|| ()), options(&fixture.folder, Duration::ZERO)));
-    fixture.hear(Order::Exit { failure: Some("no room".into()) }, usize::MAX).await;
+    fixture
+        .collect_worker_requests(Order::Exit { failure: Some("no room".into()) }, usize::MAX)
+        .await;
     let error = worker.await.expect("no panic").expect_err("the job has failed").to_string();
     assert_eq!(error, "the job has failed: no room");
 }

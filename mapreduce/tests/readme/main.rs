@@ -12,7 +12,7 @@ fn plain(_argument: Option<&str>, app: impl Application + 'static) -> Result<Box
 }
 
 #[rustfmt::skip]
-const TABLE: &[(&str, &str, Make)] = &[
+const APPLICATION_TABLE: &[(&str, &str, Make)] = &[
     ("lengths", "counts words by length", |argument| plain(argument, lengths::Lengths)),
 ];
 
@@ -27,7 +27,7 @@ fn the_readmes_application_compiles_and_counts() {
             "not in the README:\n{code}"
         );
     }
-    let app = TABLE[0].2(None).expect("the application takes no argument");
+    let app = APPLICATION_TABLE[0].2(None).expect("the application takes no argument");
     let mut lengths = Vec::new();
     app.map("", b"to be or not", &mut |key, _| lengths.push(key.to_owned()));
     assert_eq!(

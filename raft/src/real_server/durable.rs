@@ -24,7 +24,7 @@ use crate::{
 };
 
 /// The sequence number of a request that did not come from the core.
-const UNNUMBERED: u64 = u64::MAX;
+const NO_SEQUENCE_NUMBER: u64 = u64::MAX;
 
 /// The backend for storage that is on a disk, or that may be replaced.
 #[derive(Debug)]
@@ -83,7 +83,7 @@ impl Backend for Durable {
 
 /// The snapshot that is being saved, and the large requests that are being sent.
 #[derive(Debug)]
-pub(super) struct InFlight {
+pub(super) struct InFlightWork {
     /// The last index of the newest snapshot that was passed to the disk.
     newest_snapshot: AtomicU64,
     /// One element per peer. It is 0 if no large request to that peer is in flight. Otherwise it is
@@ -92,10 +92,10 @@ pub(super) struct InFlight {
     large: Vec<AtomicU64>,
 }
 
-impl InFlight {
-    pub(super) fn new(servers: usize) -> InFlight {
+impl InFlightWork {
+    pub(super) fn new(servers: usize) -> InFlightWork {
         let large = (0..servers).map(|_| AtomicU64::new(0)).collect();
-        InFlight { newest_snapshot: AtomicU64::new(0), large }
+        InFlightWork { newest_snapshot: AtomicU64::new(0), large }
     }
 }
 
@@ -161,12 +161,12 @@ impl Shared {
     /// each of them. On a real network a lost request returns an error, so the entry is sent only
     /// once, and the repetitions are replaced by empty heartbeats.
     async fn send_large_entry(self: Arc<Self>, to: ServerId, seq: u64, args: AppendEntriesArgs) {
-        if !self.begin_large(to, seq, args.term).await {
+        if !self.try_begin_large_request(to, seq, args.term).await {
             return;
         }
         let sent = args.sent(seq);
         let reply = self.send_pieces(to, LargeRequest::Entry(args)).await;
-        let sent = AppendEntriesSent { seq: self.end_large(to), ..sent };
+        let sent = AppendEntriesSent { seq: self.finish_large_request(to), ..sent };
         self.handle_reply(|core, now| match reply {
             Ok(LargeReply::Entry(reply)) => core.append_entries_reply(to, sent, reply, now),
             _ => core.no_answer(to, sent.seq, sent.term),
@@ -175,12 +175,13 @@ impl Shared {
 
     /// Like [`Shared::send_large_entry`], but for a snapshot.
     async fn send_snapshot(self: Arc<Self>, to: ServerId, seq: u64, args: InstallSnapshotArgs) {
-        if !self.begin_large(to, seq, args.term).await {
+        if !self.try_begin_large_request(to, seq, args.term).await {
             return;
         }
         let (term, last_included_index) = (args.term, args.last_included_index);
         let reply = self.send_pieces(to, LargeRequest::Snapshot(args)).await;
-        let sent = InstallSnapshotSent { term, last_included_index, seq: self.end_large(to) };
+        let sent =
+            InstallSnapshotSent { term, last_included_index, seq: self.finish_large_request(to) };
         self.handle_reply(|core, now| match reply {
             // A server that is still rejoining refuses with term 0, and has installed nothing.
             Ok(LargeReply::Snapshot(reply)) if reply.term >= term => {
@@ -195,18 +196,18 @@ impl Shared {
     /// Returns false if another large request to this peer is in flight, whose reply then also
     /// answers request `seq`. Also returns false if the peer does not answer the heartbeat, so that
     /// a dead peer is not sent the whole payload again and again.
-    async fn begin_large(self: &Arc<Self>, to: ServerId, seq: u64, term: Term) -> bool {
+    async fn try_begin_large_request(self: &Arc<Self>, to: ServerId, seq: u64, term: Term) -> bool {
         let heartbeat = self.heartbeat(term);
         if self.real_server().in_flight.large[to].swap(seq + 1, Ordering::AcqRel) != 0 {
             let request = Request::AppendEntries(heartbeat);
-            self.clone().send(Message { to, seq: UNNUMBERED, request }).await;
+            self.clone().send(Message { to, seq: NO_SEQUENCE_NUMBER, request }).await;
             return false;
         }
         let reply = self.peers[to].append_entries(context::current(), heartbeat).await;
         // A peer that is still rejoining replies with a stale term.
         let is_ready = reply.is_ok_and(|reply| reply.term >= term);
         if !is_ready {
-            let seq = self.end_large(to);
+            let seq = self.finish_large_request(to);
             self.handle_reply(|core, _| core.no_answer(to, seq, term));
         }
         is_ready
@@ -215,7 +216,7 @@ impl Shared {
     /// Marks the large request to a peer as finished. The core may have repeated the request in the
     /// meantime, so this returns the sequence number of the latest repetition, for which the core
     /// expects a reply.
-    fn end_large(&self, to: ServerId) -> u64 {
+    fn finish_large_request(&self, to: ServerId) -> u64 {
         self.real_server().in_flight.large[to].swap(0, Ordering::AcqRel) - 1
     }
 
@@ -251,15 +252,22 @@ mod tests {
             raft
         };
         let (shared, follower) = (server(0).shared.clone(), server(1));
-        assert!(shared.begin_large(1, 5, 1).await, "the peer is reachable");
+        assert!(shared.try_begin_large_request(1, 5, 1).await, "the peer is reachable");
         assert_eq!(follower.get_state().0, 1, "the heartbeat has the term of the large request");
         let count = net.total_count();
-        assert!(!shared.begin_large(1, 6, 1).await, "another large request is in flight");
+        assert!(
+            !shared.try_begin_large_request(1, 6, 1).await,
+            "another large request is in flight"
+        );
         assert_eq!(net.total_count(), count + 1, "the follower still gets a heartbeat");
-        assert_eq!(shared.end_large(1), 6, "the reply must count for the latest repeated request");
+        assert_eq!(
+            shared.finish_large_request(1),
+            6,
+            "the reply must count for the latest repeated request"
+        );
         net.enable("0 to 1", false);
-        assert!(!shared.begin_large(1, 7, 1).await, "the peer is unreachable");
+        assert!(!shared.try_begin_large_request(1, 7, 1).await, "the peer is unreachable");
         net.enable("0 to 1", true);
-        assert!(shared.begin_large(1, 8, 1).await, "the peer is reachable again");
+        assert!(shared.try_begin_large_request(1, 8, 1).await, "the peer is reachable again");
     }
 }

@@ -45,8 +45,8 @@ use crate::{Persister, RaftEnd, ServerId, node::Shared};
 #[derive(Debug)]
 pub(crate) struct State {
     reads: read_index::PendingReads,
-    in_flight: durable::InFlight,
-    pieces: pieces::Pieces,
+    in_flight: durable::InFlightWork,
+    pieces: pieces::PieceTransferState,
     #[cfg(feature = "disk")]
     rejoining: Option<rejoin::Rejoining>,
 }
@@ -56,8 +56,8 @@ impl State {
     pub(crate) fn new(peers: &[RaftEnd], persister: &Persister, me: ServerId) -> State {
         State {
             reads: read_index::PendingReads::default(),
-            in_flight: durable::InFlight::new(peers.len()),
-            pieces: pieces::Pieces::new(peers),
+            in_flight: durable::InFlightWork::new(peers.len()),
+            pieces: pieces::PieceTransferState::new(peers),
             #[cfg(feature = "disk")]
             rejoining: rejoin::Rejoining::new(persister, peers, me),
         }

@@ -104,17 +104,17 @@ pub(super) enum PieceReply {
 
 /// The clients for sending pieces to each peer, and the request that is being received.
 #[derive(Debug)]
-pub(super) struct Pieces {
+pub(super) struct PieceTransferState {
     ends: Vec<PieceServiceClient<labrpc::ClientEnd<PieceServiceRequest, PieceServiceResponse>>>,
     /// The request that is being received. It stays locked until the request has been answered, so
     /// that a duplicate waits for the same save.
     incoming: Mutex<PartialRequest>,
 }
 
-impl Pieces {
-    pub(super) fn new(peers: &[RaftEnd]) -> Pieces {
+impl PieceTransferState {
+    pub(super) fn new(peers: &[RaftEnd]) -> PieceTransferState {
         let ends = peers.iter().map(|end| end.untyped().client().attended().into()).collect();
-        Pieces { ends, incoming: Mutex::default() }
+        PieceTransferState { ends, incoming: Mutex::default() }
     }
 }
 
@@ -155,7 +155,7 @@ impl Raft {
 
 impl PieceService for Raft {
     async fn take(self, _: context::Context, piece: Piece) -> PieceReply {
-        self.shared.take_piece(piece).await
+        self.shared.receive_piece(piece).await
     }
 }
 
@@ -196,10 +196,10 @@ impl Shared {
         })
     }
 
-    async fn take_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
+    async fn receive_piece(self: &Arc<Self>, piece: Piece) -> PieceReply {
         #[cfg(feature = "disk")]
         if let Some(rejoining) = &self.real_server().rejoining
-            && !rejoining.follows().await
+            && !rejoining.wait_until_leaders_are_accepted().await
         {
             return PieceReply::Part(0);
         }
@@ -230,11 +230,14 @@ impl Shared {
 #[cfg(all(test, feature = "faults"))]
 impl Raft {
     /// Passes a request to this server as a single piece, and returns the reply.
-    pub(crate) async fn take_in_one_piece(&self, args: AppendEntriesArgs) -> AppendEntriesReply {
+    pub(crate) async fn receive_as_single_piece(
+        &self,
+        args: AppendEntriesArgs,
+    ) -> AppendEntriesReply {
         let piece = Piece { request: LargeRequest::Entry(args), offset: 0, done: true };
-        match self.shared.take_piece(piece).await {
+        match self.shared.receive_piece(piece).await {
             PieceReply::All(LargeReply::Entry(reply)) => reply,
-            other => panic!("{other:?} is not the reply to an entry"),
+            other => panic!("expected an AppendEntries reply, but got {other:?}"),
         }
     }
 }
@@ -248,7 +251,7 @@ mod tests {
     use super::*;
     use crate::{Persister, apply_channel, log::Entry};
 
-    fn piece(term: Term, offset: u64, data: &'static str, done: bool) -> Piece {
+    fn snapshot_piece(term: Term, offset: u64, data: &'static str, done: bool) -> Piece {
         let (leader_id, last_included_index, last_included_term) = (1, 10, 1);
         let data = data.into();
         let args =
@@ -256,7 +259,13 @@ mod tests {
         Piece { request: LargeRequest::Snapshot(args), offset, done }
     }
 
-    fn entry(term: Term, index: Index, offset: u64, command: &'static str, done: bool) -> Piece {
+    fn entry_piece(
+        term: Term,
+        index: Index,
+        offset: u64,
+        command: &'static str,
+        done: bool,
+    ) -> Piece {
         let (leader_id, prev_log_index, prev_log_term, leader_commit) = (1, index - 1, 0, 0);
         let entries = vec![Entry { term, command: command.into() }];
         let args = AppendEntriesArgs {
@@ -277,44 +286,44 @@ mod tests {
     #[test]
     fn pieces_are_reassembled_despite_duplicates_and_gaps() {
         let mut incoming = PartialRequest::default();
-        assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
-        assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(2, 0, "ab", false))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(2, 0, "ab", false))), None);
         assert_eq!(
-            payload(incoming.take(piece(2, 4, "ef", true))),
+            payload(incoming.take(snapshot_piece(2, 4, "ef", true))),
             None,
             "the previous piece is missing"
         );
-        assert_eq!(payload(incoming.take(piece(2, 2, "cd", false))), None);
-        assert_eq!(payload(incoming.take(piece(2, 4, "ef", true))), Some("abcdef".into()));
+        assert_eq!(payload(incoming.take(snapshot_piece(2, 2, "cd", false))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(2, 4, "ef", true))), Some("abcdef".into()));
         assert_eq!(incoming.payload.capacity(), 0, "the buffer is released");
     }
 
     #[test]
     fn pieces_from_two_leaders_are_not_mixed() {
         let mut incoming = PartialRequest::default();
-        assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
-        assert_eq!(payload(incoming.take(piece(3, 2, "cd", true))), None);
-        assert_eq!(payload(incoming.take(piece(3, 0, "xy", false))), None);
-        assert_eq!(payload(incoming.take(piece(3, 2, "z", true))), Some("xyz".into()));
+        assert_eq!(payload(incoming.take(snapshot_piece(2, 0, "ab", false))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(3, 2, "cd", true))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(3, 0, "xy", false))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(3, 2, "z", true))), Some("xyz".into()));
     }
 
     /// Requests in the same term are told apart by their kind and their index.
     #[test]
     fn a_piece_of_another_request_discards_the_buffer() {
         let mut incoming = PartialRequest::default();
-        assert_eq!(payload(incoming.take(piece(2, 0, "ab", false))), None);
+        assert_eq!(payload(incoming.take(snapshot_piece(2, 0, "ab", false))), None);
         assert_eq!(
-            payload(incoming.take(entry(2, 10, 2, "cd", true))),
+            payload(incoming.take(entry_piece(2, 10, 2, "cd", true))),
             None,
             "the earlier piece belongs to a snapshot"
         );
-        assert_eq!(payload(incoming.take(entry(2, 10, 0, "ab", false))), None);
+        assert_eq!(payload(incoming.take(entry_piece(2, 10, 0, "ab", false))), None);
         assert_eq!(
-            payload(incoming.take(entry(2, 11, 2, "cd", true))),
+            payload(incoming.take(entry_piece(2, 11, 2, "cd", true))),
             None,
             "the earlier piece belongs to another entry"
         );
-        assert_eq!(payload(incoming.take(entry(2, 11, 0, "x", true))), Some("x".into()));
+        assert_eq!(payload(incoming.take(entry_piece(2, 11, 0, "x", true))), Some("x".into()));
     }
 
     /// The follower already has an entry at the request's index. In the first case that entry is
@@ -325,13 +334,13 @@ mod tests {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
         let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
-        let take = async |piece| raft.shared.take_piece(piece).await;
-        assert!(matches!(take(entry(1, 1, 0, "old", true)).await, PieceReply::All(_)));
-        assert_eq!(take(entry(2, 1, 0, "ne", false)).await, PieceReply::Part(2));
-        assert!(matches!(take(entry(2, 1, 2, "w", true)).await, PieceReply::All(_)));
+        let take = async |piece| raft.shared.receive_piece(piece).await;
+        assert!(matches!(take(entry_piece(1, 1, 0, "old", true)).await, PieceReply::All(_)));
+        assert_eq!(take(entry_piece(2, 1, 0, "ne", false)).await, PieceReply::Part(2));
+        assert!(matches!(take(entry_piece(2, 1, 2, "w", true)).await, PieceReply::All(_)));
         let stored = raft.shared.lock().core.log().entry(1).cloned();
         assert_eq!(stored, Some(Entry { term: 2, command: "new".into() }));
-        let mut part = piece(2, 0, "sn", false);
+        let mut part = snapshot_piece(2, 0, "sn", false);
         if let LargeRequest::Snapshot(args) = &mut part.request {
             (args.last_included_index, args.last_included_term) = (1, 2);
         }
@@ -345,18 +354,18 @@ mod tests {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
         let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
-        let Piece { request: mut committed, .. } = entry(2, 1, 0, "x", true);
+        let Piece { request: mut committed, .. } = entry_piece(2, 1, 0, "x", true);
         if let LargeRequest::Entry(args) = &mut committed {
             args.leader_commit = 1;
         }
-        raft.shared.take_piece(Piece { request: committed, offset: 0, done: true }).await;
+        raft.shared.receive_piece(Piece { request: committed, offset: 0, done: true }).await;
         for (term, last_included_index) in [(1, 10), (2, 1)] {
-            let mut part = piece(term, 0, "sn", false);
+            let mut part = snapshot_piece(term, 0, "sn", false);
             if let LargeRequest::Snapshot(args) = &mut part.request {
                 args.last_included_index = last_included_index;
             }
             let answer = PieceReply::All(LargeReply::Snapshot(InstallSnapshotReply { term: 2 }));
-            assert_eq!(raft.shared.take_piece(part).await, answer, "term {term}");
+            assert_eq!(raft.shared.receive_piece(part).await, answer, "term {term}");
         }
     }
 
@@ -366,19 +375,22 @@ mod tests {
         let net = Network::new(1, Latency::None);
         let ends = ["0", "1"].map(|name| net.make_end(name).client());
         let raft = Raft::make(ends.into(), 0, Persister::new(), apply_channel().0);
-        let mut piece = entry(1, 1, 0, "", false);
+        let mut piece = entry_piece(1, 1, 0, "", false);
         if let LargeRequest::Entry(args) = &mut piece.request {
             args.entries.clear();
         }
         let answer = AppendEntriesReply { term: 1, success: true, conflict: None };
-        assert_eq!(raft.shared.take_piece(piece).await, PieceReply::All(LargeReply::Entry(answer)));
+        assert_eq!(
+            raft.shared.receive_piece(piece).await,
+            PieceReply::All(LargeReply::Entry(answer))
+        );
     }
 
     /// A peer that loses the first piece, as if it had been restarted.
     #[derive(Clone, Default)]
-    struct Restarted(Arc<std::sync::Mutex<(u32, PartialRequest)>>);
+    struct PeerThatLosesFirstPiece(Arc<std::sync::Mutex<(u32, PartialRequest)>>);
 
-    impl PieceService for Restarted {
+    impl PieceService for PeerThatLosesFirstPiece {
         async fn take(self, _: context::Context, piece: Piece) -> PieceReply {
             let (pieces, incoming) = &mut *self.0.lock().expect("the lock is not poisoned");
             *pieces += 1;
@@ -397,7 +409,7 @@ mod tests {
     /// A follower that has lost the first pieces is sent them again.
     #[tokio::test(start_paused = true)]
     async fn a_follower_reports_which_piece_it_needs() {
-        let (net, peer) = (Network::new(1, Latency::None), Restarted::default());
+        let (net, peer) = (Network::new(1, Latency::None), PeerThatLosesFirstPiece::default());
         let service = Service::new("PieceService", move |ctx, request| {
             peer.clone().serve().serve(ctx, request)
         });
@@ -408,7 +420,7 @@ mod tests {
         let raft =
             Raft::make(ends.map(|end| end.client()).into(), 0, Persister::new(), apply_channel().0);
         let length = 2 * PIECE_BYTES + 5;
-        let Piece { mut request, .. } = piece(2, 0, "", true);
+        let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
         *request.payload() = vec![7; length].into();
         let reply = raft.shared.send_pieces(1, request).await.expect("the peer is reachable");
         assert_eq!(reply, LargeReply::Snapshot(InstallSnapshotReply { term: length as Term }));
@@ -419,7 +431,7 @@ mod tests {
     /// during the second piece.
     #[tokio::test(start_paused = true)]
     async fn a_lost_piece_does_not_trigger_an_unsplit_resend() {
-        let (net, peer) = (Network::new(1, Latency::None), Restarted::default());
+        let (net, peer) = (Network::new(1, Latency::None), PeerThatLosesFirstPiece::default());
         let [old, new] = ["old", "new"].map(|name| {
             let ends = [0, 1].map(|to| net.make_end(format!("{name} to {to}")).client());
             Raft::make(ends.into(), 0, Persister::new(), apply_channel().0)
@@ -435,7 +447,7 @@ mod tests {
         net.add_server("1", Server::new().with(service));
         net.connect("new to 1", "1");
         net.enable("new to 1", true);
-        let Piece { mut request, .. } = piece(2, 0, "", true);
+        let Piece { mut request, .. } = snapshot_piece(2, 0, "", true);
         *request.payload() = vec![7; 2 * PIECE_BYTES].into();
         new.shared.send_pieces(1, request.clone()).await.expect_err("the second piece is lost");
         new.shared.send_pieces(1, request).await.expect("the whole request is accepted");

@@ -24,12 +24,12 @@ use crate::{
 
 /// The reads that wait for the next round of heartbeats to confirm the leader.
 #[derive(Debug, Default)]
-pub(super) struct PendingReads(Mutex<Waiting>);
+pub(super) struct PendingReads(Mutex<ReadQueue>);
 
 /// The reply channels of the waiting reads, and whether a task is already sending heartbeats to
 /// confirm the leader.
 #[derive(Debug, Default)]
-struct Waiting {
+struct ReadQueue {
     reads: Vec<oneshot::Sender<Option<Index>>>,
     is_confirming: bool,
 }
@@ -71,10 +71,11 @@ impl Shared {
             }
             // A leader that cannot reach a majority within an election timeout has probably been
             // deposed.
-            let index = tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm())
-                .await
-                .ok()
-                .flatten();
+            let index =
+                tokio::time::timeout(ELECTION_TIMEOUT.end, self.clone().confirm_leadership())
+                    .await
+                    .ok()
+                    .flatten();
             // The receiver is gone if the reader has given up.
             for read in reads {
                 read.send(index).ok();
@@ -84,10 +85,10 @@ impl Shared {
 
     /// Returns the current commit index, if a majority confirms that this server is still the
     /// leader.
-    async fn confirm(self: Arc<Self>) -> Option<Index> {
+    async fn confirm_leadership(self: Arc<Self>) -> Option<Index> {
         let (heartbeat, majority, me) = {
             let core = &self.lock().core;
-            (core.read_heartbeat()?, core.majority(), core.me)
+            (core.leadership_check_heartbeat()?, core.majority(), core.me)
         };
         let (term, index) = (heartbeat.term, heartbeat.leader_commit);
         let (confirmation, mut confirmed) = mpsc::unbounded_channel();
@@ -114,7 +115,7 @@ impl Core {
     /// Returns a heartbeat for confirming leadership, or `None` if this server is not the leader.
     /// Also returns `None` before its first commit in this term, because its commit index may then
     /// be out of date (§8).
-    fn read_heartbeat(&self) -> Option<AppendEntriesArgs> {
+    fn leadership_check_heartbeat(&self) -> Option<AppendEntriesArgs> {
         let (term, is_leader) = self.state();
         let index = self.commit_index;
         (is_leader && self.log.term(index) == Some(term)).then(|| AppendEntriesArgs {

@@ -39,21 +39,21 @@ use crate::{
 };
 
 /// How often a server asks its peers for their state, until it may start elections.
-const ASK_INTERVAL: Duration = Duration::from_millis(100);
+const REJOINING_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How often a server asks its peers for their state once it may start elections, as long as its
 /// group has no ID yet.
-const NO_GROUP_ID_INTERVAL: Duration = Duration::from_secs(1);
+const NO_GROUP_ID_POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often a server in normal operation asks its peers for their state, and records the length of
 /// its own log on disk.
-const CHECK_INTERVAL: Duration = Duration::from_secs(10);
+const MEMBER_POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// A peer that has not answered within this time counts as silent.
-const ANSWER_MAX: Duration = Duration::from_secs(1);
+const PEER_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a Raft request from a peer is delayed while this server is still collecting its peers'
 /// states. After this time, the request is refused.
 const REQUEST_WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// The error that is logged when a majority of the group has lost data.
-const LOST: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
+const MAJORITY_LOST_DATA_MESSAGE: &str = "most servers of this group have lost data, so acknowledged writes may be gone and \
     this server will not vote. If you have no better copy of a directory, restart all servers of the \
     group with --accept-loss. They then continue from the most complete surviving log";
 
@@ -72,7 +72,7 @@ pub(super) struct Rejoining {
     /// The server's progress through the recovery rule. If both locks are needed, take this lock
     /// after the core's lock, never before it.
     recovery: Mutex<Recovery>,
-    /// Wakes `ask_forever` when a call has ended.
+    /// Wakes `poll_peers_forever` when a call has ended.
     answered: Notify,
     /// Wakes the tasks that wait for `recovery` to reach some state.
     changed: watch::Sender<()>,
@@ -93,16 +93,16 @@ impl Rejoining {
         } else {
             Record::decode(&note).unwrap_or_else(|error| panic!("saved note: {error}"))
         };
-        record.check_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
+        record.check_group_size(peers.len()).unwrap_or_else(|mismatch| panic!("{mismatch}"));
         record.identity.servers = peers.len();
         if persister.may_have_forgotten() {
-            record = record.recovering();
+            record = record.marked_as_recovering();
             // Save the recovering state before any other note. Writing a note overwrites the
             // recorded length of the log, which is the evidence that the log was truncated.
             drop(persister.save_note(record.encode().into()));
         }
         if record.membership == Membership::Recovering {
-            report_change(Membership::Member, record.membership);
+            log_membership_change(Membership::Member, record.membership);
         }
         Some(Rejoining {
             peers: peers.iter().map(|end| end.untyped().client().into()).collect(),
@@ -126,8 +126,8 @@ impl Rejoining {
         let recovery = self.recovery();
         match recovery.record().membership {
             Membership::Member => None,
-            _ if recovery.is_lost() => Some("lost"),
-            _ if recovery.follows() => Some("learner"),
+            _ if recovery.majority_has_lost_data() => Some("lost"),
+            _ if recovery.may_follow_leader() => Some("learner"),
             _ => Some("waiting"),
         }
     }
@@ -145,10 +145,13 @@ impl Rejoining {
 
     /// Waits up to `REQUEST_WAIT_MAX` until the server may accept requests from leaders. Returns
     /// false on a timeout.
-    pub(super) async fn follows(&self) -> bool {
-        timeout(REQUEST_WAIT_MAX, self.wait_for(|recovery| recovery.follows().then_some(())))
-            .await
-            .is_ok()
+    pub(super) async fn wait_until_leaders_are_accepted(&self) -> bool {
+        timeout(
+            REQUEST_WAIT_MAX,
+            self.wait_for(|recovery| recovery.may_follow_leader().then_some(())),
+        )
+        .await
+        .is_ok()
     }
 }
 
@@ -157,7 +160,7 @@ impl Shared {
     /// data.
     pub(super) fn rejoin(self: Arc<Self>) {
         if self.real_server().rejoining.is_some() {
-            tokio::spawn(self.ask_forever());
+            tokio::spawn(self.poll_peers_forever());
         }
     }
 
@@ -179,21 +182,21 @@ impl Shared {
     pub(super) async fn is_in_group(self: &Arc<Self>, server: ServerId) -> bool {
         let Some(rejoining) = &self.real_server().rejoining else { return true };
         if !rejoining.recovery().may_send_to(server) {
-            self.clone().ask(server).await;
+            self.clone().ask_peer_for_state(server).await;
         }
         rejoining.recovery().may_send_to(server)
     }
 
     /// Applies the recovery rule and asks the peers for their state at intervals, until the server
     /// is killed.
-    async fn ask_forever(self: Arc<Self>) {
+    async fn poll_peers_forever(self: Arc<Self>) {
         let Some(rejoining) = &self.real_server().rejoining else { return };
         let (mut last_asked, mut recorded_saves) = (None::<Instant>, 0);
         // Ask the peers for their state without a pause in the first rounds, so that a restart is
         // as fast as possible.
         let (mut asked_round, mut first_paused_round) = (0, 2);
         while !self.is_killed() {
-            let has_saved = self.advance(rejoining).await;
+            let has_saved = self.advance_recovery_and_save(rejoining).await;
             let (round, may_campaign, record) = {
                 let recovery = rejoining.recovery();
                 (recovery.round(), recovery.may_campaign(), recovery.record())
@@ -208,9 +211,9 @@ impl Shared {
                 {
                     Duration::ZERO
                 }
-                _ if !may_campaign => ASK_INTERVAL,
-                None => NO_GROUP_ID_INTERVAL,
-                Some(_) => CHECK_INTERVAL,
+                _ if !may_campaign => REJOINING_POLL_INTERVAL,
+                None => NO_GROUP_ID_POLL_INTERVAL,
+                Some(_) => MEMBER_POLL_INTERVAL,
             };
             if let Some(due) =
                 last_asked.map(|time| time + interval).filter(|due| *due > Instant::now())
@@ -222,9 +225,9 @@ impl Shared {
                 }
             }
             (last_asked, asked_round) = (Some(Instant::now()), round);
-            let unanswered = rejoining.recovery().unanswered();
+            let unanswered = rejoining.recovery().peers_yet_to_answer();
             for server in unanswered {
-                tokio::spawn(self.clone().ask(server));
+                tokio::spawn(self.clone().ask_peer_for_state(server));
             }
             if may_campaign && self.persister.saves() > recorded_saves {
                 // The note file records the length of the log whenever it is written, so rewriting
@@ -236,18 +239,18 @@ impl Shared {
     }
 
     /// Asks `server` for its state, and passes the answer or the failure to the recovery rule.
-    async fn ask(self: Arc<Self>, server: ServerId) {
+    async fn ask_peer_for_state(self: Arc<Self>, server: ServerId) {
         let Some(rejoining) = &self.real_server().rejoining else { return };
         let (round, question) = {
             let recovery = rejoining.recovery();
             (recovery.round(), recovery.question())
         };
         let no_answer = || {
-            rejoining.recovery().no_answer(server);
+            rejoining.recovery().record_failed_call(server);
             rejoining.answered.notify_one();
         };
         let mut call = pin!(rejoining.peers[server].rejoin(context::current(), question));
-        let answer = match timeout(ANSWER_MAX, &mut call).await {
+        let answer = match timeout(PEER_ANSWER_TIMEOUT, &mut call).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => return no_answer(),
             Err(_) => {
@@ -256,7 +259,7 @@ impl Shared {
                 answer
             }
         };
-        self.update(rejoining, |recovery, core, now| {
+        self.update_recovery(rejoining, |recovery, core, now| {
             recovery.receive(round, server, answer, core, now);
         });
         rejoining.answered.notify_one();
@@ -264,28 +267,29 @@ impl Shared {
 
     /// Applies the recovery rule, and saves the record if it has changed. Returns whether the
     /// record was saved.
-    async fn advance(self: &Arc<Self>, rejoining: &Rejoining) -> bool {
-        self.update(rejoining, Recovery::advance);
-        let Some(record) = rejoining.recovery().unsaved() else { return false };
+    async fn advance_recovery_and_save(self: &Arc<Self>, rejoining: &Rejoining) -> bool {
+        self.update_recovery(rejoining, Recovery::advance);
+        let Some(record) = rejoining.recovery().unsaved_record() else { return false };
         self.persister.flushed().await;
         self.persister.save_note(record.encode().into()).await;
-        self.update(rejoining, |recovery, _, _| recovery.saved(record));
+        self.update_recovery(rejoining, |recovery, _, _| recovery.mark_record_saved(record));
         true
     }
 
     /// Changes the recovery state together with the core, and logs what the operator should know.
-    fn update(
+    fn update_recovery(
         self: &Arc<Self>,
         rejoining: &Rejoining,
         change: impl FnOnce(&mut Recovery, &mut Core, Time),
     ) {
         self.handle_reply(|core, now| {
             let mut recovery = rejoining.recovery();
-            let (membership, was_lost) = (recovery.record().membership, recovery.is_lost());
+            let (membership, was_lost) =
+                (recovery.record().membership, recovery.majority_has_lost_data());
             change(&mut recovery, core, now);
-            report_change(membership, recovery.record().membership);
-            if recovery.is_lost() && !was_lost {
-                tracing::error!("{LOST}");
+            log_membership_change(membership, recovery.record().membership);
+            if recovery.majority_has_lost_data() && !was_lost {
+                tracing::error!("{MAJORITY_LOST_DATA_MESSAGE}");
             }
         });
         rejoining.changed.send_replace(());
@@ -293,7 +297,7 @@ impl Shared {
 }
 
 /// Logs a change of the server's membership state.
-fn report_change(before: Membership, now: Membership) {
+fn log_membership_change(before: Membership, now: Membership) {
     let next = "The server will not vote until all other servers have answered it";
     match (before, now) {
         _ if before == now => {}
@@ -304,7 +308,7 @@ fn report_change(before: Membership, now: Membership) {
         }
         (_, Membership::Recovering) => tracing::warn!("this server has lost its data. {next}"),
         (Membership::Founder, Membership::Member) => {
-            tracing::info!("all servers are empty, so they are forming a new group");
+            tracing::info!("no server has stored data yet, so the servers are forming a new group");
         }
         (_, Membership::Member) => {
             tracing::info!("this server has all its data again, and is a full member of its group");
@@ -327,7 +331,7 @@ impl Raft {
     ) -> Result<(), Mismatch> {
         // A note file that cannot be read is ignored here, because `Persister::open` reports it.
         let stored = Persister::note_in(directory).and_then(|note| Record::decode(&note).ok());
-        stored.map_or(Ok(()), |record| record.check_size(peers.len()))?;
+        stored.map_or(Ok(()), |record| record.check_group_size(peers.len()))?;
         let stored = stored.filter(|record| record.membership != Membership::Empty);
         let record = stored.unwrap_or(Record::new(Membership::Empty, peers.len()));
         let ask = |peer: &End| {
@@ -338,7 +342,7 @@ impl Raft {
         };
         let others = peers.iter().enumerate().filter(|(server, _)| *server != me);
         let calls: Vec<_> = others.map(|(_, peer)| ask(peer)).collect();
-        let (deadline, mut foreign) = (Instant::now() + ANSWER_MAX, Vec::new());
+        let (deadline, mut foreign) = (Instant::now() + PEER_ANSWER_TIMEOUT, Vec::new());
         for call in calls {
             if let Ok(Ok(Ok(answer))) = timeout_at(deadline, call).await
                 && record.conflicts_with(&answer.record)
@@ -380,7 +384,7 @@ impl Raft {
         Service::new("RaftService", move |ctx, request| {
             let raft = raft.clone();
             async move {
-                match raft.refusal(&request).await {
+                match raft.refusal_while_rejoining(&request).await {
                     Some(refusal) => Ok(refusal),
                     None => RaftService::serve(raft).serve(ctx, request).await,
                 }
@@ -390,9 +394,12 @@ impl Raft {
 
     /// Returns a refusal if the recovery rule forbids this request. The refusal's term is 0, which
     /// is older than any sender's, so the sender treats it like a lost reply.
-    async fn refusal(&self, request: &RaftServiceRequest) -> Option<RaftServiceResponse> {
+    async fn refusal_while_rejoining(
+        &self,
+        request: &RaftServiceRequest,
+    ) -> Option<RaftServiceResponse> {
         let rejoining = self.shared.real_server().rejoining.as_ref()?;
-        let follows = rejoining.follows().await;
+        let follows = rejoining.wait_until_leaders_are_accepted().await;
         match request {
             RaftServiceRequest::RequestVote { args }
                 if !rejoining.recovery().may_vote_for(args) =>

@@ -17,7 +17,7 @@ use raft::{
 
 const SERVERS: usize = 3;
 /// Longer than any election timeout or heartbeat interval.
-const STEP: Duration = Duration::from_secs(1);
+const TIME_STEP: Duration = Duration::from_secs(1);
 
 struct Group {
     servers: Vec<Core>,
@@ -35,21 +35,21 @@ impl Group {
     }
 
     /// Carries out one line of a script.
-    fn play(&mut self, event: &str) {
+    fn run_script_line(&mut self, event: &str) {
         writeln!(self.text, "> {event}").unwrap();
         let words: Vec<&str> = event.split(' ').collect();
         let server = || words[1].parse::<ServerId>().expect("the number of a server");
         match words[2..] {
             ["hears", "of", "no", "leader"] => {
-                self.now += STEP;
+                self.now += TIME_STEP;
                 let now = self.now;
-                self.change(server(), |core| core.tick(now));
+                self.apply_event_and_deliver_messages(server(), |core| core.tick(now));
             }
             ["sends", "heartbeats"] => {
-                self.now += STEP;
-                self.change(server(), |_| ());
+                self.now += TIME_STEP;
+                self.apply_event_and_deliver_messages(server(), |_| ());
             }
-            ["is", "given", command] => self.change(server(), |core| {
+            ["is", "given", command] => self.apply_event_and_deliver_messages(server(), |core| {
                 core.start(command.to_owned().into()).expect("the server is the leader");
             }),
             ["is", "cut", "off"] => self.cut_off.push(server()),
@@ -59,7 +59,7 @@ impl Group {
     }
 
     /// Applies an event to one server, and delivers messages until none are left.
-    fn change(&mut self, first: ServerId, event: impl FnOnce(&mut Core)) {
+    fn apply_event_and_deliver_messages(&mut self, first: ServerId, event: impl FnOnce(&mut Core)) {
         let mut messages = VecDeque::new();
         self.step(first, &mut messages, event);
         while let Some((from, Message { to, seq, request })) = messages.pop_front() {
@@ -116,14 +116,15 @@ impl Group {
         }
         for message in core.take_committed(100) {
             if let ApplyMsg::Command { index, command } = message {
-                writeln!(self.text, "  {server} applies {index}: {}", text(&command)).unwrap();
+                writeln!(self.text, "  {server} applies {index}: {}", command_text(&command))
+                    .unwrap();
             }
         }
         result
     }
 }
 
-fn text(command: &[u8]) -> String {
+fn command_text(command: &[u8]) -> String {
     String::from_utf8_lossy(command).into_owned()
 }
 
@@ -143,7 +144,8 @@ fn describe_request(request: &Request) -> String {
                 leader_commit,
                 ..
             } = args;
-            let new: Vec<String> = entries.iter().map(|entry| text(&entry.command)).collect();
+            let new: Vec<String> =
+                entries.iter().map(|entry| command_text(&entry.command)).collect();
             let new = if new.is_empty() { "nothing new".into() } else { new.join(", ") };
             format!(
                 "term {term}, after {prev_log_index} of term {prev_log_term}: {new}; committed: {leader_commit}"
@@ -172,7 +174,7 @@ fn check_script(script: &str) {
     let mut group = Group::new();
     for line in script.lines() {
         if let Some(event) = line.strip_prefix("> ") {
-            group.play(event);
+            group.run_script_line(event);
         } else if line.starts_with('#') || line.is_empty() {
             writeln!(group.text, "{line}").unwrap();
         }
@@ -181,16 +183,16 @@ fn check_script(script: &str) {
 }
 
 #[test]
-fn an_election() {
+fn an_election_matches_its_script() {
     check_script(include_str!("election.txt"));
 }
 
 #[test]
-fn a_write() {
+fn a_write_matches_its_script() {
     check_script(include_str!("write.txt"));
 }
 
 #[test]
-fn a_conflict() {
+fn a_log_conflict_matches_its_script() {
     check_script(include_str!("conflict.txt"));
 }

@@ -18,20 +18,20 @@ pub(crate) struct History {
     /// For each server, how many times it has started, and its highest commit index since that
     /// start.
     seen: Vec<(u32, Index)>,
-    pub(crate) count: Count,
+    pub(crate) count: EventCounts,
 }
 
 /// Counts events, so that a test can verify that its simulation did something.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Count {
+pub(crate) struct EventCounts {
     pub(crate) elections: usize,
     pub(crate) commits: usize,
     pub(crate) installs: usize,
     pub(crate) crashes: usize,
 }
 
-impl Count {
-    pub(crate) fn add(&mut self, other: Count) {
+impl EventCounts {
+    pub(crate) fn add(&mut self, other: EventCounts) {
         self.elections += other.elections;
         self.commits += other.commits;
         self.installs += other.installs;
@@ -47,25 +47,28 @@ impl History {
     /// Checks all properties after an event on server `me`.
     pub(crate) fn check(&mut self, servers: &[Server], me: ServerId) {
         let server = &servers[me];
-        let Some((core, status)) = server.up() else { return };
+        let Some((core, status)) = server.core_and_status_if_running() else { return };
         let mut news = false;
         if status.role == "leader" {
-            news |= self.election_safety(status.term, (me, server.incarnation));
+            news |= self.check_election_safety(status.term, (me, server.incarnation));
         }
         news |= self.record_committed(core, me, server.incarnation);
-        self.state_machine_safety(&server.state);
+        self.check_state_machine_safety(&server.state);
         for other in servers.iter().filter_map(|other| other.core.as_ref()) {
-            log_matching(core.log(), other.log());
+            check_log_matching(core.log(), other.log());
         }
         if news {
-            let leaders =
-                servers.iter().filter_map(Server::up).filter(|(_, status)| status.role == "leader");
-            leaders.for_each(|(core, status)| self.leader_completeness(core.log(), status.term));
+            let leaders = servers
+                .iter()
+                .filter_map(Server::core_and_status_if_running)
+                .filter(|(_, status)| status.role == "leader");
+            leaders
+                .for_each(|(core, status)| self.check_leader_completeness(core.log(), status.term));
         }
     }
 
     /// §5.2: at most one leader can be elected in a given term. Returns true if this leader is new.
-    fn election_safety(&mut self, term: Term, leader: (ServerId, u32)) -> bool {
+    fn check_election_safety(&mut self, term: Term, leader: (ServerId, u32)) -> bool {
         let is_new = !self.leaders.contains_key(&term);
         let first = *self.leaders.entry(term).or_insert(leader);
         assert_eq!(first, leader, "Election Safety: two leaders in term {term}");
@@ -105,7 +108,7 @@ impl History {
     }
 
     /// §5.4.3: no two servers apply different commands for the same index.
-    fn state_machine_safety(&self, state: &[u8]) {
+    fn check_state_machine_safety(&self, state: &[u8]) {
         assert!(
             self.commands.starts_with(state),
             "State Machine Safety: the {} applied commands differ from the committed ones",
@@ -115,7 +118,7 @@ impl History {
 
     /// §5.4: an entry that was committed in a term is in the logs of the leaders of all higher
     /// terms.
-    fn leader_completeness(&self, log: &Log, term: Term) {
+    fn check_leader_completeness(&self, log: &Log, term: Term) {
         for (index, (entry, _)) in
             (1..).zip(&self.committed).filter(|(_, (_, committed_in))| *committed_in < term)
         {
@@ -127,7 +130,7 @@ impl History {
 
 /// §5.3: if two logs contain an entry with the same index and term, they are identical up to that
 /// index.
-fn log_matching(one: &Log, other: &Log) {
+fn check_log_matching(one: &Log, other: &Log) {
     let first = one.last_included_index().max(other.last_included_index()) + 1;
     let last = one.last_index().min(other.last_index());
     let Some(meeting) = (first..=last).rev().find(|&index| one.term(index) == other.term(index))

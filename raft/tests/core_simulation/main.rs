@@ -9,15 +9,15 @@ mod simulation;
 
 use std::time::Duration;
 
-use history::Count;
+use history::EventCounts;
 use simulation::{Faults, Simulation};
 
 const SEEDS: std::ops::Range<u64> = 0..200;
 
 /// Runs each seed: first with faults, checking only safety, and then without, until all servers
 /// agree.
-fn simulate(servers: usize, faults: &Faults) -> Count {
-    let mut total = Count::default();
+fn simulate(servers: usize, faults: &Faults) -> EventCounts {
+    let mut total = EventCounts::default();
     for seed in SEEDS {
         println!("{servers} servers, seed {seed}");
         let mut simulation = Simulation::new(servers, seed);
@@ -29,14 +29,14 @@ fn simulate(servers: usize, faults: &Faults) -> Count {
     total
 }
 
-fn assert_enough_elections_commits_and_crashes(total: Count) {
-    let Count { elections, commits, crashes, .. } = total;
+fn assert_enough_elections_commits_and_crashes(total: EventCounts) {
+    let EventCounts { elections, commits, crashes, .. } = total;
     assert!(elections > 3 * SEEDS.end as usize, "too few elections: {elections}");
     assert!(commits > 20 * SEEDS.end as usize, "too few commits: {commits}");
     assert!(crashes > SEEDS.end as usize, "too few crashes: {crashes}");
 }
 
-fn assert_snapshots_were_installed(total: Count) {
+fn assert_snapshots_were_installed(total: EventCounts) {
     assert!(
         total.installs > SEEDS.end as usize,
         "too few snapshots were sent to lagging followers: {}",

@@ -47,7 +47,7 @@ fn leader(term: Term, log: &[Term], dropped: usize) -> Core {
 }
 
 /// Delivers one request and its reply. Returns true if the follower rejected it.
-fn deliver(leader: &mut Core, follower: &mut Core, message: Message) -> bool {
+fn deliver_and_check_rejected(leader: &mut Core, follower: &mut Core, message: Message) -> bool {
     let seq = message.seq;
     match message.request {
         Request::AppendEntries(args) => {
@@ -68,14 +68,14 @@ fn deliver(leader: &mut Core, follower: &mut Core, message: Message) -> bool {
 }
 
 /// Replicates the leader's log and one new command, and returns the number of rejected requests.
-fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
+fn count_rejections_while_replicating(leader: &mut Core, follower: &mut Core) -> usize {
     leader.start(Bytes::from("the leader's own"));
     let mut rejected = 0;
     let mut requests = 0;
     while let Some(message) =
         leader.take_ready(NOW).messages.into_iter().find(|message| message.to == FOLLOWER)
     {
-        rejected += usize::from(deliver(leader, follower, message));
+        rejected += usize::from(deliver_and_check_rejected(leader, follower, message));
         requests += 1;
         assert!(requests < 10_000, "the leader makes no progress");
     }
@@ -93,7 +93,7 @@ fn rejections(leader: &mut Core, follower: &mut Core) -> usize {
 }
 
 /// Returns the number of distinct terms in `log` after its first `common` entries.
-fn conflicting_terms(log: &[Term], common: usize) -> usize {
+fn count_conflicting_terms(log: &[Term], common: usize) -> usize {
     log[common..].iter().collect::<BTreeSet<_>>().len()
 }
 
@@ -119,7 +119,7 @@ fn divergent_logs(rng: &mut SmallRng) -> (Vec<Term>, [Vec<Term>; 2]) {
 
 /// Figure 7: the leader of term 8 and its six possible followers.
 #[test]
-fn the_followers_of_figure_7() {
+fn the_followers_of_figure_7_catch_up_with_few_rejections() {
     let followers: [(&[Term], usize); 6] = [
         (&[1, 1, 1, 4, 4, 5, 5, 6, 6], 1),
         (&[1, 1, 1, 4], 1),
@@ -130,17 +130,24 @@ fn the_followers_of_figure_7() {
     ];
     for (log, expected) in followers {
         let mut leader = leader(8, &[1, 1, 1, 4, 4, 5, 5, 6, 6, 6], 0);
-        assert_eq!(rejections(&mut leader, &mut server(FOLLOWER, 7, log, 0)), expected, "{log:?}");
+        assert_eq!(
+            count_rejections_while_replicating(&mut leader, &mut server(FOLLOWER, 7, log, 0)),
+            expected,
+            "{log:?}"
+        );
     }
 }
 
 /// The worst case: the terms alternate between the two logs, so each rejection rules out only one
 /// term on each side.
 #[test]
-fn alternating_terms() {
+fn logs_with_alternating_terms_need_one_rejection_per_term() {
     let [odd, even] = [1, 2]
         .map(|first| (first..=40).step_by(2).flat_map(|term| [term; 50]).collect::<Vec<Term>>());
-    let rejected = rejections(&mut leader(41, &even, 0), &mut server(FOLLOWER, 40, &odd, 0));
+    let rejected = count_rejections_while_replicating(
+        &mut leader(41, &even, 0),
+        &mut server(FOLLOWER, 40, &odd, 0),
+    );
     assert_eq!(rejected, 20);
 }
 
@@ -153,13 +160,13 @@ fn at_most_one_rejection_per_conflicting_term() {
     for seed in 0..2000 {
         let mut rng = SmallRng::seed_from_u64(seed);
         let (common, [ours, theirs]) = divergent_logs(&mut rng);
-        let most = conflicting_terms(&ours, common.len())
-            .min(conflicting_terms(&theirs, common.len()) + 1);
+        let most = count_conflicting_terms(&ours, common.len())
+            .min(count_conflicting_terms(&theirs, common.len()) + 1);
         let term = 1 + ours.iter().chain(&theirs).max().copied().unwrap_or(1);
         let mut dropped = || if rng.random() { 0 } else { rng.random_range(0..=common.len()) };
         let (mut leader, mut follower) =
             (leader(term + 1, &ours, dropped()), server(FOLLOWER, term, &theirs, dropped()));
-        let rejected = rejections(&mut leader, &mut follower);
+        let rejected = count_rejections_while_replicating(&mut leader, &mut follower);
         assert!(
             rejected <= most,
             "seed {seed}: {rejected} rejections, limit {most}: {ours:?} against {theirs:?}"

@@ -51,18 +51,22 @@ impl Server {
     }
 
     /// Returns the core and its status, if the server is running.
-    pub(crate) fn up(&self) -> Option<(&Core, Status)> {
+    pub(crate) fn core_and_status_if_running(&self) -> Option<(&Core, Status)> {
         self.core.as_ref().map(|core| (core, core.status()))
     }
 
     /// Index of the last command the service has seen.
-    pub(crate) fn applied(&self) -> Index {
+    pub(crate) fn last_applied_index(&self) -> Index {
         (self.state.len() / COMMAND_BYTES) as Index
     }
 
     /// Saves the core's changes, checks that the disk now matches the core, and returns the
     /// messages to send.
-    pub(crate) fn drain(&mut self, now: Time, crash: Option<CrashPoint>) -> Vec<Message> {
+    pub(crate) fn save_and_take_messages(
+        &mut self,
+        now: Time,
+        crash: Option<CrashPoint>,
+    ) -> Vec<Message> {
         let Some(core) = &mut self.core else { return Vec::new() };
         let ready = core.take_ready(now);
         if crash == Some(CrashPoint::BeforeSaving) {
@@ -81,7 +85,7 @@ impl Server {
     }
 
     fn assert_saved(&self) {
-        let Some((core, status)) = self.up() else { return };
+        let Some((core, status)) = self.core_and_status_if_running() else { return };
         let (head, log) = (&self.disk.head, core.log());
         assert_eq!(
             (head.current_term, head.voted_for),
@@ -139,7 +143,7 @@ impl Server {
 
     /// Takes a snapshot of all applied commands, except for the last `but` commands.
     pub(crate) fn snapshot(&mut self, but: Index) {
-        let index = self.applied().saturating_sub(but);
+        let index = self.last_applied_index().saturating_sub(but);
         let state = Bytes::copy_from_slice(&self.state[..index as usize * COMMAND_BYTES]);
         if let Some(core) = &mut self.core {
             core.snapshot(index, state);

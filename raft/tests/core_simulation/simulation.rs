@@ -15,7 +15,7 @@ use raft::{
 use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use crate::{
-    history::{Count, History},
+    history::{EventCounts, History},
     server::{CrashPoint, Server},
 };
 
@@ -127,7 +127,7 @@ impl Simulation {
         simulation
     }
 
-    pub(crate) fn count(&self) -> Count {
+    pub(crate) fn count(&self) -> EventCounts {
         self.history.count
     }
 
@@ -162,7 +162,7 @@ impl Simulation {
         self.run(&Faults::NONE, Duration::from_secs(4));
         for (me, server) in self.servers.iter().enumerate() {
             assert_eq!(
-                server.applied() as usize,
+                server.last_applied_index() as usize,
                 self.count().commits,
                 "server {me} has not applied everything"
             );
@@ -175,7 +175,7 @@ impl Simulation {
     }
 
     /// Returns true with a probability of `per_thousand` in 1000.
-    fn happens(&mut self, per_thousand: u32) -> bool {
+    fn occurs_with_probability(&mut self, per_thousand: u32) -> bool {
         self.rng.random_ratio(per_thousand, 1000)
     }
 
@@ -207,17 +207,17 @@ impl Simulation {
     fn handle_event(&mut self, event: Event, faults: &Faults) {
         match event {
             Event::Request { from, incarnation, message } => {
-                self.request(from, incarnation, message, faults);
+                self.deliver_request(from, incarnation, message, faults);
             }
             Event::Reply { to, incarnation, message, reply } => {
-                self.reply(to, incarnation, &message, reply, faults);
+                self.deliver_reply(to, incarnation, &message, reply, faults);
             }
             Event::Client => {
                 for me in 0..self.servers.len() {
                     self.command_count += 1;
                     let command = Bytes::copy_from_slice(&self.command_count.to_be_bytes());
                     let accepted = self.step(me, faults, |core, _| core.start(command)).flatten();
-                    if accepted.is_some() && self.happens(faults.usurped) {
+                    if accepted.is_some() && self.occurs_with_probability(faults.usurped) {
                         let soon = Duration::from_millis(self.rng.random_range(0..40));
                         self.schedule(soon, Event::Crash(me));
                     }
@@ -228,7 +228,7 @@ impl Simulation {
             Event::Crash(me) => self.crash(me),
             Event::Change => {
                 if faults.change_interval < Duration::from_secs(60) {
-                    self.change();
+                    self.make_random_change();
                 }
                 let pause = faults
                     .change_interval
@@ -247,15 +247,15 @@ impl Simulation {
         event: impl FnOnce(&mut Core, Time) -> T,
     ) -> Option<T> {
         let outcome = event(self.servers[me].core.as_mut()?, self.now);
-        self.drain(me, faults);
+        self.save_and_send(me, faults);
         if self.rng.random() {
             let count_max = self.rng.random_range(1..10);
             self.history.count.installs += usize::from(self.servers[me].apply(count_max));
-            if self.happens(50) {
+            if self.occurs_with_probability(50) {
                 let but = self.rng.random_range(0..4);
                 self.servers[me].snapshot(but);
             }
-            self.drain(me, faults);
+            self.save_and_send(me, faults);
         }
         // A server that crashes while it handles a request sends no reply.
         self.servers[me].core.is_some().then_some(outcome)
@@ -263,12 +263,12 @@ impl Simulation {
 
     /// Saves the changes of server `me` and sends its messages. The server may crash before either
     /// step.
-    fn drain(&mut self, me: ServerId, faults: &Faults) {
-        let crash = self.happens(faults.crash).then(|| {
+    fn save_and_send(&mut self, me: ServerId, faults: &Faults) {
+        let crash = self.occurs_with_probability(faults.crash).then(|| {
             self.history.count.crashes += 1;
             if self.rng.random() { CrashPoint::BeforeSaving } else { CrashPoint::BeforeSending }
         });
-        let messages = self.servers[me].drain(self.now, crash);
+        let messages = self.servers[me].save_and_take_messages(self.now, crash);
         self.history.check(&self.servers, me);
         let incarnation = self.servers[me].incarnation;
         for message in messages {
@@ -281,7 +281,7 @@ impl Simulation {
     /// Sends a message, which may be delayed, duplicated or lost. A loss may be reported to the
     /// sender.
     fn send_message(&mut self, faults: &Faults, event: Event) {
-        if self.happens(faults.lost) {
+        if self.occurs_with_probability(faults.lost) {
             if let (true, Event::Request { from, incarnation, message }) =
                 (self.rng.random(), event)
             {
@@ -293,15 +293,22 @@ impl Simulation {
             }
             return;
         }
-        for _ in 0..1 + usize::from(self.happens(faults.doubled)) {
-            let slowest = if self.happens(faults.late) { 2_000_000 } else { 20_000 };
+        for _ in 0..1 + usize::from(self.occurs_with_probability(faults.doubled)) {
+            let slowest =
+                if self.occurs_with_probability(faults.late) { 2_000_000 } else { 20_000 };
             let delay = Duration::from_micros(self.rng.random_range(100..slowest));
             self.schedule(delay, event.clone());
         }
     }
 
     /// Delivers a request to its receiver.
-    fn request(&mut self, from: ServerId, incarnation: u32, message: Message, faults: &Faults) {
+    fn deliver_request(
+        &mut self,
+        from: ServerId,
+        incarnation: u32,
+        message: Message,
+        faults: &Faults,
+    ) {
         let me = message.to;
         if self.side[from] != self.side[me] {
             return;
@@ -318,7 +325,7 @@ impl Simulation {
     }
 
     /// Delivers a reply to the server that sent the request.
-    fn reply(
+    fn deliver_reply(
         &mut self,
         me: ServerId,
         incarnation: u32,
@@ -354,7 +361,7 @@ impl Simulation {
     }
 
     /// Crashes or starts one server, or partitions or heals the network.
-    fn change(&mut self) {
+    fn make_random_change(&mut self) {
         let me = self.rng.random_range(0..self.servers.len());
         match self.rng.random_range(0..5) {
             0 => self.crash(me),

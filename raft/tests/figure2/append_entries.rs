@@ -13,7 +13,7 @@ fn receive(server: &mut Core, args: AppendEntriesArgs) -> AppendEntriesReply {
 }
 
 /// Returns the conflict that the server's refusal reports, as (index, term).
-fn conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
+fn reported_conflict(server: &mut Core, args: AppendEntriesArgs) -> (u64, u64) {
     let Conflict { conflict_index, conflict_term } =
         receive(server, args).conflict.expect("a refusal");
     (conflict_index, conflict_term)
@@ -28,8 +28,8 @@ fn a_request_carries_the_leaders_id_and_the_position_of_its_entries() {
     let mut leader = established_leader(3, &[1, 2]);
     leader.start(command(3, 3));
     leader.start(command(4, 3));
-    let expected = AppendEntriesArgs { leader_id: ME, ..append(3, (2, 2), &[3, 3], 0) };
-    assert_eq!(append_of(&send_to(&mut leader, 4, ELECTION_TIME)), &expected);
+    let expected = AppendEntriesArgs { leader_id: ME, ..append_request(3, (2, 2), &[3, 3], 0) };
+    assert_eq!(append_args_of(&take_request_to(&mut leader, 4, ELECTION_TIME)), &expected);
 }
 
 /// §5.1, results: the reply carries the receiver's term, so that the leader can update itself.
@@ -56,17 +56,17 @@ fn success_means_that_the_logs_agree() {
 #[test]
 fn step_1_an_older_leader_is_refused() {
     let mut server = follower(5, &[1, 1]);
-    let reply = receive(&mut server, append(4, (1, 1), &[4, 4], 3));
+    let reply = receive(&mut server, append_request(4, (1, 1), &[4, 4], 3));
     assert_eq!(reply, AppendEntriesReply { term: 5, success: false, conflict: None });
-    assert_eq!((log(&server), server.status().commit_index), (vec![1, 1], 0));
+    assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 1], 0));
 }
 
 /// §5.3, step 2: a request is refused if the log ends before the entry that precedes the new ones.
 #[test]
 fn step_2_a_log_that_is_too_short_refuses() {
     let mut server = follower(5, &[1, 3]);
-    assert!(!receive(&mut server, append(5, (3, 3), &[5], 4)).success);
-    assert_eq!((log(&server), server.status().commit_index), (vec![1, 3], 0));
+    assert!(!receive(&mut server, append_request(5, (3, 3), &[5], 4)).success);
+    assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 3], 0));
 }
 
 /// §5.3, step 2: a request is refused if the entry before the new ones has a different term.
@@ -74,8 +74,8 @@ fn step_2_a_log_that_is_too_short_refuses() {
 fn step_2_a_log_that_differs_refuses() {
     for prev_log_term in [2, 4] {
         let mut server = follower(5, &[1, 3]);
-        assert!(!receive(&mut server, append(5, (2, prev_log_term), &[5], 3)).success);
-        assert_eq!((log(&server), server.status().commit_index), (vec![1, 3], 0));
+        assert!(!receive(&mut server, append_request(5, (2, prev_log_term), &[5], 3)).success);
+        assert_eq!((log_terms(&server), server.status().commit_index), (vec![1, 3], 0));
     }
 }
 
@@ -95,8 +95,8 @@ fn step_2_a_heartbeat_can_be_refused() {
 #[test]
 fn step_2_the_end_of_the_snapshot_is_part_of_the_log() {
     let mut server = follower_with_snapshot(5, (9, 3), &[]);
-    assert!(receive(&mut server, append(5, (9, 3), &[5], 0)).success);
-    assert_eq!(log(&server), [5]);
+    assert!(receive(&mut server, append_request(5, (9, 3), &[5], 0)).success);
+    assert_eq!(log_terms(&server), [5]);
 }
 
 /// §7, step 2: earlier entries in the snapshot match, because they are committed and so every
@@ -104,18 +104,18 @@ fn step_2_the_end_of_the_snapshot_is_part_of_the_log() {
 #[test]
 fn step_2_entries_in_the_snapshot_match() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
-    assert!(receive(&mut server, append(5, (1, 1), &[1, 1, 3, 5], 0)).success);
+    assert!(receive(&mut server, append_request(5, (1, 1), &[1, 1, 3, 5], 0)).success);
     assert_eq!(server.log().entry(5).unwrap().command, command(5, 5));
-    assert_eq!(log(&server), [3, 5]);
+    assert_eq!(log_terms(&server), [3, 5]);
 }
 
 /// §7, step 2: a request that ends inside the snapshot matches too, and changes nothing.
 #[test]
 fn step_2_a_request_inside_the_snapshot_changes_nothing() {
     let mut server = follower_with_snapshot(5, (3, 1), &[3]);
-    assert!(receive(&mut server, append(5, (1, 1), &[1], 3)).success);
+    assert!(receive(&mut server, append_request(5, (1, 1), &[1], 3)).success);
     assert_eq!(
-        (log(&server), server.status().commit_index, server.status().last_index),
+        (log_terms(&server), server.status().commit_index, server.status().last_index),
         (vec![3], 3, 4)
     );
 }
@@ -124,8 +124,8 @@ fn step_2_a_request_inside_the_snapshot_changes_nothing() {
 #[test]
 fn step_3_conflicting_entries_are_deleted() {
     let mut server = follower(5, &[1, 1, 2, 2, 2]);
-    assert!(receive(&mut server, append(5, (1, 1), &[1, 3], 0)).success);
-    assert_eq!(log(&server), [1, 1, 3]);
+    assert!(receive(&mut server, append_request(5, (1, 1), &[1, 3], 0)).success);
+    assert_eq!(log_terms(&server), [1, 1, 3]);
 }
 
 /// §5.3, step 3: without a conflict nothing is deleted, because the request may be an old one that
@@ -133,17 +133,17 @@ fn step_3_conflicting_entries_are_deleted() {
 #[test]
 fn step_3_a_late_request_deletes_nothing() {
     let mut server = follower(5, &[1, 1, 5, 5]);
-    assert!(receive(&mut server, append(5, (1, 1), &[1, 5], 0)).success);
+    assert!(receive(&mut server, append_request(5, (1, 1), &[1, 5], 0)).success);
     assert!(receive(&mut server, heartbeat(5, (1, 1), 0)).success);
-    assert_eq!(log(&server), [1, 1, 5, 5]);
+    assert_eq!(log_terms(&server), [1, 1, 5, 5]);
 }
 
 /// §5.3, step 4: entries that the log lacks are appended.
 #[test]
 fn step_4_new_entries_are_appended() {
     let mut server = follower(5, &[1]);
-    assert!(receive(&mut server, append(5, (1, 1), &[2, 5], 0)).success);
-    assert_eq!(log(&server), [1, 2, 5]);
+    assert!(receive(&mut server, append_request(5, (1, 1), &[2, 5], 0)).success);
+    assert_eq!(log_terms(&server), [1, 2, 5]);
     assert_eq!(server.log().entry(3).unwrap().command, command(3, 5));
 }
 
@@ -152,8 +152,8 @@ fn step_4_new_entries_are_appended() {
 fn step_4_known_entries_are_not_appended_again() {
     let mut server = follower(5, &[1, 2]);
     for _ in 0..2 {
-        assert!(receive(&mut server, append(5, (0, 0), &[1, 2, 5], 0)).success);
-        assert_eq!(log(&server), [1, 2, 5]);
+        assert!(receive(&mut server, append_request(5, (0, 0), &[1, 2, 5], 0)).success);
+        assert_eq!(log_terms(&server), [1, 2, 5]);
     }
 }
 
@@ -161,7 +161,7 @@ fn step_4_known_entries_are_not_appended_again() {
 #[test]
 fn step_5_the_leaders_commit_index_is_adopted() {
     let mut server = follower(5, &[1, 1]);
-    receive(&mut server, append(5, (2, 1), &[5, 5], 3));
+    receive(&mut server, append_request(5, (2, 1), &[5, 5], 3));
     assert_eq!(server.status().commit_index, 3);
 }
 
@@ -170,7 +170,7 @@ fn step_5_the_leaders_commit_index_is_adopted() {
 #[test]
 fn step_5_nothing_after_the_last_new_entry_is_committed() {
     let mut server = follower(5, &[1, 1, 1, 1]);
-    receive(&mut server, append(5, (1, 1), &[1], 4));
+    receive(&mut server, append_request(5, (1, 1), &[1], 4));
     assert_eq!(server.status().commit_index, 2);
 }
 
@@ -187,7 +187,7 @@ fn step_5_a_heartbeat_commits_only_up_to_prev_log_index() {
 /// End of §5.3: if the log is too short, the refusal reports where it ends.
 #[test]
 fn a_refusal_reports_the_end_of_a_short_log() {
-    assert_eq!(conflict(&mut follower(5, &[1, 3]), heartbeat(5, (7, 4), 0)), (2, 3));
+    assert_eq!(reported_conflict(&mut follower(5, &[1, 3]), heartbeat(5, (7, 4), 0)), (2, 3));
 }
 
 /// End of §5.3: the follower's entries with terms above `prev_log_term` cannot match, so its
@@ -195,15 +195,15 @@ fn a_refusal_reports_the_end_of_a_short_log() {
 #[test]
 fn a_refusal_skips_terms_above_the_leaders() {
     let mut server = follower(7, &[1, 1, 4, 5, 5, 6]);
-    assert_eq!(conflict(&mut server, heartbeat(7, (6, 3), 0)), (2, 1));
-    assert_eq!(conflict(&mut server, heartbeat(7, (9, 4), 0)), (3, 4));
+    assert_eq!(reported_conflict(&mut server, heartbeat(7, (6, 3), 0)), (2, 1));
+    assert_eq!(reported_conflict(&mut server, heartbeat(7, (9, 4), 0)), (3, 4));
 }
 
 /// End of §5.3: an entry with a term below `prev_log_term` may match, so the refusal reports that
 /// entry.
 #[test]
 fn a_refusal_names_a_term_below_the_leaders() {
-    assert_eq!(conflict(&mut follower(7, &[1, 2, 2]), heartbeat(7, (2, 6), 0)), (2, 2));
+    assert_eq!(reported_conflict(&mut follower(7, &[1, 2, 2]), heartbeat(7, (2, 6), 0)), (2, 2));
 }
 
 /// End of §5.3, §5.4.3: every leader has all committed entries, so a refusal never points before
@@ -211,8 +211,8 @@ fn a_refusal_names_a_term_below_the_leaders() {
 #[test]
 fn a_refusal_never_points_before_the_commit_index() {
     let mut server = with_all_committed(follower(4, &[1, 4]));
-    receive(&mut server, append(4, (2, 4), &[4, 4], 2));
-    assert_eq!(conflict(&mut server, heartbeat(7, (4, 6), 2)), (4, 4));
+    receive(&mut server, append_request(4, (2, 4), &[4, 4], 2));
+    assert_eq!(reported_conflict(&mut server, heartbeat(7, (4, 6), 2)), (4, 4));
     let mut server = with_all_committed(follower_with_snapshot(6, (9, 3), &[5]));
-    assert_eq!(conflict(&mut server, heartbeat(7, (12, 5), 9)), (10, 5));
+    assert_eq!(reported_conflict(&mut server, heartbeat(7, (12, 5), 9)), (10, 5));
 }

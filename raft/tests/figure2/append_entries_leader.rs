@@ -13,15 +13,15 @@ use super::helpers::*;
 
 /// Returns the previous index and term of the leader's next request, after follower 1 has refused
 /// its heartbeat with `conflict`.
-fn retries_after(leader: &mut Core, conflict: (Index, Term)) -> (Index, Term) {
-    let heartbeat = send_to(leader, 1, ELECTION_TIME);
-    refuse(leader, &heartbeat, conflict, ELECTION_TIME);
-    prev(&send_to(leader, 1, ELECTION_TIME))
+fn prev_entry_of_retry(leader: &mut Core, conflict: (Index, Term)) -> (Index, Term) {
+    let heartbeat = take_request_to(leader, 1, ELECTION_TIME);
+    deliver_refusal(leader, &heartbeat, conflict, ELECTION_TIME);
+    prev_index_and_term(&take_request_to(leader, 1, ELECTION_TIME))
 }
 
 /// Returns the `prev_log_index` and `prev_log_term` of an AppendEntries request.
-fn prev(message: &Message) -> (Index, Term) {
-    let args = append_of(message);
+fn prev_index_and_term(message: &Message) -> (Index, Term) {
+    let args = append_args_of(message);
     (args.prev_log_index, args.prev_log_term)
 }
 
@@ -29,36 +29,39 @@ fn prev(message: &Message) -> (Index, Term) {
 #[test]
 fn after_a_refusal_the_leader_goes_back_and_tries_again() {
     let mut leader = leader(6, &[1, 1, 4]);
-    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &heartbeat, (2, 1), ELECTION_TIME);
-    let again = send_to(&mut leader, 1, ELECTION_TIME);
-    assert_eq!((prev(&again), append_of(&again).entries.clone()), ((2, 1), entries(3, &[4])));
+    let heartbeat = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &heartbeat, (2, 1), ELECTION_TIME);
+    let again = take_request_to(&mut leader, 1, ELECTION_TIME);
+    assert_eq!(
+        (prev_index_and_term(&again), append_args_of(&again).entries.clone()),
+        ((2, 1), entries(3, &[4]))
+    );
 }
 
 /// End of §5.3: a follower with a short log is sent the entries after its last one.
 #[test]
 fn a_follower_with_a_short_log_is_sent_the_missing_entries() {
-    assert_eq!(retries_after(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
+    assert_eq!(prev_entry_of_retry(&mut leader(6, &[4, 4, 4, 5, 5]), (2, 4)), (2, 4));
 }
 
 /// End of §5.3: the leader's entries with terms above the follower's conflicting term cannot match,
 /// so the leader skips them all.
 #[test]
 fn the_leader_skips_its_terms_above_the_followers() {
-    assert_eq!(retries_after(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
+    assert_eq!(prev_entry_of_retry(&mut leader(7, &[1, 1, 4, 5, 5, 6]), (5, 3)), (2, 1));
 }
 
 /// End of §5.3: if the leader also has the follower's conflicting term, the logs may agree up to
 /// the end of that term.
 #[test]
 fn the_leader_backs_up_to_the_end_of_a_shared_term() {
-    assert_eq!(retries_after(&mut leader(7, &[1, 2, 2, 5, 5, 6]), (4, 2)), (3, 2));
+    assert_eq!(prev_entry_of_retry(&mut leader(7, &[1, 2, 2, 5, 5, 6]), (4, 2)), (3, 2));
 }
 
 /// §5.3: a follower without any entry is sent everything.
 #[test]
 fn an_empty_follower_is_sent_everything() {
-    assert_eq!(retries_after(&mut leader(7, &[2, 2, 5]), (0, 0)), (0, 0));
+    assert_eq!(prev_entry_of_retry(&mut leader(7, &[2, 2, 5]), (0, 0)), (0, 0));
 }
 
 /// §5.3: a follower keeps the entries that it has accepted, so no refusal makes the leader back up
@@ -67,33 +70,36 @@ fn an_empty_follower_is_sent_everything() {
 fn the_leader_never_backs_up_past_match_index() {
     let mut leader = established_leader(7, &[1, 2, 3]);
     leader.start(command(4, 7));
-    let append = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &append, (1, 1), ELECTION_TIME);
-    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
+    let append = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &append, (1, 1), ELECTION_TIME);
+    assert_eq!(prev_index_and_term(&take_request_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
 }
 
 /// §5.3: a late refusal of an earlier attempt does not make the leader back up again.
 #[test]
 fn a_late_refusal_is_ignored() {
     let mut leader = leader(7, &[1, 2, 3, 4]);
-    let first = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &first, (3, 3), ELECTION_TIME);
-    let second = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &first, (1, 1), ELECTION_TIME);
-    accept(&mut leader, &second, ELECTION_TIME);
+    let first = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &first, (3, 3), ELECTION_TIME);
+    let second = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &first, (1, 1), ELECTION_TIME);
+    deliver_success(&mut leader, &second, ELECTION_TIME);
     leader.start(command(5, 7));
-    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME)), (4, 4));
+    assert_eq!(prev_index_and_term(&take_request_to(&mut leader, 1, ELECTION_TIME)), (4, 4));
 }
 
 /// §5.3: a late refusal does not change the attempt that is in flight either.
 #[test]
 fn a_late_refusal_does_not_disturb_the_next_attempt() {
     let mut leader = leader(7, &[1, 2, 3, 4]);
-    let first = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &first, (3, 3), ELECTION_TIME);
-    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
-    refuse(&mut leader, &first, (1, 1), ELECTION_TIME);
-    assert_eq!(prev(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)), (3, 3));
+    let first = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &first, (3, 3), ELECTION_TIME);
+    assert_eq!(prev_index_and_term(&take_request_to(&mut leader, 1, ELECTION_TIME)), (3, 3));
+    deliver_refusal(&mut leader, &first, (1, 1), ELECTION_TIME);
+    assert_eq!(
+        prev_index_and_term(&take_request_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)),
+        (3, 3)
+    );
 }
 
 /// §5.1: a successful reply to a request from an older term proves nothing about the follower's log
@@ -103,15 +109,17 @@ fn a_reply_to_an_older_term_is_ignored() {
     let mut server = established_leader(2, &[]);
     server.start(command(1, 2));
     server.start(command(2, 2));
-    let old = send(&mut server, ELECTION_TIME);
+    let old = take_requests(&mut server, ELECTION_TIME);
     // The leader of term 3 deletes both entries. Then server 0 leads again, with different entries
     // at those indexes.
-    server.append_entries(append(3, (0, 0), &[3], 0), ELECTION_TIME);
+    server.append_entries(append_request(3, (0, 0), &[3], 0), ELECTION_TIME);
     server.tick(LATER);
-    drop(send(&mut server, LATER));
-    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 4, vote(4), LATER));
+    drop(take_requests(&mut server, LATER));
+    [1, 2]
+        .into_iter()
+        .for_each(|voter| server.request_vote_reply(voter, 4, granted_vote(4), LATER));
     server.start(command(2, 4));
-    old.iter().for_each(|message| accept(&mut server, message, LATER));
+    old.iter().for_each(|message| deliver_success(&mut server, message, LATER));
     assert_eq!(server.status().commit_index, 0);
 }
 
@@ -121,12 +129,15 @@ fn a_reply_to_an_older_term_is_ignored() {
 fn commands_are_batched_while_a_request_is_in_flight() {
     let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let first = send_to(&mut leader, 1, ELECTION_TIME);
+    let first = take_request_to(&mut leader, 1, ELECTION_TIME);
     leader.start(command(2, 2));
     leader.start(command(3, 2));
-    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME)), []);
-    accept(&mut leader, &first, ELECTION_TIME);
-    assert_eq!(append_of(&send_to(&mut leader, 1, ELECTION_TIME)).entries, entries(2, &[2, 2]));
+    assert_eq!(receivers(&take_requests(&mut leader, ELECTION_TIME)), []);
+    deliver_success(&mut leader, &first, ELECTION_TIME);
+    assert_eq!(
+        append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME)).entries,
+        entries(2, &[2, 2])
+    );
 }
 
 /// §5.3: the leader "retries indefinitely", so a lost request is sent again.
@@ -134,9 +145,12 @@ fn commands_are_batched_while_a_request_is_in_flight() {
 fn a_lost_request_is_sent_again() {
     let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let lost = send_to(&mut leader, 1, ELECTION_TIME);
+    let lost = take_request_to(&mut leader, 1, ELECTION_TIME);
     leader.no_answer(1, lost.seq, 2);
-    assert_eq!(append_of(&send_to(&mut leader, 1, ELECTION_TIME)), append_of(&lost));
+    assert_eq!(
+        append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME)),
+        append_args_of(&lost)
+    );
 }
 
 /// §5.3: a lost request is sent again even if the loss is never reported.
@@ -144,10 +158,10 @@ fn a_lost_request_is_sent_again() {
 fn an_unanswered_request_is_sent_again_with_the_next_heartbeat() {
     let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let lost = send_to(&mut leader, 1, ELECTION_TIME);
+    let lost = take_request_to(&mut leader, 1, ELECTION_TIME);
     assert_eq!(
-        append_of(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)),
-        append_of(&lost)
+        append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)),
+        append_args_of(&lost)
     );
 }
 
@@ -157,10 +171,10 @@ fn an_unanswered_request_is_sent_again_with_the_next_heartbeat() {
 fn the_loss_of_an_older_request_triggers_no_resend() {
     let mut leader = established_leader(2, &[]);
     leader.start(command(1, 2));
-    let old = send_to(&mut leader, 1, ELECTION_TIME);
-    drop(send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL));
+    let old = take_request_to(&mut leader, 1, ELECTION_TIME);
+    drop(take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL));
     leader.no_answer(1, old.seq, 2);
-    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)), []);
+    assert_eq!(receivers(&take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)), []);
 }
 
 /// §5.3, arguments: a request carries as many entries as fit within the size limit, but at least
@@ -172,8 +186,8 @@ fn a_request_has_a_size_limit() {
         leader.start(Bytes::from(vec![0; size]));
     }
     for count in [2, 1, 1, 1] {
-        let message = send_to(&mut leader, 1, ELECTION_TIME);
-        assert_eq!(append_of(&message).entries.len(), count);
-        accept(&mut leader, &message, ELECTION_TIME);
+        let message = take_request_to(&mut leader, 1, ELECTION_TIME);
+        assert_eq!(append_args_of(&message).entries.len(), count);
+        deliver_success(&mut leader, &message, ELECTION_TIME);
     }
 }

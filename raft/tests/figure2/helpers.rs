@@ -52,7 +52,7 @@ pub(crate) fn follower_with_snapshot(
         last_included_index: index,
         last_included_term: snapshot_term,
     };
-    let snapshot = if index == 0 { Bytes::new() } else { state_at(index) };
+    let snapshot = if index == 0 { Bytes::new() } else { service_state_at(index) };
     Core::new(
         ME,
         SERVERS,
@@ -63,7 +63,7 @@ pub(crate) fn follower_with_snapshot(
 }
 
 /// The service's state once it has applied everything up to `index`.
-pub(crate) fn state_at(index: Index) -> Bytes {
+pub(crate) fn service_state_at(index: Index) -> Bytes {
     Bytes::from(format!("state at {index}"))
 }
 
@@ -91,7 +91,7 @@ fn elect(mut server: Core) -> Core {
     drop(server.take_ready(ELECTION_TIME));
     let term = server.status().term;
     for voter in [1, 2] {
-        server.request_vote_reply(voter, term, vote(term), ELECTION_TIME);
+        server.request_vote_reply(voter, term, granted_vote(term), ELECTION_TIME);
     }
     assert_eq!(server.state(), (term, true));
     server
@@ -100,8 +100,8 @@ fn elect(mut server: Core) -> Core {
 /// A leader whose first heartbeats every follower has accepted.
 pub(crate) fn established_leader(term: Term, log: &[Term]) -> Core {
     let mut server = leader(term, log);
-    for message in send(&mut server, ELECTION_TIME) {
-        accept(&mut server, &message, ELECTION_TIME);
+    for message in take_requests(&mut server, ELECTION_TIME) {
+        deliver_success(&mut server, &message, ELECTION_TIME);
     }
     server
 }
@@ -115,7 +115,7 @@ pub(crate) fn vote_request(from: ServerId, term: Term, last: (Index, Term)) -> R
 
 /// Returns a request from server 1, the leader of `term`, with entries of the given terms that
 /// follow the entry `prev` = (index, term).
-pub(crate) fn append(
+pub(crate) fn append_request(
     term: Term,
     prev: (Index, Term),
     new: &[Term],
@@ -138,45 +138,45 @@ pub(crate) fn heartbeat(
     prev: (Index, Term),
     leader_commit: Index,
 ) -> AppendEntriesArgs {
-    append(term, prev, &[], leader_commit)
+    append_request(term, prev, &[], leader_commit)
 }
 
 /// Returns a request from server 1, the leader of `term`, with a snapshot up to `last` = (index,
 /// term).
-pub(crate) fn install(term: Term, last: (Index, Term)) -> InstallSnapshotArgs {
+pub(crate) fn snapshot_request(term: Term, last: (Index, Term)) -> InstallSnapshotArgs {
     InstallSnapshotArgs {
         term,
         leader_id: 1,
         last_included_index: last.0,
         last_included_term: last.1,
-        data: state_at(last.0),
+        data: service_state_at(last.0),
     }
 }
 
 // --- Replies from peers ---
 
 /// A vote given in `term`.
-pub(crate) fn vote(term: Term) -> RequestVoteReply {
+pub(crate) fn granted_vote(term: Term) -> RequestVoteReply {
     RequestVoteReply { term, vote_granted: true }
 }
 
 /// A vote refused by a server in `term`.
-pub(crate) fn no_vote(term: Term) -> RequestVoteReply {
+pub(crate) fn refused_vote(term: Term) -> RequestVoteReply {
     RequestVoteReply { term, vote_granted: false }
 }
 
 /// Delivers the peer's successful reply to this request at `now`.
-pub(crate) fn accept(server: &mut Core, message: &Message, now: Time) {
+pub(crate) fn deliver_success(server: &mut Core, message: &Message, now: Time) {
     match &message.request {
         Request::RequestVote(args) => {
-            server.request_vote_reply(message.to, args.term, vote(args.term), now);
+            server.request_vote_reply(message.to, args.term, granted_vote(args.term), now);
         }
         Request::AppendEntries(args) => {
             let reply = AppendEntriesReply { term: args.term, success: true, conflict: None };
             server.append_entries_reply(message.to, args.sent(message.seq), reply, now);
         }
         Request::InstallSnapshot(args) => {
-            let sent = sent(args, message.seq);
+            let sent = snapshot_sent_info(args, message.seq);
             server.install_snapshot_reply(
                 message.to,
                 sent,
@@ -189,50 +189,55 @@ pub(crate) fn accept(server: &mut Core, message: &Message, now: Time) {
 
 /// Delivers the peer's refusal of this AppendEntries. The logs can agree at most up to `conflict` =
 /// (index, term).
-pub(crate) fn refuse(server: &mut Core, message: &Message, conflict: (Index, Term), now: Time) {
-    let args = append_of(message);
+pub(crate) fn deliver_refusal(
+    server: &mut Core,
+    message: &Message,
+    conflict: (Index, Term),
+    now: Time,
+) {
+    let args = append_args_of(message);
     let conflict = Conflict { conflict_index: conflict.0, conflict_term: conflict.1 };
     let reply = AppendEntriesReply { term: args.term, success: false, conflict: Some(conflict) };
     server.append_entries_reply(message.to, args.sent(message.seq), reply, now);
 }
 
 /// Returns the fields of an InstallSnapshot that the leader needs to handle its reply.
-pub(crate) fn sent(args: &InstallSnapshotArgs, seq: u64) -> InstallSnapshotSent {
+pub(crate) fn snapshot_sent_info(args: &InstallSnapshotArgs, seq: u64) -> InstallSnapshotSent {
     InstallSnapshotSent { term: args.term, last_included_index: args.last_included_index, seq }
 }
 
 // --- The server's output ---
 
 /// Returns the requests that the server sends now.
-pub(crate) fn send(server: &mut Core, now: Time) -> Vec<Message> {
+pub(crate) fn take_requests(server: &mut Core, now: Time) -> Vec<Message> {
     server.take_ready(now).messages
 }
 
 /// Returns the request that the server sends to `peer` now. There must be exactly one.
-pub(crate) fn send_to(server: &mut Core, peer: ServerId, now: Time) -> Message {
+pub(crate) fn take_request_to(server: &mut Core, peer: ServerId, now: Time) -> Message {
     let mut messages: Vec<_> =
-        send(server, now).into_iter().filter(|message| message.to == peer).collect();
+        take_requests(server, now).into_iter().filter(|message| message.to == peer).collect();
     assert_eq!(messages.len(), 1, "requests to {peer}: {messages:?}");
     messages.remove(0)
 }
 
 /// Returns the changes that the server saves now.
-pub(crate) fn save(server: &mut Core) -> Option<Persist> {
+pub(crate) fn take_changes_to_save(server: &mut Core) -> Option<Persist> {
     server.take_ready(ELECTION_TIME).persist
 }
 
 /// Returns the messages that the server applies now.
-pub(crate) fn apply(server: &mut Core) -> Vec<ApplyMsg> {
+pub(crate) fn take_apply_messages(server: &mut Core) -> Vec<ApplyMsg> {
     server.take_committed(1000)
 }
 
 /// Returns the message that applies the entry at `index`.
-pub(crate) fn applied(index: Index, term: Term) -> ApplyMsg {
+pub(crate) fn apply_message_for(index: Index, term: Term) -> ApplyMsg {
     ApplyMsg::Command { index, command: command(index, term) }
 }
 
 /// The AppendEntries in a message.
-pub(crate) fn append_of(message: &Message) -> &AppendEntriesArgs {
+pub(crate) fn append_args_of(message: &Message) -> &AppendEntriesArgs {
     match &message.request {
         Request::AppendEntries(args) => args,
         other => panic!("expected an AppendEntries, but got {other:?}"),
@@ -240,7 +245,7 @@ pub(crate) fn append_of(message: &Message) -> &AppendEntriesArgs {
 }
 
 /// The InstallSnapshot in a message.
-pub(crate) fn install_of(message: &Message) -> &InstallSnapshotArgs {
+pub(crate) fn snapshot_args_of(message: &Message) -> &InstallSnapshotArgs {
     match &message.request {
         Request::InstallSnapshot(args) => args,
         other => panic!("expected an InstallSnapshot, but got {other:?}"),
@@ -248,7 +253,7 @@ pub(crate) fn install_of(message: &Message) -> &InstallSnapshotArgs {
 }
 
 /// Returns the terms of the server's log entries after the snapshot.
-pub(crate) fn log(server: &Core) -> Vec<Term> {
+pub(crate) fn log_terms(server: &Core) -> Vec<Term> {
     let log = server.log();
     (log.last_included_index() + 1..=log.last_index())
         .map(|index| log.term(index).unwrap())

@@ -13,9 +13,9 @@ use super::helpers::*;
 /// has a snapshot up to (4, 2), followed by entries 5 and 6.
 fn leader_and_request(last: (u64, u64)) -> (Core, Message) {
     let mut leader = leader_with_snapshot(5, (4, 2), &[2, 3]);
-    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &heartbeat, last, ELECTION_TIME);
-    let request = send_to(&mut leader, 1, ELECTION_TIME);
+    let heartbeat = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &heartbeat, last, ELECTION_TIME);
+    let request = take_request_to(&mut leader, 1, ELECTION_TIME);
     (leader, request)
 }
 
@@ -35,9 +35,9 @@ fn a_follower_behind_the_log_is_sent_the_snapshot() {
 #[test]
 fn a_follower_within_the_log_is_sent_entries() {
     let (_, request) = leader_and_request((4, 2));
-    assert_eq!(append_of(&request).entries, entries(5, &[2, 3]));
+    assert_eq!(append_args_of(&request).entries, entries(5, &[2, 3]));
     let (_, request) = leader_and_request((5, 2));
-    assert_eq!(append_of(&request).entries, entries(6, &[3]));
+    assert_eq!(append_args_of(&request).entries, entries(6, &[3]));
 }
 
 /// §7, arguments: a request carries the leader's term and ID, the snapshot's last index and term,
@@ -45,28 +45,33 @@ fn a_follower_within_the_log_is_sent_entries() {
 #[test]
 fn a_request_holds_the_whole_snapshot() {
     let (_, request) = leader_and_request((0, 0));
-    assert_eq!(install_of(&request), &InstallSnapshotArgs { leader_id: ME, ..install(5, (4, 2)) });
+    assert_eq!(
+        snapshot_args_of(&request),
+        &InstallSnapshotArgs { leader_id: ME, ..snapshot_request(5, (4, 2)) }
+    );
 }
 
 /// §7: after the snapshot the entries that follow it are sent, at once.
 #[test]
 fn after_the_snapshot_the_entries_follow() {
     let (mut leader, request) = leader_and_request((0, 0));
-    accept(&mut leader, &request, ELECTION_TIME);
-    let entries_after = send_to(&mut leader, 1, ELECTION_TIME);
-    assert_eq!(append_of(&entries_after).prev_log_index, 4);
-    assert_eq!(append_of(&entries_after).entries, entries(5, &[2, 3]));
+    deliver_success(&mut leader, &request, ELECTION_TIME);
+    let entries_after = take_request_to(&mut leader, 1, ELECTION_TIME);
+    assert_eq!(append_args_of(&entries_after).prev_log_index, 4);
+    assert_eq!(append_args_of(&entries_after).entries, entries(5, &[2, 3]));
 }
 
 /// §7: while the snapshot is in flight, it serves as the heartbeat, and nothing else is sent.
 #[test]
 fn the_snapshot_is_sent_again_as_a_heartbeat() {
     let (mut leader, request) = leader_and_request((0, 0));
-    let later: Vec<_> =
-        send(&mut leader, ELECTION_TIME).into_iter().filter(|message| message.to == 1).collect();
+    let later: Vec<_> = take_requests(&mut leader, ELECTION_TIME)
+        .into_iter()
+        .filter(|message| message.to == 1)
+        .collect();
     assert!(later.is_empty(), "{later:?}");
     assert_eq!(
-        send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL).request,
+        take_request_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL).request,
         request.request
     );
 }
@@ -76,7 +81,7 @@ fn the_snapshot_is_sent_again_as_a_heartbeat() {
 fn a_lost_snapshot_is_sent_again() {
     let (mut leader, request) = leader_and_request((0, 0));
     leader.no_answer(1, request.seq, 5);
-    assert_eq!(send_to(&mut leader, 1, ELECTION_TIME).request, request.request);
+    assert_eq!(take_request_to(&mut leader, 1, ELECTION_TIME).request, request.request);
 }
 
 /// §7: a reply acknowledges the snapshot that was sent, even if the leader has a newer one by then.
@@ -84,17 +89,17 @@ fn a_lost_snapshot_is_sent_again() {
 fn the_reply_is_about_the_snapshot_that_was_sent() {
     let (mut leader, request) = leader_and_request((0, 0));
     leader.start(command(7, 5));
-    for message in send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)
+    for message in take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)
         .iter()
         .filter(|message| message.to != 1)
     {
-        accept(&mut leader, message, ELECTION_TIME);
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
-    assert_eq!(apply(&mut leader).len(), 3);
-    leader.snapshot(6, state_at(6));
-    accept(&mut leader, &request, ELECTION_TIME);
+    assert_eq!(take_apply_messages(&mut leader).len(), 3);
+    leader.snapshot(6, service_state_at(6));
+    deliver_success(&mut leader, &request, ELECTION_TIME);
     assert_eq!(
-        install_of(&send_to(&mut leader, 1, ELECTION_TIME + 2 * HEARTBEAT_INTERVAL))
+        snapshot_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME + 2 * HEARTBEAT_INTERVAL))
             .last_included_index,
         6
     );
@@ -104,12 +109,13 @@ fn the_reply_is_about_the_snapshot_that_was_sent() {
 #[test]
 fn a_late_reply_does_not_undo_progress() {
     let (mut leader, request) = leader_and_request((0, 0));
-    accept(&mut leader, &request, ELECTION_TIME);
-    let append = send_to(&mut leader, 1, ELECTION_TIME);
-    accept(&mut leader, &append, ELECTION_TIME);
-    accept(&mut leader, &request, ELECTION_TIME);
+    deliver_success(&mut leader, &request, ELECTION_TIME);
+    let append = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_success(&mut leader, &append, ELECTION_TIME);
+    deliver_success(&mut leader, &request, ELECTION_TIME);
     assert_eq!(
-        append_of(&send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL)).prev_log_index,
+        append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL))
+            .prev_log_index,
         6
     );
 }
@@ -120,15 +126,17 @@ fn a_reply_to_an_older_term_is_ignored() {
     let (mut server, request) = leader_and_request((0, 0));
     server.append_entries(heartbeat(6, (6, 3), 0), ELECTION_TIME);
     server.tick(LATER);
-    drop(send(&mut server, LATER));
-    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 7, vote(7), LATER));
-    let heartbeat = send_to(&mut server, 1, LATER);
-    refuse(&mut server, &heartbeat, (0, 0), LATER);
-    assert_eq!(install_of(&send_to(&mut server, 1, LATER)).term, 7);
-    accept(&mut server, &request, LATER);
-    let again = send_to(&mut server, 1, LATER + HEARTBEAT_INTERVAL);
+    drop(take_requests(&mut server, LATER));
+    [1, 2]
+        .into_iter()
+        .for_each(|voter| server.request_vote_reply(voter, 7, granted_vote(7), LATER));
+    let heartbeat = take_request_to(&mut server, 1, LATER);
+    deliver_refusal(&mut server, &heartbeat, (0, 0), LATER);
+    assert_eq!(snapshot_args_of(&take_request_to(&mut server, 1, LATER)).term, 7);
+    deliver_success(&mut server, &request, LATER);
+    let again = take_request_to(&mut server, 1, LATER + HEARTBEAT_INTERVAL);
     assert_eq!(
-        install_of(&again).last_included_index,
+        snapshot_args_of(&again).last_included_index,
         4,
         "server 1 has not answered the request of term 7"
     );
@@ -140,18 +148,18 @@ fn a_reply_to_an_older_term_is_ignored() {
 fn taking_a_snapshot_does_not_disturb_replication() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    for message in send(&mut leader, ELECTION_TIME).iter().take(2) {
-        accept(&mut leader, message, ELECTION_TIME);
+    for message in take_requests(&mut leader, ELECTION_TIME).iter().take(2) {
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
-    apply(&mut leader);
-    leader.snapshot(1, state_at(1));
+    take_apply_messages(&mut leader);
+    leader.snapshot(1, service_state_at(1));
     leader.start(command(2, 5));
-    let messages = send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL);
+    let messages = take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     for message in &messages {
         match message.to {
-            1 | 2 => assert_eq!(append_of(message).prev_log_index, 1),
-            _ => assert_eq!(install_of(message).last_included_index, 1),
+            1 | 2 => assert_eq!(append_args_of(message).prev_log_index, 1),
+            _ => assert_eq!(snapshot_args_of(message).last_included_index, 1),
         }
     }
 }

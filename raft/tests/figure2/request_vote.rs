@@ -5,7 +5,7 @@ use raft::{Time, ready::Request, state::Core};
 use super::helpers::*;
 
 /// Whether the server gives its vote to candidate 3 of `term`, whose log ends with `last`.
-fn votes(mut server: Core, term: u64, last: (u64, u64)) -> bool {
+fn grants_vote(mut server: Core, term: u64, last: (u64, u64)) -> bool {
     server.request_vote(vote_request(3, term, last), Time::ZERO).vote_granted
 }
 
@@ -17,7 +17,7 @@ fn votes(mut server: Core, term: u64, last: (u64, u64)) -> bool {
 fn a_request_carries_the_candidates_id_and_last_entry() {
     let mut server = follower(4, &[1, 1, 3]);
     server.tick(ELECTION_TIME);
-    for message in send(&mut server, ELECTION_TIME) {
+    for message in take_requests(&mut server, ELECTION_TIME) {
         assert_eq!(message.request, Request::RequestVote(vote_request(ME, 5, (3, 3))));
     }
 }
@@ -28,7 +28,7 @@ fn a_request_carries_the_candidates_id_and_last_entry() {
 fn a_request_reports_the_snapshots_end_if_the_log_is_empty() {
     let mut server = follower_with_snapshot(4, (9, 3), &[]);
     server.tick(ELECTION_TIME);
-    for message in send(&mut server, ELECTION_TIME) {
+    for message in take_requests(&mut server, ELECTION_TIME) {
         assert_eq!(message.request, Request::RequestVote(vote_request(ME, 5, (9, 3))));
     }
 }
@@ -47,13 +47,13 @@ fn the_reply_carries_the_current_term() {
 /// §5.1, step 1: a candidate of an older term gets no vote.
 #[test]
 fn step_1_an_older_candidate_gets_no_vote() {
-    assert!(!votes(follower(5, &[]), 4, (9, 4)));
+    assert!(!grants_vote(follower(5, &[]), 4, (9, 4)));
 }
 
 /// §5.2, step 2: a server that has not voted in this term can vote.
 #[test]
 fn step_2_the_first_candidate_gets_the_vote() {
-    assert!(votes(follower(5, &[]), 5, (0, 0)));
+    assert!(grants_vote(follower(5, &[]), 5, (0, 0)));
 }
 
 /// §5.2, step 2: one vote per term, first come, first served.
@@ -61,7 +61,7 @@ fn step_2_the_first_candidate_gets_the_vote() {
 fn step_2_the_second_candidate_gets_no_vote() {
     let mut server = follower(5, &[]);
     assert!(server.request_vote(vote_request(2, 5, (0, 0)), Time::ZERO).vote_granted);
-    assert!(!votes(server, 5, (9, 4)));
+    assert!(!grants_vote(server, 5, (9, 4)));
 }
 
 /// §5.2, step 2: the same candidate gets the vote again, because the first reply may have been
@@ -70,7 +70,7 @@ fn step_2_the_second_candidate_gets_no_vote() {
 fn step_2_the_same_candidate_gets_the_vote_again() {
     let mut server = follower(5, &[]);
     assert!(server.request_vote(vote_request(3, 5, (0, 0)), Time::ZERO).vote_granted);
-    assert!(votes(server, 5, (0, 0)));
+    assert!(grants_vote(server, 5, (0, 0)));
 }
 
 /// §5.2, step 2: a server can vote again in a new term.
@@ -78,44 +78,44 @@ fn step_2_the_same_candidate_gets_the_vote_again() {
 fn step_2_a_vote_of_an_older_term_does_not_count() {
     let mut server = follower(5, &[]);
     assert!(server.request_vote(vote_request(2, 5, (0, 0)), Time::ZERO).vote_granted);
-    assert!(votes(server, 6, (0, 0)));
+    assert!(grants_vote(server, 6, (0, 0)));
 }
 
 /// §5.2, step 2: candidates and leaders have voted for themselves.
 #[test]
 fn step_2_candidates_and_leaders_have_voted() {
-    assert!(!votes(candidate(5, &[]), 5, (9, 4)));
-    assert!(!votes(leader(5, &[]), 5, (9, 4)));
+    assert!(!grants_vote(candidate(5, &[]), 5, (9, 4)));
+    assert!(!grants_vote(leader(5, &[]), 5, (9, 4)));
 }
 
 /// §5.4.1, step 2: of two logs with different last terms, the one with the later term is more
 /// up-to-date, whatever their lengths.
 #[test]
 fn step_2_the_later_last_term_wins() {
-    assert!(votes(follower(5, &[1, 2, 2, 2]), 5, (1, 3)));
-    assert!(!votes(follower(5, &[1, 3]), 5, (9, 2)));
+    assert!(grants_vote(follower(5, &[1, 2, 2, 2]), 5, (1, 3)));
+    assert!(!grants_vote(follower(5, &[1, 3]), 5, (9, 2)));
 }
 
 /// §5.4.1, step 2: of two logs with the same last term, the longer one is more up-to-date.
 #[test]
 fn step_2_the_longer_log_wins() {
-    assert!(votes(follower(5, &[1, 3]), 5, (3, 3)));
-    assert!(!votes(follower(5, &[1, 3]), 5, (1, 3)));
+    assert!(grants_vote(follower(5, &[1, 3]), 5, (3, 3)));
+    assert!(!grants_vote(follower(5, &[1, 3]), 5, (1, 3)));
 }
 
 /// §5.4.1, step 2: the paper says "at least as" up-to-date, so an equal log is enough.
 #[test]
 fn step_2_an_equal_log_is_enough() {
-    assert!(votes(follower(5, &[1, 3]), 5, (2, 3)));
+    assert!(grants_vote(follower(5, &[1, 3]), 5, (2, 3)));
 }
 
 /// §5.4.1, §7, step 2: the entries in the voter's snapshot count when the logs are compared.
 #[test]
 fn step_2_a_snapshot_is_part_of_the_log() {
     let server = || follower_with_snapshot(5, (9, 3), &[]);
-    assert!(votes(server(), 5, (9, 3)));
-    assert!(!votes(server(), 5, (8, 3)));
-    assert!(!votes(server(), 5, (20, 2)));
+    assert!(grants_vote(server(), 5, (9, 3)));
+    assert!(!grants_vote(server(), 5, (8, 3)));
+    assert!(!grants_vote(server(), 5, (20, 2)));
 }
 
 /// §5.4.1, step 2: refusing a candidate leaves the vote available for another.
@@ -123,5 +123,5 @@ fn step_2_a_snapshot_is_part_of_the_log() {
 fn step_2_a_refusal_leaves_the_vote_free() {
     let mut server = follower(5, &[1, 3]);
     assert!(!server.request_vote(vote_request(2, 6, (1, 1)), Time::ZERO).vote_granted);
-    assert!(votes(server, 6, (2, 3)));
+    assert!(grants_vote(server, 6, (2, 3)));
 }

@@ -11,7 +11,7 @@ use raft::{
 use super::helpers::*;
 
 /// Server 0 in each of the three roles, in `term`.
-fn all_roles(term: Term) -> [Core; 3] {
+fn server_in_each_role(term: Term) -> [Core; 3] {
     [follower(term, &[1]), candidate(term, &[1]), leader(term, &[1])]
 }
 
@@ -27,28 +27,31 @@ fn assert_follower_in(server: &Core, term: Term) {
 fn committed_entries_are_applied_in_order() {
     let mut server = follower(3, &[1, 2, 3]);
     server.append_entries(heartbeat(3, (3, 3), 2), Time::ZERO);
-    assert_eq!(apply(&mut server), [applied(1, 1), applied(2, 2)]);
+    assert_eq!(
+        take_apply_messages(&mut server),
+        [apply_message_for(1, 1), apply_message_for(2, 2)]
+    );
 }
 
 /// §5.3: nothing is applied twice, and nothing before it is committed.
 #[test]
 fn entries_are_applied_once() {
     let mut server = follower(3, &[1, 2, 3]);
-    assert_eq!(apply(&mut server), []);
+    assert_eq!(take_apply_messages(&mut server), []);
     server.append_entries(heartbeat(3, (3, 3), 2), Time::ZERO);
-    apply(&mut server);
-    assert_eq!(apply(&mut server), []);
+    take_apply_messages(&mut server);
+    assert_eq!(take_apply_messages(&mut server), []);
     server.append_entries(heartbeat(3, (3, 3), 3), Time::ZERO);
-    assert_eq!(apply(&mut server), [applied(3, 3)]);
+    assert_eq!(take_apply_messages(&mut server), [apply_message_for(3, 3)]);
 }
 
 /// §5.3: entries that are applied in batches keep their order.
 #[test]
 fn entries_can_be_applied_in_batches() {
     let mut server = with_all_committed(follower(3, &[1, 2, 3]));
-    assert_eq!(server.take_committed(2), [applied(1, 1), applied(2, 2)]);
+    assert_eq!(server.take_committed(2), [apply_message_for(1, 1), apply_message_for(2, 2)]);
     assert_eq!(server.status().last_applied, 2);
-    assert_eq!(server.take_committed(2), [applied(3, 3)]);
+    assert_eq!(server.take_committed(2), [apply_message_for(3, 3)]);
 }
 
 /// §5.3: the core tells its caller when there are entries to apply.
@@ -58,7 +61,7 @@ fn work_for_the_state_machine_is_announced() {
     assert!(!server.take_ready(ELECTION_TIME).committed);
     let mut server = with_all_committed(server);
     assert!(server.take_ready(ELECTION_TIME).committed);
-    apply(&mut server);
+    take_apply_messages(&mut server);
     assert!(!server.take_ready(ELECTION_TIME).committed);
 }
 
@@ -68,7 +71,7 @@ fn work_for_the_state_machine_is_announced() {
 /// the vote.
 #[test]
 fn a_newer_term_in_a_vote_request_is_adopted() {
-    for mut server in all_roles(5) {
+    for mut server in server_in_each_role(5) {
         server.request_vote(vote_request(3, 6, (0, 0)), ELECTION_TIME);
         assert_follower_in(&server, 6);
     }
@@ -79,7 +82,7 @@ fn a_newer_term_in_a_vote_request_is_adopted() {
 #[test]
 fn a_newer_term_in_an_append_is_adopted() {
     for prev in [(1, 1), (2, 2)] {
-        for mut server in all_roles(5) {
+        for mut server in server_in_each_role(5) {
             server.append_entries(heartbeat(6, prev, 0), ELECTION_TIME);
             assert_follower_in(&server, 6);
         }
@@ -89,8 +92,8 @@ fn a_newer_term_in_an_append_is_adopted() {
 /// §5.1: an InstallSnapshot of a newer term turns any server into a follower.
 #[test]
 fn a_newer_term_with_a_snapshot_is_adopted() {
-    for mut server in all_roles(5) {
-        server.install_snapshot(install(6, (4, 4)), ELECTION_TIME);
+    for mut server in server_in_each_role(5) {
+        server.install_snapshot(snapshot_request(6, (4, 4)), ELECTION_TIME);
         assert_follower_in(&server, 6);
     }
 }
@@ -100,8 +103,8 @@ fn a_newer_term_with_a_snapshot_is_adopted() {
 /// §5.1: a newer term in a reply to RequestVote turns any server into a follower.
 #[test]
 fn a_newer_term_in_a_vote_reply_is_adopted() {
-    for mut server in all_roles(5) {
-        server.request_vote_reply(1, 5, no_vote(6), ELECTION_TIME);
+    for mut server in server_in_each_role(5) {
+        server.request_vote_reply(1, 5, refused_vote(6), ELECTION_TIME);
         assert_follower_in(&server, 6);
     }
 }
@@ -109,7 +112,7 @@ fn a_newer_term_in_a_vote_reply_is_adopted() {
 /// §5.1: a newer term in a reply to AppendEntries turns any server into a follower.
 #[test]
 fn a_newer_term_in_an_append_reply_is_adopted() {
-    for mut server in all_roles(5) {
+    for mut server in server_in_each_role(5) {
         let reply = AppendEntriesReply { term: 6, success: false, conflict: None };
         let args = heartbeat(5, (1, 1), 0);
         server.append_entries_reply(1, args.sent(0), reply, ELECTION_TIME);
@@ -120,11 +123,11 @@ fn a_newer_term_in_an_append_reply_is_adopted() {
 /// §5.1: a newer term in a reply to InstallSnapshot turns any server into a follower.
 #[test]
 fn a_newer_term_in_a_snapshot_reply_is_adopted() {
-    for mut server in all_roles(5) {
-        let args = install(5, (1, 1));
+    for mut server in server_in_each_role(5) {
+        let args = snapshot_request(5, (1, 1));
         server.install_snapshot_reply(
             1,
-            sent(&args, 0),
+            snapshot_sent_info(&args, 0),
             InstallSnapshotReply { term: 6 },
             ELECTION_TIME,
         );
@@ -135,8 +138,8 @@ fn a_newer_term_in_a_snapshot_reply_is_adopted() {
 /// §5.1: a newer term is adopted even from the reply to an obsolete request.
 #[test]
 fn a_newer_term_in_a_late_reply_is_adopted() {
-    for mut server in all_roles(5) {
-        server.request_vote_reply(1, 2, no_vote(6), ELECTION_TIME);
+    for mut server in server_in_each_role(5) {
+        server.request_vote_reply(1, 2, refused_vote(6), ELECTION_TIME);
         assert_follower_in(&server, 6);
     }
 }
@@ -147,14 +150,14 @@ fn a_newer_term_in_a_late_reply_is_adopted() {
 /// leader or candidate that must step down.
 #[test]
 fn a_term_that_is_not_newer_changes_no_role() {
-    for mut server in all_roles(5) {
+    for mut server in server_in_each_role(5) {
         let before = server.status();
         for term in [4, 5] {
             server.request_vote(vote_request(3, term, (0, 0)), ELECTION_TIME);
-            server.request_vote_reply(1, term, no_vote(term), ELECTION_TIME);
+            server.request_vote_reply(1, term, refused_vote(term), ELECTION_TIME);
         }
         server.append_entries(heartbeat(4, (1, 1), 0), ELECTION_TIME);
-        server.install_snapshot(install(4, (1, 1)), ELECTION_TIME);
+        server.install_snapshot(snapshot_request(4, (1, 1)), ELECTION_TIME);
         assert_eq!(server.status(), before);
     }
 }
@@ -164,12 +167,12 @@ fn a_term_that_is_not_newer_changes_no_role() {
 fn a_deposed_leader_stops_acting_as_leader() {
     let mut server = established_leader(5, &[1]);
     server.start(command(2, 5));
-    let messages = send(&mut server, ELECTION_TIME);
+    let messages = take_requests(&mut server, ELECTION_TIME);
     server.request_vote(vote_request(3, 6, (0, 0)), ELECTION_TIME);
-    messages.iter().for_each(|message| accept(&mut server, message, ELECTION_TIME));
+    messages.iter().for_each(|message| deliver_success(&mut server, message, ELECTION_TIME));
     assert_eq!((server.state(), server.status().commit_index), ((6, false), 0));
     assert_eq!(server.start(command(3, 6)), None);
-    assert_eq!(receivers(&send(&mut server, LATER)), [] as [ServerId; 0]);
+    assert_eq!(receivers(&take_requests(&mut server, LATER)), [] as [ServerId; 0]);
 }
 
 /// §5.1: a refusal with a newer term makes the leader step down instead of retrying with earlier
@@ -177,11 +180,11 @@ fn a_deposed_leader_stops_acting_as_leader() {
 #[test]
 fn a_deposed_leader_does_not_back_up() {
     let mut server = leader(5, &[1, 1]);
-    let heartbeat = send_to(&mut server, 1, ELECTION_TIME);
+    let heartbeat = take_request_to(&mut server, 1, ELECTION_TIME);
     let conflict = Some(Conflict { conflict_index: 0, conflict_term: 0 });
     let reply = AppendEntriesReply { term: 6, success: false, conflict };
     let Request::AppendEntries(args) = &heartbeat.request else { panic!("{heartbeat:?}") };
     server.append_entries_reply(1, args.sent(heartbeat.seq), reply, ELECTION_TIME);
     assert_follower_in(&server, 6);
-    assert_eq!(receivers(&send(&mut server, LATER)), [] as [ServerId; 0]);
+    assert_eq!(receivers(&take_requests(&mut server, LATER)), [] as [ServerId; 0]);
 }

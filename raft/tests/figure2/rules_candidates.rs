@@ -18,10 +18,10 @@ fn new_candidate() -> Core {
 
 /// Returns whether these votes, given as (voter, term of the request), elect the candidate of
 /// term 5.
-fn wins_with(answers: &[(usize, u64)]) -> bool {
+fn wins_election_with(answers: &[(usize, u64)]) -> bool {
     let mut server = candidate(5, &[]);
     for &(voter, request_term) in answers {
-        server.request_vote_reply(voter, request_term, vote(request_term), ELECTION_TIME);
+        server.request_vote_reply(voter, request_term, granted_vote(request_term), ELECTION_TIME);
     }
     server.state().1
 }
@@ -54,7 +54,7 @@ fn a_candidate_resets_its_timer() {
 /// §5.2: a candidate asks all other servers for their votes.
 #[test]
 fn a_candidate_asks_all_others() {
-    let messages = send(&mut new_candidate(), ELECTION_TIME);
+    let messages = take_requests(&mut new_candidate(), ELECTION_TIME);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     assert!(
         messages
@@ -68,23 +68,23 @@ fn a_candidate_asks_all_others() {
 /// §5.2: a candidate wins with the votes of a majority, including its own. That is three of five.
 #[test]
 fn a_majority_makes_a_leader() {
-    assert!(!wins_with(&[(1, 5)]));
-    assert!(wins_with(&[(1, 5), (4, 5)]));
+    assert!(!wins_election_with(&[(1, 5)]));
+    assert!(wins_election_with(&[(1, 5), (4, 5)]));
 }
 
 /// §5.2: a vote counts once, however often its reply arrives.
 #[test]
 fn a_repeated_vote_counts_once() {
-    assert!(!wins_with(&[(1, 5), (1, 5), (1, 5)]));
+    assert!(!wins_election_with(&[(1, 5), (1, 5), (1, 5)]));
 }
 
 /// §5.2: a candidate needs votes from a majority of all servers, not just replies.
 #[test]
 fn refusals_do_not_make_a_majority() {
     let mut server = candidate(5, &[]);
-    server.request_vote_reply(1, 5, vote(5), ELECTION_TIME);
+    server.request_vote_reply(1, 5, granted_vote(5), ELECTION_TIME);
     for voter in [2, 3, 4] {
-        server.request_vote_reply(voter, 5, no_vote(5), ELECTION_TIME);
+        server.request_vote_reply(voter, 5, refused_vote(5), ELECTION_TIME);
     }
     assert_eq!(server.status().role, "candidate");
 }
@@ -92,7 +92,7 @@ fn refusals_do_not_make_a_majority() {
 /// §5.2: a vote counts in its own term only.
 #[test]
 fn a_vote_of_an_older_term_does_not_count() {
-    assert!(!wins_with(&[(1, 4), (2, 4), (3, 4), (4, 4)]));
+    assert!(!wins_election_with(&[(1, 4), (2, 4), (3, 4), (4, 4)]));
 }
 
 /// §5.2: votes that arrive after the candidacy has ended do not elect the server.
@@ -101,7 +101,7 @@ fn votes_after_the_candidacy_has_ended_do_not_count() {
     let mut server = candidate(5, &[]);
     server.append_entries(heartbeat(5, (0, 0), 0), ELECTION_TIME);
     for voter in 1..SERVERS {
-        server.request_vote_reply(voter, 5, vote(5), ELECTION_TIME);
+        server.request_vote_reply(voter, 5, granted_vote(5), ELECTION_TIME);
     }
     assert_eq!(server.status().role, "follower");
 }
@@ -111,11 +111,14 @@ fn votes_after_the_candidacy_has_ended_do_not_count() {
 fn a_late_vote_changes_nothing() {
     let mut server = established_leader(5, &[]);
     server.start(command(1, 5));
-    let to_1 = send_to(&mut server, 1, ELECTION_TIME);
-    accept(&mut server, &to_1, ELECTION_TIME);
-    server.request_vote_reply(3, 5, vote(5), ELECTION_TIME);
-    let beats = send(&mut server, LATER);
-    assert_eq!(append_of(beats.iter().find(|message| message.to == 1).unwrap()).prev_log_index, 1);
+    let to_1 = take_request_to(&mut server, 1, ELECTION_TIME);
+    deliver_success(&mut server, &to_1, ELECTION_TIME);
+    server.request_vote_reply(3, 5, granted_vote(5), ELECTION_TIME);
+    let beats = take_requests(&mut server, LATER);
+    assert_eq!(
+        append_args_of(beats.iter().find(|message| message.to == 1).unwrap()).prev_log_index,
+        1
+    );
 }
 
 /// §5.2: a lone server is a majority.
@@ -131,9 +134,9 @@ fn a_lone_server_elects_itself() {
 fn half_of_four_is_not_a_majority() {
     let mut server = Core::new(0, 4, Saved::default(), 1, Time::ZERO);
     server.tick(ELECTION_TIME);
-    server.request_vote_reply(1, 1, vote(1), ELECTION_TIME);
+    server.request_vote_reply(1, 1, granted_vote(1), ELECTION_TIME);
     assert_eq!(server.state(), (1, false));
-    server.request_vote_reply(2, 1, vote(1), ELECTION_TIME);
+    server.request_vote_reply(2, 1, granted_vote(1), ELECTION_TIME);
     assert_eq!(server.state(), (1, true));
 }
 
@@ -144,9 +147,9 @@ fn half_of_four_is_not_a_majority() {
 #[test]
 fn a_candidate_recognises_the_leader_of_its_term() {
     let mut server = candidate(5, &[]);
-    assert!(server.append_entries(append(5, (0, 0), &[5], 0), ELECTION_TIME).success);
+    assert!(server.append_entries(append_request(5, (0, 0), &[5], 0), ELECTION_TIME).success);
     assert_eq!((server.status().role, server.status().voted_for), ("follower", Some(ME)));
-    assert_eq!(log(&server), [5]);
+    assert_eq!(log_terms(&server), [5]);
 }
 
 /// §5.2: a candidate accepts the leader of its term even if their logs do not agree.
@@ -161,7 +164,7 @@ fn a_candidate_recognises_a_leader_it_must_refuse() {
 #[test]
 fn a_candidate_recognises_the_leader_by_its_snapshot() {
     let mut server = candidate(5, &[]);
-    server.install_snapshot(install(5, (3, 4)), ELECTION_TIME);
+    server.install_snapshot(snapshot_request(5, (3, 4)), ELECTION_TIME);
     assert_eq!(server.status().role, "follower");
 }
 
@@ -178,11 +181,11 @@ fn a_candidate_refuses_an_older_leader() {
 #[test]
 fn an_election_without_a_winner_is_followed_by_another() {
     let mut server = candidate(5, &[]);
-    server.request_vote_reply(1, 5, vote(5), ELECTION_TIME);
+    server.request_vote_reply(1, 5, granted_vote(5), ELECTION_TIME);
     server.tick(LATER);
     assert_eq!((server.status().role, server.status().term), ("candidate", 6));
-    assert_eq!(receivers(&send(&mut server, LATER)), [1, 2, 3, 4]);
-    server.request_vote_reply(2, 6, vote(6), LATER);
+    assert_eq!(receivers(&take_requests(&mut server, LATER)), [1, 2, 3, 4]);
+    server.request_vote_reply(2, 6, granted_vote(6), LATER);
     assert_eq!(
         server.status().role,
         "candidate",
@@ -194,9 +197,9 @@ fn an_election_without_a_winner_is_followed_by_another() {
 #[test]
 fn a_lost_vote_request_is_sent_again() {
     let mut server = new_candidate();
-    let lost = send_to(&mut server, 1, ELECTION_TIME);
+    let lost = take_request_to(&mut server, 1, ELECTION_TIME);
     server.no_answer(1, lost.seq, 5);
-    assert_eq!(send_to(&mut server, 1, ELECTION_TIME).request, lost.request);
+    assert_eq!(take_request_to(&mut server, 1, ELECTION_TIME).request, lost.request);
 }
 
 /// §5.1: a lost vote request is not sent again if that server's vote has already arrived, if the
@@ -204,13 +207,13 @@ fn a_lost_vote_request_is_sent_again() {
 #[test]
 fn a_lost_vote_request_that_no_longer_matters_is_not_sent_again() {
     let mut server = new_candidate();
-    let lost = send_to(&mut server, 1, ELECTION_TIME);
+    let lost = take_request_to(&mut server, 1, ELECTION_TIME);
     server.no_answer(2, lost.seq, 4);
-    assert_eq!(send(&mut server, ELECTION_TIME).len(), 0);
-    server.request_vote_reply(1, 5, vote(5), ELECTION_TIME);
+    assert_eq!(take_requests(&mut server, ELECTION_TIME).len(), 0);
+    server.request_vote_reply(1, 5, granted_vote(5), ELECTION_TIME);
     server.no_answer(1, lost.seq, 5);
-    assert_eq!(send(&mut server, ELECTION_TIME).len(), 0);
+    assert_eq!(take_requests(&mut server, ELECTION_TIME).len(), 0);
     server.append_entries(heartbeat(5, (2, 4), 0), ELECTION_TIME);
     server.no_answer(2, lost.seq, 5);
-    assert_eq!(send(&mut server, ELECTION_TIME).len(), 0);
+    assert_eq!(take_requests(&mut server, ELECTION_TIME).len(), 0);
 }

@@ -10,10 +10,10 @@ use raft::{
 
 use super::helpers::*;
 
-const TICK: Time = Time::from_micros(1);
+const ONE_MICROSECOND: Time = Time::from_micros(1);
 
 /// A time before any election timeout that started at time zero can expire.
-const BEFORE_TIMEOUT: Time = ELECTION_TIMEOUT.start.checked_sub(TICK).unwrap();
+const BEFORE_TIMEOUT: Time = ELECTION_TIMEOUT.start.checked_sub(ONE_MICROSECOND).unwrap();
 
 /// Returns whether `event` resets the follower's election timer.
 fn resets_timer(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
@@ -29,11 +29,11 @@ fn resets_timer(mut server: Core, event: impl FnOnce(&mut Core)) -> bool {
 fn a_follower_replies_but_sends_no_requests() {
     let mut server = follower(1, &[]);
     server.tick(BEFORE_TIMEOUT);
-    assert!(server.append_entries(append(1, (0, 0), &[1], 1), BEFORE_TIMEOUT).success);
+    assert!(server.append_entries(append_request(1, (0, 0), &[1], 1), BEFORE_TIMEOUT).success);
     assert!(server.request_vote(vote_request(3, 2, (1, 1)), BEFORE_TIMEOUT).vote_granted);
-    assert_eq!(send(&mut server, BEFORE_TIMEOUT).len(), 0);
+    assert_eq!(take_requests(&mut server, BEFORE_TIMEOUT).len(), 0);
     assert_eq!(server.start(command(2, 2)), None);
-    assert_eq!(log(&server), [1]);
+    assert_eq!(log_terms(&server), [1]);
 }
 
 /// §5.2: a follower that receives nothing becomes a candidate when its election timeout elapses,
@@ -42,7 +42,7 @@ fn a_follower_replies_but_sends_no_requests() {
 fn a_follower_that_hears_nothing_becomes_a_candidate() {
     let mut server = follower(1, &[]);
     let deadline = server.next_deadline();
-    server.tick(deadline - TICK);
+    server.tick(deadline - ONE_MICROSECOND);
     assert_eq!(server.status().role, "follower");
     server.tick(deadline);
     assert_eq!(server.status().role, "candidate");
@@ -95,7 +95,7 @@ fn a_refused_append_resets_the_election_timer() {
 fn a_snapshot_resets_the_election_timer() {
     for last in [(9, 1), (2, 1)] {
         assert!(resets_timer(follower_with_snapshot(1, (2, 1), &[]), |server| {
-            server.install_snapshot(install(1, last), BEFORE_TIMEOUT);
+            server.install_snapshot(snapshot_request(1, last), BEFORE_TIMEOUT);
         }));
     }
 }
@@ -107,7 +107,7 @@ fn an_older_leader_does_not_reset_the_timer() {
         server.append_entries(heartbeat(1, (0, 0), 0), BEFORE_TIMEOUT);
     }));
     assert!(!resets_timer(follower(2, &[]), |server| {
-        server.install_snapshot(install(1, (9, 1)), BEFORE_TIMEOUT);
+        server.install_snapshot(snapshot_request(1, (9, 1)), BEFORE_TIMEOUT);
     }));
 }
 
@@ -143,7 +143,7 @@ fn refusing_a_vote_does_not_reset_the_timer() {
 fn a_reply_does_not_reset_the_timer() {
     for term in [1, 2, 3] {
         assert!(!resets_timer(follower(2, &[]), |server| {
-            server.request_vote_reply(3, 2, no_vote(term), BEFORE_TIMEOUT);
+            server.request_vote_reply(3, 2, refused_vote(term), BEFORE_TIMEOUT);
         }));
     }
 }

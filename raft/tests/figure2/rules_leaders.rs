@@ -4,8 +4,8 @@ use raft::{Time, timing::HEARTBEAT_INTERVAL};
 
 use super::helpers::*;
 
-const TICK: Time = Time::from_micros(1);
-const NOBODY: [usize; 0] = [];
+const ONE_MICROSECOND: Time = Time::from_micros(1);
+const NO_RECEIVERS: [usize; 0] = [];
 
 // --- Heartbeats ---
 
@@ -14,10 +14,10 @@ const NOBODY: [usize; 0] = [];
 fn a_new_leader_sends_heartbeats_at_once() {
     let mut leader = leader(5, &[1, 2]);
     assert_eq!(leader.next_deadline(), ELECTION_TIME);
-    let messages = send(&mut leader, ELECTION_TIME);
+    let messages = take_requests(&mut leader, ELECTION_TIME);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
-    assert!(messages.iter().all(|message| append_of(message).entries.is_empty()));
-    assert!(messages.iter().all(|message| append_of(message).term == 5));
+    assert!(messages.iter().all(|message| append_args_of(message).entries.is_empty()));
+    assert!(messages.iter().all(|message| append_args_of(message).term == 5));
 }
 
 /// §5.2: an idle leader sends one heartbeat per heartbeat interval, and no more.
@@ -27,10 +27,10 @@ fn heartbeats_are_repeated() {
     for beat in 1..10 {
         let due = ELECTION_TIME + beat * HEARTBEAT_INTERVAL;
         assert_eq!(leader.next_deadline(), due);
-        assert_eq!(receivers(&send(&mut leader, due - TICK)), NOBODY);
-        let messages = send(&mut leader, due);
+        assert_eq!(receivers(&take_requests(&mut leader, due - ONE_MICROSECOND)), NO_RECEIVERS);
+        let messages = take_requests(&mut leader, due);
         assert_eq!(receivers(&messages), [1, 2, 3, 4]);
-        messages.iter().for_each(|message| accept(&mut leader, message, due));
+        messages.iter().for_each(|message| deliver_success(&mut leader, message, due));
     }
 }
 
@@ -40,7 +40,7 @@ fn heartbeats_do_not_wait_for_answers() {
     let mut leader = leader(5, &[]);
     for beat in 0..10 {
         assert_eq!(
-            receivers(&send(&mut leader, ELECTION_TIME + beat * HEARTBEAT_INTERVAL)),
+            receivers(&take_requests(&mut leader, ELECTION_TIME + beat * HEARTBEAT_INTERVAL)),
             [1, 2, 3, 4]
         );
     }
@@ -52,8 +52,11 @@ fn entries_are_heartbeats_too() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
     let later = ELECTION_TIME + HEARTBEAT_INTERVAL / 2;
-    assert_eq!(receivers(&send(&mut leader, later)), [1, 2, 3, 4]);
-    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)), NOBODY);
+    assert_eq!(receivers(&take_requests(&mut leader, later)), [1, 2, 3, 4]);
+    assert_eq!(
+        receivers(&take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL)),
+        NO_RECEIVERS
+    );
     assert_eq!(leader.next_deadline(), later + HEARTBEAT_INTERVAL);
 }
 
@@ -83,7 +86,7 @@ fn a_command_is_appended() {
     let mut leader = leader(5, &[1, 2]);
     assert_eq!(leader.start(command(3, 5)), Some(3));
     assert_eq!(leader.start(command(4, 5)), Some(4));
-    assert_eq!(log(&leader), [1, 2, 5, 5]);
+    assert_eq!(log_terms(&leader), [1, 2, 5, 5]);
 }
 
 /// §5.1: only the leader takes commands.
@@ -91,7 +94,7 @@ fn a_command_is_appended() {
 fn only_the_leader_takes_commands() {
     for mut server in [follower(5, &[1]), candidate(5, &[1])] {
         assert_eq!(server.start(command(2, 5)), None);
-        assert_eq!(log(&server), [1]);
+        assert_eq!(log_terms(&server), [1]);
     }
 }
 
@@ -101,17 +104,17 @@ fn only_the_leader_takes_commands() {
 fn a_command_is_applied_when_it_is_committed() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let messages = send(&mut leader, ELECTION_TIME);
-    accept(&mut leader, &messages[0], ELECTION_TIME);
-    assert_eq!(apply(&mut leader), []);
-    accept(&mut leader, &messages[1], ELECTION_TIME);
-    assert_eq!(apply(&mut leader), [applied(1, 5)]);
+    let messages = take_requests(&mut leader, ELECTION_TIME);
+    deliver_success(&mut leader, &messages[0], ELECTION_TIME);
+    assert_eq!(take_apply_messages(&mut leader), []);
+    deliver_success(&mut leader, &messages[1], ELECTION_TIME);
+    assert_eq!(take_apply_messages(&mut leader), [apply_message_for(1, 5)]);
 }
 
 /// A new leader does not append the no-op of §8, because the labs' tests expect particular indexes.
 #[test]
 fn a_new_leader_appends_nothing_of_its_own() {
-    assert_eq!(log(&established_leader(5, &[1, 2])), [1, 2]);
+    assert_eq!(log_terms(&established_leader(5, &[1, 2])), [1, 2]);
 }
 
 // --- Replication ---
@@ -122,9 +125,9 @@ fn a_new_leader_appends_nothing_of_its_own() {
 fn a_follower_is_sent_what_it_lacks() {
     let mut leader = established_leader(5, &[1]);
     leader.start(command(2, 5));
-    let messages = send(&mut leader, ELECTION_TIME + TICK);
+    let messages = take_requests(&mut leader, ELECTION_TIME + ONE_MICROSECOND);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
-    assert!(messages.iter().all(|message| append_of(message).entries == entries(2, &[5])));
+    assert!(messages.iter().all(|message| append_args_of(message).entries == entries(2, &[5])));
 }
 
 /// §5.3: a follower that has everything is sent nothing until the next heartbeat.
@@ -132,10 +135,10 @@ fn a_follower_is_sent_what_it_lacks() {
 fn a_follower_that_has_everything_is_left_alone() {
     let mut leader = established_leader(5, &[1]);
     leader.start(command(2, 5));
-    for message in send(&mut leader, ELECTION_TIME) {
-        accept(&mut leader, &message, ELECTION_TIME);
+    for message in take_requests(&mut leader, ELECTION_TIME) {
+        deliver_success(&mut leader, &message, ELECTION_TIME);
     }
-    assert_eq!(receivers(&send(&mut leader, ELECTION_TIME)), NOBODY);
+    assert_eq!(receivers(&take_requests(&mut leader, ELECTION_TIME)), NO_RECEIVERS);
 }
 
 /// §5.3: a success advances `next_index` and `match_index` for that follower only.
@@ -143,12 +146,14 @@ fn a_follower_that_has_everything_is_left_alone() {
 fn success_advances_a_followers_progress() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    for message in send(&mut leader, ELECTION_TIME).iter().filter(|message| message.to == 2) {
-        accept(&mut leader, message, ELECTION_TIME);
+    for message in
+        take_requests(&mut leader, ELECTION_TIME).iter().filter(|message| message.to == 2)
+    {
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
     leader.start(command(2, 5));
-    for message in send(&mut leader, LATER) {
-        let args = append_of(&message);
+    for message in take_requests(&mut leader, LATER) {
+        let args = append_args_of(&message);
         let prev = if message.to == 2 { 1 } else { 0 };
         assert_eq!(
             (args.prev_log_index, args.entries.len() as u64),
@@ -165,11 +170,14 @@ fn success_advances_a_followers_progress() {
 fn success_covers_only_what_was_sent() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let messages = send(&mut leader, ELECTION_TIME);
+    let messages = take_requests(&mut leader, ELECTION_TIME);
     leader.start(command(2, 5));
-    messages.iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
+    messages.iter().for_each(|message| deliver_success(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 1);
-    assert_eq!(append_of(&send_to(&mut leader, 1, ELECTION_TIME)).entries, entries(2, &[5]));
+    assert_eq!(
+        append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME)).entries,
+        entries(2, &[5])
+    );
 }
 
 /// §5.3: if a request fails because the logs are inconsistent, the leader decreases `next_index`
@@ -177,10 +185,13 @@ fn success_covers_only_what_was_sent() {
 #[test]
 fn failure_moves_a_follower_back() {
     let mut leader = leader(5, &[1, 2, 3]);
-    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &heartbeat, (1, 1), ELECTION_TIME);
-    let again = send_to(&mut leader, 1, ELECTION_TIME);
-    assert_eq!((append_of(&again).prev_log_index, append_of(&again).entries.len()), (1, 2));
+    let heartbeat = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &heartbeat, (1, 1), ELECTION_TIME);
+    let again = take_request_to(&mut leader, 1, ELECTION_TIME);
+    assert_eq!(
+        (append_args_of(&again).prev_log_index, append_args_of(&again).entries.len()),
+        (1, 2)
+    );
 }
 
 /// §5.3: `next_index` decreases one term at a time, down to 1 if necessary.
@@ -188,10 +199,10 @@ fn failure_moves_a_follower_back() {
 fn repeated_failures_back_up_to_index_1() {
     let mut leader = leader(5, &[1, 2, 3]);
     for (conflict, next) in [((3, 2), 2), ((2, 1), 1), ((0, 0), 0)] {
-        let message = send_to(&mut leader, 1, ELECTION_TIME);
-        refuse(&mut leader, &message, conflict, ELECTION_TIME);
-        let again = send_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL);
-        assert_eq!(append_of(&again).prev_log_index, next);
+        let message = take_request_to(&mut leader, 1, ELECTION_TIME);
+        deliver_refusal(&mut leader, &message, conflict, ELECTION_TIME);
+        let again = take_request_to(&mut leader, 1, ELECTION_TIME + HEARTBEAT_INTERVAL);
+        assert_eq!(append_args_of(&again).prev_log_index, next);
         leader.no_answer(1, again.seq, 5);
     }
 }

@@ -10,13 +10,14 @@ use super::helpers::*;
 
 /// Returns a leader of `term` that has appended one command to `log`. Only the given `followers`
 /// have accepted that command.
-fn accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
+fn leader_with_command_accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
     let mut leader = established_leader(term, log);
     leader.start(command(log.len() as u64 + 1, term));
-    for message in
-        send(&mut leader, ELECTION_TIME).iter().filter(|message| followers.contains(&message.to))
+    for message in take_requests(&mut leader, ELECTION_TIME)
+        .iter()
+        .filter(|message| followers.contains(&message.to))
     {
-        accept(&mut leader, message, ELECTION_TIME);
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
     leader
 }
@@ -24,13 +25,13 @@ fn accepted_by(term: Term, log: &[Term], followers: &[usize]) -> Core {
 /// §5.3: an entry that a majority holds, the leader included, is committed.
 #[test]
 fn an_entry_on_a_majority_is_committed() {
-    assert_eq!(accepted_by(5, &[], &[2, 4]).status().commit_index, 1);
+    assert_eq!(leader_with_command_accepted_by(5, &[], &[2, 4]).status().commit_index, 1);
 }
 
 /// §5.3: an entry that only a minority holds is not committed.
 #[test]
 fn an_entry_on_a_minority_is_not_committed() {
-    assert_eq!(accepted_by(5, &[], &[3]).status().commit_index, 0);
+    assert_eq!(leader_with_command_accepted_by(5, &[], &[3]).status().commit_index, 0);
 }
 
 /// §5.3: one follower counts once, however often it answers.
@@ -38,8 +39,8 @@ fn an_entry_on_a_minority_is_not_committed() {
 fn a_repeated_answer_counts_once() {
     let mut leader = established_leader(5, &[]);
     leader.start(command(1, 5));
-    let to_1 = send_to(&mut leader, 1, ELECTION_TIME);
-    (0..5).for_each(|_| accept(&mut leader, &to_1, ELECTION_TIME));
+    let to_1 = take_request_to(&mut leader, 1, ELECTION_TIME);
+    (0..5).for_each(|_| deliver_success(&mut leader, &to_1, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 0);
 }
 
@@ -51,8 +52,8 @@ fn the_commit_index_is_the_median_of_the_matches() {
     for index in 1..=4 {
         leader.start(command(index, 5));
         let due = ELECTION_TIME + Time::from_secs(index);
-        let messages = send(&mut leader, due);
-        accept(&mut leader, &messages[index as usize - 1], due);
+        let messages = take_requests(&mut leader, due);
+        deliver_success(&mut leader, &messages[index as usize - 1], due);
     }
     // `match_index` is 4 for the leader itself, and 1, 2, 3 and 4 for the followers.
     assert_eq!(leader.status().commit_index, 3);
@@ -61,9 +62,12 @@ fn the_commit_index_is_the_median_of_the_matches() {
 /// §5.4.2: entries of older terms are committed with the first one of the current term.
 #[test]
 fn older_entries_are_committed_indirectly() {
-    let mut leader = accepted_by(5, &[1, 2], &[1, 2]);
+    let mut leader = leader_with_command_accepted_by(5, &[1, 2], &[1, 2]);
     assert_eq!(leader.status().commit_index, 3);
-    assert_eq!(apply(&mut leader), [applied(1, 1), applied(2, 2), applied(3, 5)]);
+    assert_eq!(
+        take_apply_messages(&mut leader),
+        [apply_message_for(1, 1), apply_message_for(2, 2), apply_message_for(3, 5)]
+    );
 }
 
 /// §5.4.2, Figure 8: an entry of an older term is not committed by counting its replicas, not even
@@ -94,20 +98,20 @@ fn a_leader_needs_one_entry_of_its_own() {
 #[test]
 fn catching_up_with_older_entries_commits_nothing() {
     let mut leader = leader(4, &[1, 2]);
-    let refused: Vec<_> = send(&mut leader, ELECTION_TIME);
-    refused.iter().for_each(|message| refuse(&mut leader, message, (1, 1), ELECTION_TIME));
-    let older = send(&mut leader, ELECTION_TIME);
+    let refused: Vec<_> = take_requests(&mut leader, ELECTION_TIME);
+    refused.iter().for_each(|message| deliver_refusal(&mut leader, message, (1, 1), ELECTION_TIME));
+    let older = take_requests(&mut leader, ELECTION_TIME);
     leader.start(command(3, 4));
-    older.iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
+    older.iter().for_each(|message| deliver_success(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 0);
 }
 
 /// §5.3: followers learn of a commit from the next request.
 #[test]
 fn followers_learn_what_is_committed() {
-    let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
-    for message in send(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL) {
-        assert_eq!(append_of(&message).leader_commit, 1);
+    let mut leader = leader_with_command_accepted_by(5, &[], &[1, 2, 3, 4]);
+    for message in take_requests(&mut leader, ELECTION_TIME + HEARTBEAT_INTERVAL) {
+        assert_eq!(append_args_of(&message).leader_commit, 1);
     }
 }
 
@@ -115,30 +119,36 @@ fn followers_learn_what_is_committed() {
 /// commit.
 #[test]
 fn followers_learn_soon_what_is_committed() {
-    let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
-    assert!(send(&mut leader, ELECTION_TIME).is_empty());
+    let mut leader = leader_with_command_accepted_by(5, &[], &[1, 2, 3, 4]);
+    assert!(take_requests(&mut leader, ELECTION_TIME).is_empty());
     let soon = ELECTION_TIME + COMMIT_NOTICE_DELAY;
     assert_eq!(leader.next_deadline(), soon);
-    assert!(send(&mut leader, soon - Time::from_micros(1)).is_empty());
-    let messages = send(&mut leader, soon);
+    assert!(take_requests(&mut leader, soon - Time::from_micros(1)).is_empty());
+    let messages = take_requests(&mut leader, soon);
     assert_eq!(receivers(&messages), [1, 2, 3, 4]);
     for message in &messages {
-        assert_eq!((append_of(message).leader_commit, append_of(message).entries.len()), (1, 0));
-        accept(&mut leader, message, soon);
+        assert_eq!(
+            (append_args_of(message).leader_commit, append_args_of(message).entries.len()),
+            (1, 0)
+        );
+        deliver_success(&mut leader, message, soon);
     }
     assert_eq!(leader.next_deadline(), soon + HEARTBEAT_INTERVAL);
-    assert!(send(&mut leader, soon + 2 * COMMIT_NOTICE_DELAY).is_empty());
+    assert!(take_requests(&mut leader, soon + 2 * COMMIT_NOTICE_DELAY).is_empty());
 }
 
 /// §5.3: a busy leader announces a commit with the next entries, and sends no extra request.
 #[test]
 fn new_entries_carry_the_commit_index() {
-    let mut leader = accepted_by(5, &[], &[1, 2, 3, 4]);
+    let mut leader = leader_with_command_accepted_by(5, &[], &[1, 2, 3, 4]);
     leader.start(command(2, 5));
-    for message in send(&mut leader, ELECTION_TIME) {
-        assert_eq!((append_of(&message).leader_commit, append_of(&message).entries.len()), (1, 1));
+    for message in take_requests(&mut leader, ELECTION_TIME) {
+        assert_eq!(
+            (append_args_of(&message).leader_commit, append_args_of(&message).entries.len()),
+            (1, 1)
+        );
         if message.to == 1 {
-            accept(&mut leader, &message, ELECTION_TIME);
+            deliver_success(&mut leader, &message, ELECTION_TIME);
         }
     }
     assert_eq!(leader.next_deadline(), ELECTION_TIME + HEARTBEAT_INTERVAL);
@@ -149,14 +159,14 @@ fn new_entries_carry_the_commit_index() {
 #[test]
 fn a_snapshot_does_not_commit_the_entries_after_it() {
     let mut leader = leader_with_snapshot(5, (2, 2), &[]);
-    let refused = send(&mut leader, ELECTION_TIME);
-    refused.iter().for_each(|message| refuse(&mut leader, message, (0, 0), ELECTION_TIME));
+    let refused = take_requests(&mut leader, ELECTION_TIME);
+    refused.iter().for_each(|message| deliver_refusal(&mut leader, message, (0, 0), ELECTION_TIME));
     leader.start(command(3, 5));
-    let snapshots = send(&mut leader, ELECTION_TIME);
-    snapshots.iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
+    let snapshots = take_requests(&mut leader, ELECTION_TIME);
+    snapshots.iter().for_each(|message| deliver_success(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 2);
-    let appends = send(&mut leader, ELECTION_TIME);
-    appends[..2].iter().for_each(|message| accept(&mut leader, message, ELECTION_TIME));
+    let appends = take_requests(&mut leader, ELECTION_TIME);
+    appends[..2].iter().for_each(|message| deliver_success(&mut leader, message, ELECTION_TIME));
     assert_eq!(leader.status().commit_index, 3);
 }
 
@@ -167,10 +177,10 @@ fn a_lone_leader_commits_what_it_saves() {
     let mut server = Core::new(0, 1, Saved::default(), 1, Time::ZERO);
     server.tick(ELECTION_TIME);
     server.start(command(1, 1));
-    assert_eq!(apply(&mut server), []);
+    assert_eq!(take_apply_messages(&mut server), []);
     let ready = server.take_ready(ELECTION_TIME);
     assert!(ready.persist.is_some_and(|persist| persist.entries.len() == 1) && ready.committed);
-    assert_eq!(server.take_committed(usize::MAX), [applied(1, 1)]);
+    assert_eq!(server.take_committed(usize::MAX), [apply_message_for(1, 1)]);
     assert_eq!(server.take_committed(usize::MAX), []);
 }
 
@@ -180,10 +190,11 @@ fn a_lone_leader_commits_what_it_saves() {
 fn a_leader_counts_itself_when_it_has_saved() {
     let mut leader = established_leader(5, &[]).saved_later();
     leader.start(command(1, 5));
-    for message in
-        send(&mut leader, ELECTION_TIME).iter().filter(|message| [2, 4].contains(&message.to))
+    for message in take_requests(&mut leader, ELECTION_TIME)
+        .iter()
+        .filter(|message| [2, 4].contains(&message.to))
     {
-        accept(&mut leader, message, ELECTION_TIME);
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(leader.status().commit_index, 0, "only two of five servers have saved the entry");
     leader.saved(4, 1);
@@ -197,10 +208,11 @@ fn a_leader_counts_itself_when_it_has_saved() {
     leader.start(command(2, 5));
     leader.saved(5, 2);
     leader.saved(5, 1);
-    for message in
-        send(&mut leader, ELECTION_TIME).iter().filter(|message| [2, 4].contains(&message.to))
+    for message in take_requests(&mut leader, ELECTION_TIME)
+        .iter()
+        .filter(|message| [2, 4].contains(&message.to))
     {
-        accept(&mut leader, message, ELECTION_TIME);
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(leader.status().commit_index, 2, "a late report of an older save is ignored");
 }
@@ -210,8 +222,10 @@ fn a_leader_counts_itself_when_it_has_saved() {
 fn a_leader_need_not_be_part_of_the_majority() {
     let mut leader = established_leader(5, &[]).saved_later();
     leader.start(command(1, 5));
-    for message in send(&mut leader, ELECTION_TIME).iter().filter(|message| message.to != 1) {
-        accept(&mut leader, message, ELECTION_TIME);
+    for message in
+        take_requests(&mut leader, ELECTION_TIME).iter().filter(|message| message.to != 1)
+    {
+        deliver_success(&mut leader, message, ELECTION_TIME);
     }
     assert_eq!(leader.status().commit_index, 1);
 }

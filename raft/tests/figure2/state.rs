@@ -67,7 +67,7 @@ fn a_vote_is_saved_before_the_answer() {
     let mut server = follower(1, &[]);
     assert!(server.request_vote(vote_request(3, 2, (0, 0)), Time::ZERO).vote_granted);
     let head = Head { current_term: 2, voted_for: Some(3), ..Head::default() };
-    assert_eq!(save(&mut server).unwrap().head, head);
+    assert_eq!(take_changes_to_save(&mut server).unwrap().head, head);
 }
 
 /// §5.2, persistent state: a vote without a new term is saved too.
@@ -75,7 +75,7 @@ fn a_vote_is_saved_before_the_answer() {
 fn a_vote_in_a_known_term_is_saved() {
     let mut server = follower(2, &[]);
     assert!(server.request_vote(vote_request(3, 2, (0, 0)), Time::ZERO).vote_granted);
-    assert_eq!(save(&mut server).unwrap().head.voted_for, Some(3));
+    assert_eq!(take_changes_to_save(&mut server).unwrap().head.voted_for, Some(3));
 }
 
 /// §5.1, persistent state: a newer term is saved before the reply, even without a vote.
@@ -83,7 +83,10 @@ fn a_vote_in_a_known_term_is_saved() {
 fn a_newer_term_is_saved_before_the_answer() {
     let mut server = follower(1, &[1]);
     assert!(!server.request_vote(vote_request(3, 2, (0, 0)), Time::ZERO).vote_granted);
-    assert_eq!(save(&mut server).unwrap().head, Head { current_term: 2, ..Head::default() });
+    assert_eq!(
+        take_changes_to_save(&mut server).unwrap().head,
+        Head { current_term: 2, ..Head::default() }
+    );
 }
 
 /// §5.2, persistent state: a candidate saves its term and its own vote before it sends its
@@ -103,8 +106,8 @@ fn a_candidacy_is_saved_before_the_requests() {
 #[test]
 fn entries_are_saved_before_the_answer() {
     let mut server = follower(2, &[1, 1, 1]);
-    assert!(server.append_entries(append(2, (1, 1), &[2, 2], 0), Time::ZERO).success);
-    let saved = save(&mut server).unwrap();
+    assert!(server.append_entries(append_request(2, (1, 1), &[2, 2], 0), Time::ZERO).success);
+    let saved = take_changes_to_save(&mut server).unwrap();
     assert_eq!((saved.from, saved.entries), (2, entries(2, &[2, 2])));
 }
 
@@ -123,10 +126,10 @@ fn the_leader_saves_its_entries_before_it_sends_them() {
 #[test]
 fn a_save_covers_all_changes_since_the_last_one() {
     let mut server = follower(2, &[1, 1, 1]);
-    server.append_entries(append(2, (2, 1), &[2, 2], 0), Time::ZERO);
-    server.append_entries(append(3, (1, 1), &[3, 3], 0), Time::ZERO);
-    server.append_entries(append(3, (3, 3), &[3], 0), Time::ZERO);
-    let saved = save(&mut server).unwrap();
+    server.append_entries(append_request(2, (2, 1), &[2, 2], 0), Time::ZERO);
+    server.append_entries(append_request(3, (1, 1), &[3, 3], 0), Time::ZERO);
+    server.append_entries(append_request(3, (3, 3), &[3], 0), Time::ZERO);
+    let saved = take_changes_to_save(&mut server).unwrap();
     assert_eq!(
         (saved.head.current_term, saved.from, saved.entries),
         (3, 2, entries(2, &[3, 3, 3]))
@@ -137,12 +140,12 @@ fn a_save_covers_all_changes_since_the_last_one() {
 #[test]
 fn nothing_is_saved_twice() {
     let mut server = follower(2, &[1]);
-    assert!(server.append_entries(append(2, (1, 1), &[2], 1), Time::ZERO).success);
-    assert!(save(&mut server).is_some());
-    assert_eq!(save(&mut server), None);
-    assert!(server.append_entries(append(2, (1, 1), &[2], 2), Time::ZERO).success);
+    assert!(server.append_entries(append_request(2, (1, 1), &[2], 1), Time::ZERO).success);
+    assert!(take_changes_to_save(&mut server).is_some());
+    assert_eq!(take_changes_to_save(&mut server), None);
+    assert!(server.append_entries(append_request(2, (1, 1), &[2], 2), Time::ZERO).success);
     assert_eq!(
-        save(&mut server),
+        take_changes_to_save(&mut server),
         None,
         "a repeated request and a newer commit index change nothing persistent"
     );
@@ -153,10 +156,10 @@ fn nothing_is_saved_twice() {
 #[test]
 fn term_vote_and_log_survive_a_crash() {
     let mut server = new_server();
-    server.append_entries(append(1, (0, 0), &[1, 1], 2), Time::ZERO);
+    server.append_entries(append_request(1, (0, 0), &[1, 1], 2), Time::ZERO);
     server.request_vote(vote_request(3, 2, (2, 1)), Time::ZERO);
-    let mut server = restart(save(&mut server).unwrap());
-    assert_eq!((server.state(), log(&server)), ((2, false), vec![1, 1]));
+    let mut server = restart(take_changes_to_save(&mut server).unwrap());
+    assert_eq!((server.state(), log_terms(&server)), ((2, false), vec![1, 1]));
     assert!(!server.request_vote(vote_request(4, 2, (2, 1)), Time::ZERO).vote_granted);
     assert!(server.request_vote(vote_request(3, 2, (2, 1)), Time::ZERO).vote_granted);
 }
@@ -177,7 +180,7 @@ fn nothing_is_known_to_be_committed_at_first() {
 fn a_snapshot_is_known_to_be_committed() {
     let mut server = follower_with_snapshot(3, (5, 2), &[3]);
     assert_eq!((server.status().commit_index, server.status().last_applied), (5, 5));
-    assert_eq!(apply(&mut server), []);
+    assert_eq!(take_apply_messages(&mut server), []);
 }
 
 /// §5.3, `commit_index`: it only grows, even if an old message carries a lower value.
@@ -195,7 +198,7 @@ fn last_applied_follows_the_commit_index() {
     let mut server = follower(1, &[1, 1, 1]);
     for (leader_commit, last_applied) in [(1, 1), (3, 3), (2, 3)] {
         server.append_entries(heartbeat(1, (3, 1), leader_commit), Time::ZERO);
-        apply(&mut server);
+        take_apply_messages(&mut server);
         assert_eq!(server.status().last_applied, last_applied);
     }
 }
@@ -206,8 +209,8 @@ fn last_applied_follows_the_commit_index() {
 #[test]
 fn next_index_starts_after_the_leaders_last_entry() {
     let mut leader = leader(3, &[1, 1, 2]);
-    for message in send(&mut leader, ELECTION_TIME) {
-        let args = append_of(&message);
+    for message in take_requests(&mut leader, ELECTION_TIME) {
+        let args = append_args_of(&message);
         assert_eq!((args.prev_log_index, args.prev_log_term, args.entries.len()), (3, 2, 0));
     }
 }
@@ -228,16 +231,18 @@ fn match_index_is_reset_after_an_election() {
     for index in 1..=3 {
         server.start(command(index, 2));
     }
-    let to_1 = send_to(&mut server, 1, ELECTION_TIME);
-    accept(&mut server, &to_1, ELECTION_TIME);
+    let to_1 = take_request_to(&mut server, 1, ELECTION_TIME);
+    deliver_success(&mut server, &to_1, ELECTION_TIME);
     // The leader of term 3 never saw these entries.
-    server.append_entries(append(3, (0, 0), &[3], 0), ELECTION_TIME);
+    server.append_entries(append_request(3, (0, 0), &[3], 0), ELECTION_TIME);
     server.tick(LATER);
-    drop(send(&mut server, LATER));
-    [1, 2].into_iter().for_each(|voter| server.request_vote_reply(voter, 4, vote(4), LATER));
+    drop(take_requests(&mut server, LATER));
+    [1, 2]
+        .into_iter()
+        .for_each(|voter| server.request_vote_reply(voter, 4, granted_vote(4), LATER));
     server.start(command(2, 4));
-    let to_2 = send_to(&mut server, 2, LATER);
-    accept(&mut server, &to_2, LATER);
+    let to_2 = take_request_to(&mut server, 2, LATER);
+    deliver_success(&mut server, &to_2, LATER);
     assert_eq!(
         server.status().commit_index,
         0,
@@ -250,15 +255,15 @@ fn match_index_is_reset_after_an_election() {
 fn a_late_reply_does_not_undo_progress() {
     let mut leader = established_leader(1, &[]);
     leader.start(command(1, 1));
-    let first = send_to(&mut leader, 1, ELECTION_TIME);
+    let first = take_request_to(&mut leader, 1, ELECTION_TIME);
     leader.start(command(2, 1));
-    let second = send_to(&mut leader, 1, LATER);
-    accept(&mut leader, &second, LATER);
-    accept(&mut leader, &first, LATER);
+    let second = take_request_to(&mut leader, 1, LATER);
+    deliver_success(&mut leader, &second, LATER);
+    deliver_success(&mut leader, &first, LATER);
     leader.start(command(3, 1));
-    assert_eq!(append_of(&send_to(&mut leader, 1, LATER)).prev_log_index, 2);
-    let third = send_to(&mut leader, 2, LATER + LATER);
-    accept(&mut leader, &third, LATER);
+    assert_eq!(append_args_of(&take_request_to(&mut leader, 1, LATER)).prev_log_index, 2);
+    let third = take_request_to(&mut leader, 2, LATER + LATER);
+    deliver_success(&mut leader, &third, LATER);
     assert_eq!(leader.status().commit_index, 2, "servers 0, 1 and 2 hold entry 2");
 }
 
@@ -267,13 +272,13 @@ fn a_late_reply_does_not_undo_progress() {
 #[test]
 fn a_follower_of_unknown_log_is_probed_with_few_entries() {
     let mut leader = leader(2, &[1; 200]);
-    let heartbeat = send_to(&mut leader, 1, ELECTION_TIME);
-    refuse(&mut leader, &heartbeat, (10, 1), ELECTION_TIME);
-    let probe = send_to(&mut leader, 1, ELECTION_TIME);
-    assert_eq!(append_of(&probe).entries.len(), PROBE_ENTRIES_MAX);
-    accept(&mut leader, &probe, ELECTION_TIME);
+    let heartbeat = take_request_to(&mut leader, 1, ELECTION_TIME);
+    deliver_refusal(&mut leader, &heartbeat, (10, 1), ELECTION_TIME);
+    let probe = take_request_to(&mut leader, 1, ELECTION_TIME);
+    assert_eq!(append_args_of(&probe).entries.len(), PROBE_ENTRIES_MAX);
+    deliver_success(&mut leader, &probe, ELECTION_TIME);
     assert_eq!(
-        append_of(&send_to(&mut leader, 1, ELECTION_TIME)).entries.len(),
+        append_args_of(&take_request_to(&mut leader, 1, ELECTION_TIME)).entries.len(),
         190 - PROBE_ENTRIES_MAX
     );
 }

@@ -16,20 +16,20 @@ use shardkv::{Clerk, MakeEnd, Place, ShardKvServer, Status};
 const SERVERS: usize = 3;
 
 pub(crate) struct Cluster {
-    ends: Arc<Ends>,
+    ends: Arc<EndpointFactory>,
     groups: Vec<Vec<ShardKvServer>>,
     controller: Vec<ShardCtrlerServer>,
 }
 
 /// Creates connected endpoints with unique names.
-struct Ends {
+struct EndpointFactory {
     net: Network,
     count: AtomicU64,
 }
 
-impl Ends {
+impl EndpointFactory {
     /// Returns a new endpoint for the server with this name.
-    fn to(&self, server: &str) -> End {
+    fn endpoint_for(&self, server: &str) -> End {
         let name = self.count.fetch_add(1, Ordering::Relaxed);
         let end = self.net.make_end(name);
         self.net.connect(name, server);
@@ -38,17 +38,17 @@ impl Ends {
     }
 
     /// Returns a new endpoint for each server of the group whose names start with `prefix`.
-    fn to_all(&self, prefix: &str) -> Vec<End> {
-        (0..SERVERS).map(|i| self.to(&format!("{prefix}{i}"))).collect()
+    fn endpoints_for_group(&self, prefix: &str) -> Vec<End> {
+        (0..SERVERS).map(|i| self.endpoint_for(&format!("{prefix}{i}"))).collect()
     }
 
     fn make_end(self: &Arc<Self>) -> MakeEnd {
         let ends = self.clone();
-        Arc::new(move |server| ends.to(server))
+        Arc::new(move |server| ends.endpoint_for(server))
     }
 
     fn start_controller(&self, me: usize) -> ShardCtrlerServer {
-        let peers = self.to_all("controller").iter().map(End::client).collect();
+        let peers = self.endpoints_for_group("controller").iter().map(End::client).collect();
         let server = shardctrler::start_server(peers, me, Persister::new());
         self.net.add_server(format!("controller{me}"), server.services());
         server
@@ -56,12 +56,12 @@ impl Ends {
 
     fn start_server(self: &Arc<Self>, gid: Gid, me: usize) -> ShardKvServer {
         let server = ShardKvServer::start(Place {
-            peers: self.to_all(&format!("{gid}-")).iter().map(End::client).collect(),
+            peers: self.endpoints_for_group(&format!("{gid}-")).iter().map(End::client).collect(),
             me,
             persister: Persister::new(),
             raft_state_bytes_max: None,
             gid,
-            controller: self.to_all("controller"),
+            controller: self.endpoints_for_group("controller"),
             make_end: self.make_end(),
         });
         self.net.add_server(format!("{gid}-{me}"), server.services());
@@ -73,7 +73,8 @@ impl Cluster {
     /// Starts the controller and the groups, whose gids are 1, 2 and so on. No group has joined
     /// yet.
     pub(crate) fn start(groups: usize, latency: Latency) -> Cluster {
-        let ends = Arc::new(Ends { net: Network::new(1, latency), count: AtomicU64::new(0) });
+        let ends =
+            Arc::new(EndpointFactory { net: Network::new(1, latency), count: AtomicU64::new(0) });
         let controller = (0..SERVERS).map(|me| ends.start_controller(me)).collect();
         let group = |gid: usize| (0..SERVERS).map(|me| ends.start_server(gid as Gid, me)).collect();
         Cluster { groups: (1..=groups).map(group).collect(), ends: ends.clone(), controller }
@@ -81,12 +82,12 @@ impl Cluster {
 
     /// Creates a clerk of the controller.
     pub(crate) fn controller(&self) -> shardctrler::Clerk {
-        shardctrler::Clerk::new(&self.ends.to_all("controller"))
+        shardctrler::Clerk::new(&self.ends.endpoints_for_group("controller"))
     }
 
     /// Creates a clerk of the key/value service.
     pub(crate) fn clerk(&self) -> Clerk {
-        Clerk::new(&self.ends.to_all("controller"), self.ends.make_end())
+        Clerk::new(&self.ends.endpoints_for_group("controller"), self.ends.make_end())
     }
 
     /// Adds a group through the controller, and returns the new configuration.
@@ -101,7 +102,7 @@ impl Cluster {
     }
 
     /// Waits until the leader of each group serves all the shards that `config` assigns to it.
-    pub(crate) async fn served(&self, config: &Config) {
+    pub(crate) async fn wait_until_served(&self, config: &Config) {
         while !self.is_served(config) {
             tokio::time::sleep(std::time::Duration::from_millis(1)).await;
         }

@@ -26,9 +26,9 @@ use crate::{
 };
 
 /// The type tag of a chunk.
-const CHUNK: Tag = Tag::new("shardkv piece");
+const CHUNK_TAG: Tag = Tag::new("shardkv piece");
 /// The type tag of the incomplete shards in a snapshot.
-const INCOMPLETE_SHARDS: Tag = Tag::new("shardkv parts");
+const INCOMPLETE_SHARDS_TAG: Tag = Tag::new("shardkv parts");
 
 /// One chunk of a shard, as it is sent and stored in the log.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -51,7 +51,7 @@ impl Chunk {
             return None;
         }
         let chunk = Chunk { of, number, next, contents };
-        Some(CHUNK.encode(&chunk).expect("a shard can be encoded").into())
+        Some(CHUNK_TAG.encode(&chunk).expect("a shard can be encoded").into())
     }
 }
 
@@ -61,7 +61,7 @@ impl Chunk {
 /// # Errors
 /// Returns an error if `contents` is neither a chunk nor a shard.
 pub fn next_piece(contents: &[u8]) -> Result<Option<u64>, DecodeError> {
-    match CHUNK.decode::<Chunk>(contents) {
+    match CHUNK_TAG.decode::<Chunk>(contents) {
         Ok(chunk) => Ok(chunk.next),
         Err(_) => SHARD.decode::<Shard>(contents).map(|_| None),
     }
@@ -88,7 +88,7 @@ impl ChunkedTransport {
 
     /// Returns whether `chunk` is the next one after the chunks that have arrived, or is the first
     /// chunk of a new series.
-    fn is_next(&self, id: HandOver, chunk: &Chunk) -> bool {
+    fn is_expected_chunk(&self, id: HandOver, chunk: &Chunk) -> bool {
         let incomplete = self.0.get(&id).filter(|shard| shard.of == chunk.of);
         incomplete.map_or(0, |shard| shard.next) == chunk.number
     }
@@ -110,11 +110,11 @@ impl Transport for ChunkedTransport {
     /// Adds the received data, and returns the shard if it is complete now. Ignores a chunk that is
     /// a duplicate or out of order.
     fn receive(&mut self, id: HandOver, contents: &[u8]) -> Option<Shard> {
-        let Ok(chunk) = CHUNK.decode::<Chunk>(contents) else {
+        let Ok(chunk) = CHUNK_TAG.decode::<Chunk>(contents) else {
             self.0.remove(&id);
             return SingleMessage.receive(id, contents);
         };
-        if !self.is_next(id, &chunk) {
+        if !self.is_expected_chunk(id, &chunk) {
             return None;
         }
         let Chunk { of, next, contents, .. } = chunk;
@@ -155,7 +155,7 @@ impl Transport for ChunkedTransport {
     /// Writes nothing if no shard is incomplete, so that older releases can read the snapshot.
     fn snapshot(&self, out: &mut Vec<u8>) {
         if !self.0.is_empty() {
-            INCOMPLETE_SHARDS.encode_into(self, out).expect("shards can be encoded");
+            INCOMPLETE_SHARDS_TAG.encode_into(self, out).expect("shards can be encoded");
         }
     }
 
@@ -163,7 +163,7 @@ impl Transport for ChunkedTransport {
         if from.is_empty() {
             Ok(ChunkedTransport::default())
         } else {
-            from.get_tagged(INCOMPLETE_SHARDS)
+            from.get_tagged(INCOMPLETE_SHARDS_TAG)
         }
     }
 
@@ -174,10 +174,13 @@ impl Transport for ChunkedTransport {
 
 impl ShardKv {
     /// Returns whether an arriving shard needs `contents`, which is a chunk or a whole shard.
-    pub(super) fn lacks(&self, id: HandOver, contents: &[u8]) -> bool {
+    pub(super) fn needs_shard_data(&self, id: HandOver, contents: &[u8]) -> bool {
         let is_awaited = self.arrivals().get(&id).is_some_and(|arrival| !arrival.installed);
         is_awaited
-            && CHUNK.decode(contents).ok().is_none_or(|chunk| self.transport.is_next(id, &chunk))
+            && CHUNK_TAG
+                .decode(contents)
+                .ok()
+                .is_none_or(|chunk| self.transport.is_expected_chunk(id, &chunk))
     }
 }
 

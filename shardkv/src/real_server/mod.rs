@@ -44,22 +44,22 @@ const SLOTS_PER_SHARD: u16 = SLOTS.div_ceil(N_SHARDS as u16);
 /// The lab assigns a key to a shard by its first byte. Clients' keys should be spread by their slot
 /// instead, so the stored key starts with a digit that selects the slot's shard.
 pub fn stored_key(key: &str, slot: u16) -> String {
-    format!("{}{key}", digit(shard(slot)))
+    format!("{}{key}", key_prefix_for_shard(shard_of_slot(slot)))
 }
 
 /// Returns the digit that [`key2shard`] maps to this shard.
-fn digit(shard: usize) -> char {
+fn key_prefix_for_shard(shard: usize) -> char {
     let digit = (b'0'..=b'9').map(char::from).find(|digit| key2shard(&digit.to_string()) == shard);
     digit.expect("the ten digits cover the ten shards")
 }
 
 /// Returns the shard that contains a Redis slot.
-fn shard(slot: u16) -> usize {
+fn shard_of_slot(slot: u16) -> usize {
     usize::from(slot / SLOTS_PER_SHARD)
 }
 
 /// Returns the slots of a shard.
-fn slots(shard: usize) -> RangeInclusive<u16> {
+fn slots_of_shard(shard: usize) -> RangeInclusive<u16> {
     let first = shard as u16 * SLOTS_PER_SHARD;
     first..=(first + SLOTS_PER_SHARD).min(SLOTS) - 1
 }
@@ -180,21 +180,23 @@ impl Store for ShardStore {
     fn places(&self) -> Vec<Option<String>> {
         let shards = self.config().shards;
         let is_ours = |shard: usize| shards[shard] == self.server.shared.gid;
-        (0..N_SHARDS).map(|shard| is_ours(shard).then(|| digit(shard).to_string())).collect()
+        (0..N_SHARDS)
+            .map(|shard| is_ours(shard).then(|| key_prefix_for_shard(shard).to_string()))
+            .collect()
     }
 
     /// Returns the shard that contains a Redis slot.
     fn part(slot: u16) -> usize {
-        shard(slot)
+        shard_of_slot(slot)
     }
 
     /// Returns the current term if this server is the leader of the group that owns `slot`.
     fn keeps(&self, slot: u16) -> Option<Term> {
         let (term, is_leader) = self.server.raft().get_state();
         let is_ours = || {
-            self.server
-                .rsm()
-                .inspect(|group| group.config().shards[shard(slot)] == self.server.shared.gid)
+            self.server.rsm().inspect(|group| {
+                group.config().shards[shard_of_slot(slot)] == self.server.shared.gid
+            })
         };
         (is_leader && is_ours()).then_some(term)
     }
@@ -207,7 +209,7 @@ impl Store for ShardStore {
             let group = servers.iter().map(|server| (server.clone(), self.directory.end(server)));
             let shards = (0..N_SHARDS).filter(|&shard| config.shards[shard] == *gid);
             let (slots, servers) =
-                (shards.map(slots).collect(), self.members.ask(group.collect()).await);
+                (shards.map(slots_of_shard).collect(), self.members.ask(group.collect()).await);
             parts.push(SlotOwner { slots, servers });
         }
         parts
@@ -229,7 +231,7 @@ mod tests {
         let shards: Vec<usize> = (0..SLOTS).map(|slot| key2shard(&stored_key("k", slot))).collect();
         assert!(shards.is_sorted() && shards[0] == 0 && shards.last() == Some(&9), "{shards:?}");
         assert!(
-            (0..N_SHARDS).flat_map(slots).eq(0..SLOTS),
+            (0..N_SHARDS).flat_map(slots_of_shard).eq(0..SLOTS),
             "the shards must cover each slot exactly once"
         );
     }

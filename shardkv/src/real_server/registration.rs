@@ -35,11 +35,14 @@ impl Registration {
     /// group's ID has been accepted. Queries for later configurations are not delayed, because a
     /// group that sends them still has its data.
     pub fn guarded_controller(&self) -> Vec<End> {
-        self.controller.iter().map(|server| self.guarded(server.client())).collect()
+        self.controller
+            .iter()
+            .map(|server| self.guard_controller_endpoint(server.client()))
+            .collect()
     }
 
     /// Wraps one endpoint of the controller as [`Registration::guarded_controller`] describes.
-    fn guarded(&self, server: ServiceEnd<ShardCtrler>) -> End {
+    fn guard_controller_endpoint(&self, server: ServiceEnd<ShardCtrler>) -> End {
         let is_accepted = self.is_accepted.subscribe();
         let service = Service::new("Rsm", move |context, request: Request<Command>| {
             let (server, mut is_accepted) = (server.clone(), is_accepted.clone());

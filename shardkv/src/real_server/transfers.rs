@@ -53,13 +53,13 @@ pub trait TransferService {
 pub type TransferEnd = ClientEnd<TransferServiceRequest, TransferServiceResponse>;
 
 /// The time at which each transfer was first seen. The `bool` is true for an outgoing transfer.
-type FirstSeen = BTreeMap<(HandOver, bool), Instant>;
+type TransferFirstSeenTimes = BTreeMap<(HandOver, bool), Instant>;
 
 /// One server's implementation of [`TransferService`].
 #[derive(Clone)]
 pub struct Transfers {
     server: ShardKvServer,
-    first_seen: Arc<Mutex<FirstSeen>>,
+    first_seen: Arc<Mutex<TransferFirstSeenTimes>>,
     /// A lock that is held while `bring` runs, so that its calls do not overlap.
     bring_lock: Arc<tokio::sync::Mutex<()>>,
 }
@@ -72,7 +72,7 @@ impl Transfers {
         let tracker = transfers.clone();
         tokio::spawn(async move {
             loop {
-                tracker.refresh();
+                tracker.refresh_unfinished_transfers();
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
         });
@@ -88,7 +88,7 @@ impl Transfers {
     }
 
     /// Returns the unfinished transfers, each with the time at which it was first seen.
-    fn refresh(&self) -> FirstSeen {
+    fn refresh_unfinished_transfers(&self) -> TransferFirstSeenTimes {
         let now = self.server.rsm().inspect(|group| {
             let arrivals = group.arrivals().iter().filter(|(_, arrival)| !arrival.installed);
             let is_here = |departure: &Departure| matches!(departure, Departure::Ready(_));
@@ -111,7 +111,11 @@ impl Transfers {
     /// # Errors
     /// Returns an error if this server is not the leader, or has not reached the transfer's
     /// configuration.
-    async fn ask<T>(&self, id: HandOver, ask: impl FnOnce(&ShardKv) -> T) -> Result<T, Refusal> {
+    async fn read_state_for_transfer<T>(
+        &self,
+        id: HandOver,
+        ask: impl FnOnce(&ShardKv) -> T,
+    ) -> Result<T, Refusal> {
         // Configuration 0 has no transfers, so this command is a no-op that goes through the log.
         let barrier = Command::Delete(HandOver { num: 0, ..id });
         self.submit(barrier).await?;
@@ -131,16 +135,21 @@ impl TransferService for Transfers {
             leaves,
             seconds: since.elapsed().as_secs(),
         };
-        self.refresh().into_iter().map(transfer).collect()
+        self.refresh_unfinished_transfers().into_iter().map(transfer).collect()
     }
 
     async fn awaits(self, _: Context, id: HandOver) -> Result<bool, Refusal> {
-        self.ask(id, |group| group.arrivals().get(&id).is_some_and(|arrival| !arrival.installed))
-            .await
+        self.read_state_for_transfer(id, |group| {
+            group.arrivals().get(&id).is_some_and(|arrival| !arrival.installed)
+        })
+        .await
     }
 
     async fn contents(self, _: Context, id: HandOver) -> Result<Option<Bytes>, Refusal> {
-        let contents = match self.ask(id, |group| group.departures().get(&id).cloned()).await? {
+        let contents = match self
+            .read_state_for_transfer(id, |group| group.departures().get(&id).cloned())
+            .await?
+        {
             // This group has not yet received the data from the shard's previous owner.
             Some(Departure::Expected) => return Err(Refusal::NotReady),
             Some(Departure::Ready(contents)) => contents,
@@ -156,7 +165,7 @@ impl TransferService for Transfers {
         // first attempt may still be replicating.
         let _guard = self.bring_lock.lock().await;
         // A group that has not reached this transfer's configuration would ignore the data.
-        if self.ask(id, |group| group.lacks(id, &contents)).await? {
+        if self.read_state_for_transfer(id, |group| group.needs_shard_data(id, &contents)).await? {
             self.submit(Command::Install { id, contents }).await?;
         }
         if next.is_none() {
@@ -184,7 +193,7 @@ pub(super) mod tests {
 
     /// Starts the first server of a group of this size. It can reach neither its peers nor a
     /// controller.
-    fn server(servers: usize) -> Transfers {
+    fn start_isolated_server(servers: usize) -> Transfers {
         let net = Network::new(1, Latency::None);
         let end = |name: usize| net.make_end(name.to_string());
         let peers = (0..servers).map(|name| end(name).client()).collect();
@@ -203,7 +212,7 @@ pub(super) mod tests {
 
     /// Starts a group of one server, and waits until that server is the leader.
     pub(in crate::real_server) async fn leader() -> Transfers {
-        let group = server(1);
+        let group = start_isolated_server(1);
         let mut state = group.server.rsm().raft().watch_state();
         state.wait_for(|(_, is_leader)| *is_leader).await.expect("Raft is running");
         group
@@ -230,7 +239,7 @@ pub(super) mod tests {
     #[tokio::test(start_paused = true)]
     async fn only_a_leader_answers_about_a_transfer() {
         let id = HandOver { shard: 0, num: 0 };
-        assert_eq!(server(3).awaits(current(), id).await, Err(Refusal::WrongLeader));
+        assert_eq!(start_isolated_server(3).awaits(current(), id).await, Err(Refusal::WrongLeader));
     }
 
     /// A group that is behind must not make `kvctl` give up a shard as lost, and must not accept

@@ -4,12 +4,14 @@ use std::{io::Write, net::TcpListener};
 
 use redis::{Commands, cmd};
 
-use crate::harness::{Group, Server, certificates, host, kvctl, kvctl_output, tls_folder};
+use crate::harness::{
+    Group, Server, certificates, kvctl, kvctl_output, random_loopback_host, tls_folder,
+};
 
 /// `kvctl` explains a missing address, an invalid one, and one where no server listens.
 #[test]
 fn kvctl_explains_a_missing_invalid_or_dead_address() {
-    let dead_address = &*format!("{}:1", host());
+    let dead_address = &*format!("{}:1", random_loopback_host());
     for (arguments, code, message) in [
         (&["get", "k"][..], 2, "--servers"),
         (&["query"], 2, "--controller"),
@@ -36,7 +38,7 @@ fn kvctl_explains_a_missing_invalid_or_dead_address() {
 /// `kvctl` a timeout that is longer than a test may take, so waiting for it would fail the test.
 #[test]
 fn kvctl_explains_why_a_server_does_not_answer() {
-    let host = host();
+    let host = random_loopback_host();
     let [ours, theirs] = certificates(&host);
     let (ours, theirs) = (tls_folder(&ours, &host), tls_folder(&theirs, &host));
     let plain = Group::start("kvserver", &host, 7000, &[]);
@@ -52,7 +54,7 @@ fn kvctl_explains_why_a_server_does_not_answer() {
         &["--cluster", "other"],
         "kv-0 belongs to cluster lab, but this process belongs to other",
     );
-    ask(&plain.redis(0), &[], "the peer speaks Redis's protocol");
+    ask(&plain.redis_address(0), &[], "the peer speaks Redis's protocol");
     ask(&plain.addresses(), &["--tls", &ours], "the peer has no certificate");
     ask(&secure.addresses(), &[], "the peer speaks TLS");
     ask(&secure.addresses(), &["--tls", &theirs], "does not trust");
@@ -64,7 +66,7 @@ fn kvctl_explains_why_a_server_does_not_answer() {
 /// All ports are in use, so `kvctl cluster` must fail.
 #[test]
 fn a_cluster_that_cannot_start_is_a_failure() {
-    let host = host();
+    let host = random_loopback_host();
     let taken =
         [7100, 7101, 7102].map(|port| TcpListener::bind((&*host, port)).expect("it is free"));
     let folder = tempfile::tempdir().expect("a folder");
@@ -77,9 +79,9 @@ fn a_cluster_that_cannot_start_is_a_failure() {
 /// An oversized value, an unknown command and invalid RESP each fail without affecting the store.
 #[test]
 fn invalid_redis_input_is_rejected() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let connect = || {
-        let client = redis::Client::open(format!("redis://{}", group.redis(0)));
+        let client = redis::Client::open(format!("redis://{}", group.redis_address(0)));
         client.and_then(|client| client.get_connection()).expect("the client connects")
     };
     let mut client = connect();
@@ -90,7 +92,7 @@ fn invalid_redis_input_is_rejected() {
     let refused = cmd("FLUSHALL").exec(&mut connect()).expect_err("there is no such command");
     assert!(refused.to_string().contains("unknown command"), "{refused}");
     let mut garbage =
-        std::net::TcpStream::connect(group.redis(0)).expect("the server is listening");
+        std::net::TcpStream::connect(group.redis_address(0)).expect("the server is listening");
     garbage.write_all(b"*1\r\n:5\r\n").expect("the server is listening");
     assert_eq!(kvctl_output(&["--servers", &group.addresses(), "get", "k"]), "v");
 }
@@ -98,8 +100,10 @@ fn invalid_redis_input_is_rejected() {
 /// A full store rejects writes, is reported as full, and keeps its data across a restart.
 #[test]
 fn a_full_store_rejects_writes_but_can_be_read() {
-    let mut group = Group::start("kvserver", &host(), 7000, &["--store-bytes-max", "20000"]);
-    let client = redis::Client::open(format!("redis://{}", group.redis(0))).expect("an address");
+    let mut group =
+        Group::start("kvserver", &random_loopback_host(), 7000, &["--store-bytes-max", "20000"]);
+    let client =
+        redis::Client::open(format!("redis://{}", group.redis_address(0))).expect("an address");
     let mut connection = client.get_connection().expect("the client connects");
     let value = "v".repeat(1000);
     let refused = (0..100)

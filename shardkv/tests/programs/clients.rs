@@ -19,35 +19,35 @@ use std::{
 
 use redis::{Commands, ConnectionLike, RedisResult, cluster::ClusterClient};
 
-use crate::harness::{Group, host, kvctl_output};
+use crate::harness::{Group, kvctl_output, random_loopback_host};
 
 /// The time between two kills of a leader.
 const KILL_INTERVAL: Duration = Duration::from_secs(5);
 const KILLS_PER_MINUTE: usize = 10;
 /// How long a follower is paused. This is longer than the shortest timeout of a client.
-const PAUSE: Duration = Duration::from_secs(7);
+const FOLLOWER_PAUSE: Duration = Duration::from_secs(7);
 /// The number of leader kills between two pauses of a follower.
 const KILLS_PER_PAUSE: usize = 4;
 
 /// A line of a program's output, and when it was read.
-type Line = (Instant, String);
+type TimedOutputLine = (Instant, String);
 /// The start and end of a period in which a server was down or paused.
-type Fault = (Instant, Instant);
+type OutagePeriod = (Instant, Instant);
 
 /// A program that appends consecutive numbers to its own key, and prints each number. It prints `?
 /// 7: …` if appending 7 returned an error.
-struct Program {
+struct ClientProgram {
     name: String,
     /// Whether the client library reports a lost connection to the program, instead of retrying.
     reports_losses: bool,
-    lines: mpsc::Receiver<Line>,
-    output: Vec<Line>,
+    lines: mpsc::Receiver<TimedOutputLine>,
+    output: Vec<TimedOutputLine>,
     /// Dropping this makes the program exit.
     keep_alive: Box<dyn Any>,
 }
 
-impl Program {
-    fn start(name: &str, reports_losses: bool, command: &mut Command) -> Program {
+impl ClientProgram {
+    fn start(name: &str, reports_losses: bool, command: &mut Command) -> ClientProgram {
         let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
@@ -64,7 +64,7 @@ impl Program {
             let status = child.wait().expect("the process can be waited for");
             send_line(if status.success() { "end".into() } else { format!("{status}") }).ok();
         });
-        Program {
+        ClientProgram {
             name: name.into(),
             reports_losses,
             lines,
@@ -75,10 +75,10 @@ impl Program {
 
     /// Starts a thread that appends numbers like the external programs do, but with the Rust
     /// client.
-    fn in_process(
+    fn start_rust_client(
         name: &'static str,
         mut append: impl FnMut(&str, String) -> RedisResult<()> + Send + 'static,
-    ) -> Program {
+    ) -> ClientProgram {
         let ((keep_alive, alive), (sender, lines)) = (mpsc::channel::<()>(), mpsc::channel());
         thread::spawn(move || {
             let mut count = 0;
@@ -91,7 +91,7 @@ impl Program {
             }
             sender.send((Instant::now(), "end".into())).ok();
         });
-        Program {
+        ClientProgram {
             name: name.into(),
             reports_losses: true,
             lines,
@@ -111,8 +111,12 @@ impl Program {
     /// If a client's own server is killed or paused, the client cannot know the outcome of the
     /// command in flight. Most libraries retry it, so it may be executed twice. The others report
     /// an error. Neither counts as a discrepancy.
-    fn end(self, faults: &[Fault], list: impl FnOnce() -> String) -> Vec<String> {
-        let Program { name, reports_losses, lines, mut output, keep_alive } = self;
+    fn stop_and_find_discrepancies(
+        self,
+        faults: &[OutagePeriod],
+        list: impl FnOnce() -> String,
+    ) -> Vec<String> {
+        let ClientProgram { name, reports_losses, lines, mut output, keep_alive } = self;
         drop(keep_alive);
         output.extend(lines);
         assert_eq!(
@@ -155,7 +159,7 @@ impl Program {
             discrepancies.push(format!("{name}: {twice} numbers were appended twice"));
         }
         let (count, faults) = (output.len(), faults.len());
-        languages::report(&format!(
+        languages::print_uncaptured(&format!(
             "{name}: {count} appends, {twice} duplicates, {faults} outages of its server; \
                  errors: {errors:?}"
         ));
@@ -164,11 +168,11 @@ impl Program {
 }
 
 /// Starts the program of every available language, in `single` or `cluster` mode.
-fn programs(mode: &str, addresses: &[String]) -> Vec<Program> {
-    let programs = languages::programs().into_iter();
+fn start_client_programs(mode: &str, addresses: &[String]) -> Vec<ClientProgram> {
+    let programs = languages::available_client_commands().into_iter();
     programs
         .map(|(client, reports_losses, mut command)| {
-            Program::start(
+            ClientProgram::start(
                 &format!("{client}-{mode}"),
                 reports_losses,
                 command.arg(mode).args(addresses),
@@ -183,11 +187,11 @@ fn urls(addresses: &[String]) -> Vec<String> {
 
 /// Kills leaders while `programs` run, and then checks each program's writes. `own` is the server
 /// to which all programs are connected, or `None` if they may use any server.
-fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize>) {
+fn kill_leaders(group: &mut Group, mut programs: Vec<ClientProgram>, own: Option<usize>) {
     let minutes: usize =
         env::var("REDIS_CLIENTS_MINUTES").map_or(0, |minutes| minutes.parse().expect("a number"));
     let mut faults = Vec::new();
-    programs.iter_mut().for_each(Program::wait_for_progress);
+    programs.iter_mut().for_each(ClientProgram::wait_for_progress);
     for kills in 1.. {
         let leader = group.leader();
         let since = Instant::now();
@@ -195,7 +199,7 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize
         group.leader();
         group.restart(leader);
         faults.extend(own.is_none_or(|own| own == leader).then(|| (since, Instant::now())));
-        programs.iter_mut().for_each(Program::wait_for_progress);
+        programs.iter_mut().for_each(ClientProgram::wait_for_progress);
         if kills >= minutes * KILLS_PER_MINUTE {
             break;
         }
@@ -203,7 +207,7 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize
             let follower = (group.leader() + 1) % group.servers.len();
             let since = Instant::now();
             group.servers[follower].signal("STOP");
-            thread::sleep(PAUSE);
+            thread::sleep(FOLLOWER_PAUSE);
             group.servers[follower].signal("CONT");
             faults.extend(own.is_none_or(|own| own == follower).then(|| (since, Instant::now())));
         } else {
@@ -212,7 +216,9 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize
     }
     let discrepancies = programs.into_iter().flat_map(|program| {
         let list = format!("list-{}", program.name);
-        program.end(&faults, || kvctl_output(&["--servers", &group.addresses(), "get", &list]))
+        program.stop_and_find_discrepancies(&faults, || {
+            kvctl_output(&["--servers", &group.addresses(), "get", &list])
+        })
     });
     assert_eq!(discrepancies.collect::<Vec<_>>(), Vec::<String>::new());
 }
@@ -221,15 +227,15 @@ fn kill_leaders(group: &mut Group, mut programs: Vec<Program>, own: Option<usize
 /// duplicated.
 #[test]
 fn clients_of_one_server_lose_no_write_when_the_leader_is_killed() {
-    let mut group = Group::with_default_timeout("kvserver", &host(), 7000, &[]);
+    let mut group = Group::with_default_timeout("kvserver", &random_loopback_host(), 7000, &[]);
     let leader = group.kill_leader();
     group.restart(leader);
     // The server that has just been restarted is a follower.
-    let own = vec![group.redis(leader as u16)];
-    let mut programs = programs("single", &own);
+    let own = vec![group.redis_address(leader as u16)];
+    let mut programs = start_client_programs("single", &own);
     let client = redis::Client::open(urls(&own).remove(0)).expect("an address");
     let mut connection = client.get_connection().expect("the client connects");
-    programs.push(Program::in_process("rust-single", move |key, value| {
+    programs.push(ClientProgram::start_rust_client("rust-single", move |key, value| {
         // This client does not reconnect by itself.
         if !connection.is_open() {
             connection = client.get_connection()?;
@@ -243,12 +249,18 @@ fn clients_of_one_server_lose_no_write_when_the_leader_is_killed() {
 /// without losing a write.
 #[test]
 fn cluster_aware_clients_find_the_next_leader() {
-    let mut group =
-        Group::with_default_timeout("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
-    let addresses: Vec<String> = (0..3).map(|id| group.redis(id)).collect();
-    let mut programs = programs("cluster", &addresses);
+    let mut group = Group::with_default_timeout(
+        "kvserver",
+        &random_loopback_host(),
+        7000,
+        &["--elsewhere", "moved"],
+    );
+    let addresses: Vec<String> = (0..3).map(|id| group.redis_address(id)).collect();
+    let mut programs = start_client_programs("cluster", &addresses);
     let client = ClusterClient::new(urls(&addresses)).expect("addresses");
     let mut client = client.get_connection().expect("the servers answer");
-    programs.push(Program::in_process("rust-cluster", move |key, value| client.append(key, value)));
+    programs.push(ClientProgram::start_rust_client("rust-cluster", move |key, value| {
+        client.append(key, value)
+    }));
     kill_leaders(&mut group, programs, None);
 }

@@ -5,7 +5,8 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 
 use crate::harness::{
-    certificates, host, kvctl, kvctl_output, program, tls_folder, wait_until_healthy,
+    certificates, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
+    wait_until_healthy,
 };
 
 /// A running `kvctl cluster`. Dropping it stops the command and all its servers.
@@ -45,7 +46,7 @@ fn signal(signal: &str, pid: u64) {
 /// The cluster keeps working when one server is killed, and keeps its data across a restart.
 #[test]
 fn a_cluster_can_be_stopped_and_restarted() {
-    let (host, folder) = (host(), tempfile::tempdir().expect("a folder"));
+    let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
     let data = folder.path().to_string_lossy();
     let controller = format!("{host}:7200,{host}:7201,{host}:7202");
     let ask = |args: &[&str]| {
@@ -67,7 +68,7 @@ fn a_cluster_can_be_stopped_and_restarted() {
 /// A client is refused if it lacks either the certificates or the cluster's name.
 #[test]
 fn a_cluster_can_have_certificates_and_a_name() {
-    let (host, folder) = (host(), tempfile::tempdir().expect("a folder"));
+    let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
     let ([keys, _], controller) =
         (certificates(&host), format!("{host}:7200,{host}:7201,{host}:7202"));
     let own = tls_folder(&keys, &host);

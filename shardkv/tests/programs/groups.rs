@@ -2,13 +2,13 @@
 
 use redis::Commands;
 
-use crate::harness::{Group, host, kvctl_output, wait_until};
+use crate::harness::{Group, kvctl_output, random_loopback_host, wait_until};
 
 /// Writes keys through one group, including a value that is larger than its log limit. Then moves
 /// all shards to another group, and reads the keys with each kind of client.
 #[test]
 fn keys_are_found_wherever_their_shards_go() {
-    let host = host();
+    let host = random_loopback_host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let ask =
         |args: &[&str]| kvctl_output(&[&["--controller", &controller.addresses()], args].concat());
@@ -19,7 +19,7 @@ fn keys_are_found_wherever_their_shards_go() {
     };
     let (first, second) = (start("1", 7100), start("2", 7200));
     ask(&["join", "1", &first.addresses()]);
-    let node = format!("redis://{}", first.redis(0));
+    let node = format!("redis://{}", first.redis_address(0));
     let mut plain = redis::Client::open(&*node)
         .and_then(|client| client.get_connection())
         .expect("the client connects");
@@ -32,7 +32,7 @@ fn keys_are_found_wherever_their_shards_go() {
     assert_eq!(ask(&["get", "key-7"]), "7");
     ask(&["append", "key-20", "20"]);
     ask(&["leave", "1"]);
-    let nodes = [0, 1, 2].map(|id| format!("redis://{}", second.redis(id)));
+    let nodes = [0, 1, 2].map(|id| format!("redis://{}", second.redis_address(id)));
     let client = redis::cluster::ClusterClient::new(nodes.to_vec()).expect("addresses");
     let mut client = client.get_connection().expect("the servers answer");
     for number in 0..=20 {

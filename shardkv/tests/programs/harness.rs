@@ -25,7 +25,7 @@ pub(crate) fn program(name: &str) -> Command {
 
 /// Returns a random loopback address, so that this test's ports do not collide with those of other
 /// tests.
-pub(crate) fn host() -> String {
+pub(crate) fn random_loopback_host() -> String {
     let [a, b, c, _] = rand::random::<u32>().to_le_bytes();
     format!("127.{}.{b}.{}", a | 1, c | 1)
 }
@@ -136,13 +136,13 @@ impl Group {
         let folder = tempfile::tempdir().expect("a folder");
         let folders =
             [0, 1, 2].map(|id| folder.path().join(id.to_string()).to_string_lossy().into_owned());
-        let group = Group::on_folders(program, host, first_port, arguments, folders);
+        let group = Group::start_on_folders(program, host, first_port, arguments, folders);
         group.wait_until_healthy();
         Group { _folder: Some(folder), ..group }
     }
 
     /// Starts a group on the given data directories, and waits only until its servers listen.
-    pub(crate) fn on_folders(
+    pub(crate) fn start_on_folders(
         program: &'static str,
         host: &str,
         first_port: u16,
@@ -169,14 +169,14 @@ impl Group {
         command.args(["--id", &id.to_string(), "--peers", &self.addresses()]);
         command.args(["--data", &self.folders[usize::from(id)]]);
         if self.program != "ctrlerd" {
-            command.args(["--redis", &self.redis(id)]);
+            command.args(["--redis", &self.redis_address(id)]);
         }
         command.args(&self.arguments);
         command
     }
 
     /// Returns a server's address for Redis clients.
-    pub(crate) fn redis(&self, id: u16) -> String {
+    pub(crate) fn redis_address(&self, id: u16) -> String {
         format!("{}:{}", self.host, self.first_port + REDIS_PORT_OFFSET + id)
     }
 

@@ -11,11 +11,12 @@ use std::{
 use redis::Commands;
 
 use crate::harness::{
-    Group, Server, certificates, host, kvctl, kvctl_output, program, tls_folder, wait_until_healthy,
+    Group, Server, certificates, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
+    wait_until_healthy,
 };
 
 /// Returns the standard output, standard error and exit code of `kvctl status`.
-fn status(target: &[&str]) -> (String, String, Option<i32>) {
+fn run_kvctl_status(target: &[&str]) -> (String, String, Option<i32>) {
     let output = kvctl(&[target, &["status"]].concat());
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     (text(&output.stdout), text(&output.stderr), output.status.code())
@@ -25,7 +26,7 @@ fn status(target: &[&str]) -> (String, String, Option<i32>) {
 /// reach its peers.
 #[test]
 fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     let target = ["--servers", &*addresses];
     kvctl_output(&[&target[..], &["put", "k", "v"]].concat());
@@ -33,7 +34,7 @@ fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
     let id = (group.leader() + 1) % 3;
     group.servers[id].kill();
     let address = addresses.split(',').nth(id).expect("three of them");
-    let (_, problem, code) = status(&target);
+    let (_, problem, code) = run_kvctl_status(&target);
     assert!(
         problem.contains(&format!("{address} does not answer")) && code == Some(1),
         "{problem}"
@@ -45,7 +46,7 @@ fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
     let mut alone = program("kvserver");
     alone.args(["--id", &id.to_string(), "--peers", &peers.collect::<Vec<String>>().join(",")]);
     let _alone = Server::start(&mut alone);
-    let (_, problem, code) = status(&target);
+    let (_, problem, code) = run_kvctl_status(&target);
     assert!(problem.contains(&format!("kv-{id} lacks data")) && code == Some(1), "{problem}");
 }
 
@@ -53,7 +54,7 @@ fn status_fails_if_a_server_is_down_or_cannot_catch_up() {
 /// first has joined.
 #[test]
 fn shards_without_an_owner_are_reported() {
-    let host = host();
+    let host = random_loopback_host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let addresses = controller.addresses();
     let target = ["--controller", &*addresses];
@@ -63,7 +64,7 @@ fn shards_without_an_owner_are_reported() {
         Group::start("shardserver", &host, 7100, &["--gid", "1", "--controller", &addresses]);
     kvctl_output(&[&target[..], &["join", "1", &group.addresses()]].concat());
     kvctl_output(&[&target[..], &["leave", "1"]].concat());
-    let (after, ..) = status(&target);
+    let (after, ..) = run_kvctl_status(&target);
     assert!((0..10).all(|shard| after.contains(&format!("shard {shard} has no owner"))), "{after}");
 }
 
@@ -71,7 +72,7 @@ fn shards_without_an_owner_are_reported() {
 /// with `promtool` if it is installed.
 #[test]
 fn metrics_tell_how_full_a_store_is() {
-    let (host, size) = (host(), 1_000_000);
+    let (host, size) = (random_loopback_host(), 1_000_000);
     let metrics = format!("{host}:9000");
     let mut server = program("kvserver");
     server.args([
@@ -145,7 +146,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
 /// versions added.
 #[test]
 fn the_unit_for_systemd_starts_a_server() {
-    let host = host();
+    let host = random_loopback_host();
     let [folder, _] = certificates(&host);
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples/cluster");
     let unit = fs::read_to_string(examples.join("kvserver.service")).expect("an example");

@@ -3,24 +3,24 @@
 
 use std::{collections::BTreeMap, ffi::OsString, fs, path::Path, process::Command};
 
-use crate::harness::{Group, Server, host, kvctl, kvctl_output, program};
+use crate::harness::{Group, Server, kvctl, kvctl_output, program, random_loopback_host};
 
 /// Returns the names and contents of all files in a directory.
-fn files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
+fn read_all_files(directory: &Path) -> BTreeMap<OsString, Vec<u8>> {
     let files = fs::read_dir(directory).expect("it exists").map(|file| file.expect("a file"));
     files.map(|file| (file.file_name(), fs::read(file.path()).expect("it can be read"))).collect()
 }
 
 /// Returns a group with one key. Its server 0 has recorded the group's ID and is stopped.
-fn without_server_0(value: &str) -> Group {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+fn group_with_server_0_stopped(value: &str) -> Group {
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     kvctl_output(&["--servers", &group.addresses(), "put", "key", value]);
     group.wait_until_healthy();
     group.servers[0].kill();
     group
 }
 
-fn server_0(peers: &str, directory: &Path) -> Command {
+fn command_for_server_0(peers: &str, directory: &Path) -> Command {
     let mut server = program("kvserver");
     server.args(["--id", "0", "--peers", peers, "--data"]).arg(directory);
     server
@@ -28,27 +28,28 @@ fn server_0(peers: &str, directory: &Path) -> Command {
 
 #[track_caller]
 fn assert_refused(peers: &str, directory: &Path, expected: &str) {
-    let before = files(directory);
+    let before = read_all_files(directory);
     // Occupy the server's port, so that a server that does not detect the mismatch fails instead of
     // running forever.
     let taken = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port");
-    let mut server = server_0(peers, directory);
+    let mut server = command_for_server_0(peers, directory);
     let output = server
         .args(["--listen", &taken.local_addr().expect("the socket is bound").to_string()])
         .output();
     let output = output.expect("the program starts");
     let message = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && message.contains(expected), "{message}");
-    assert!(files(directory) == before, "a file has changed");
+    assert!(read_all_files(directory) == before, "a file has changed");
 }
 
 #[test]
 fn the_directory_of_another_group_with_the_same_name_is_refused() {
-    let (other, mut group) = (without_server_0("foreign"), without_server_0("own"));
+    let (other, mut group) =
+        (group_with_server_0_stopped("foreign"), group_with_server_0_stopped("own"));
     assert_refused(&group.addresses(), other.folder(0), "belongs to the group with id");
     // If the peers start later, the server detects the mismatch while it is running.
     (1..3).for_each(|id| group.servers[id].kill());
-    let mut foreign = Server::start(&mut server_0(&group.addresses(), other.folder(0)));
+    let mut foreign = Server::start(&mut command_for_server_0(&group.addresses(), other.folder(0)));
     (1..3).for_each(|id| group.restart(id));
     foreign.wait_for_log("belongs to the group with id");
     assert_eq!(kvctl_output(&["--servers", &group.addresses(), "get", "key"]), "own");
@@ -56,7 +57,7 @@ fn the_directory_of_another_group_with_the_same_name_is_refused() {
 
 #[test]
 fn a_peer_list_of_the_wrong_length_is_refused() {
-    let group = without_server_0("value");
+    let group = group_with_server_0_stopped("value");
     let addresses = group.addresses();
     let (two, _) = addresses.rsplit_once(',').expect("three addresses");
     assert_refused(two, group.folder(0), "a group of 3 servers, but the list of peers has 2");
@@ -66,7 +67,7 @@ fn a_peer_list_of_the_wrong_length_is_refused() {
 
 #[test]
 fn a_group_that_has_lost_all_its_directories_serves_nothing() {
-    let host = host();
+    let host = random_loopback_host();
     let controller = Group::start("ctrlerd", &host, 7200, &[]);
     let addresses = controller.addresses();
     let mut group =

@@ -4,7 +4,7 @@ use std::{fs, path::Path, thread, time::Duration};
 
 use redis::{Commands, Connection, RedisResult, cmd};
 
-use crate::harness::{Group, Server, host, kvctl, kvctl_output};
+use crate::harness::{Group, Server, kvctl, kvctl_output, random_loopback_host};
 
 fn connect(address: &str) -> Connection {
     redis::Client::open(format!("redis://{address}"))
@@ -15,12 +15,12 @@ fn connect(address: &str) -> Connection {
 /// The data survives the loss of the leader, and a crash of all servers.
 #[test]
 fn data_survives_a_leader_change_and_a_restart() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
-    let mut client = connect(&group.redis(0));
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
+    let mut client = connect(&group.redis_address(0));
     let () = client.set("greeting", "hello").expect("the write succeeds");
     assert_eq!(client.append("greeting", " world"), Ok(11));
     let dead = group.kill_leader();
-    let mut client = connect(&group.redis((dead as u16 + 1) % 3));
+    let mut client = connect(&group.redis_address((dead as u16 + 1) % 3));
     assert_eq!(client.get("greeting"), Ok("hello world".to_owned()));
     assert_eq!(client.append("greeting", "!"), Ok(12));
     group.restart(dead);
@@ -33,9 +33,9 @@ fn data_survives_a_leader_change_and_a_restart() {
 /// pipeline.
 #[test]
 fn every_server_handles_binary_data_and_pipelines_like_redis() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     for id in 0..3 {
-        let mut client = connect(&group.redis(id));
+        let mut client = connect(&group.redis_address(id));
         let key: Vec<u8> = (0..=u8::MAX).chain([b'0' + id as u8]).collect();
         assert_eq!(client.get(&key), Ok(None::<Vec<u8>>));
         assert_eq!(client.exists(&key), Ok(false));
@@ -65,8 +65,9 @@ fn every_server_handles_binary_data_and_pipelines_like_redis() {
 /// With redirects enabled, a cluster-aware client finds the leader, also after a leader change.
 #[test]
 fn cluster_clients_are_redirected_to_the_leader() {
-    let mut group = Group::start("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
-    let nodes = (0..3).map(|id| format!("redis://{}", group.redis(id)));
+    let mut group =
+        Group::start("kvserver", &random_loopback_host(), 7000, &["--elsewhere", "moved"]);
+    let nodes = (0..3).map(|id| format!("redis://{}", group.redis_address(id)));
     // Once this put has succeeded, there is a leader.
     kvctl_output(&["--servers", &group.addresses(), "put", "k", "1"]);
     let client = redis::cluster::ClusterClient::new(nodes.collect::<Vec<_>>()).expect("addresses");
@@ -82,11 +83,15 @@ fn cluster_clients_are_redirected_to_the_leader() {
 /// election never ends here, because only one server is left.
 #[test]
 fn the_previous_master_is_reported_during_an_election() {
-    let mut group =
-        Group::with_default_timeout("kvserver", &host(), 7000, &["--elsewhere", "moved"]);
+    let mut group = Group::with_default_timeout(
+        "kvserver",
+        &random_loopback_host(),
+        7000,
+        &["--elsewhere", "moved"],
+    );
     let leader = group.leader();
-    let (address, left) = (group.redis(leader as u16), (leader + 1) % 3);
-    let mut client = connect(&group.redis(left as u16));
+    let (address, left) = (group.redis_address(leader as u16), (leader + 1) % 3);
+    let mut client = connect(&group.redis_address(left as u16));
     let mut masters = || {
         let nodes: String =
             cmd("CLUSTER").arg("NODES").query(&mut client).expect("CLUSTER NODES succeeds");
@@ -107,10 +112,10 @@ fn the_previous_master_is_reported_during_an_election() {
 /// the next successful reply must show whether it took effect.
 #[test]
 fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
-    let group = Group::with_default_timeout("kvserver", &host(), 7000, &[]);
+    let group = Group::with_default_timeout("kvserver", &random_loopback_host(), 7000, &[]);
     kvctl_output(&["--servers", &group.addresses(), "put", "other", "1"]);
     let leader = group.leader();
-    let mut client = connect(&group.redis(leader as u16));
+    let mut client = connect(&group.redis_address(leader as u16));
     // The timeout of redis-rb, which is the shortest among the common clients. It is not set on the
     // socket, because a read with a timeout can be interrupted by the signal that reports a stopped
     // child process.
@@ -138,8 +143,8 @@ fn a_command_without_a_majority_is_answered_before_its_client_repeats_it() {
 /// not undo the other commands.
 #[test]
 fn transactions_behave_as_in_redis() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
-    let mut client = connect(&group.redis(1));
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
+    let mut client = connect(&group.redis_address(1));
     let answer = redis::pipe()
         .atomic()
         .set("a", "x")
@@ -162,10 +167,10 @@ fn transactions_behave_as_in_redis() {
 /// executed, so that the client can safely retry it.
 #[test]
 fn a_shutdown_answers_every_command_that_has_started() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     for id in 0..3 {
         let (mut client, mut other) =
-            (connect(&group.redis(id)), connect(&group.redis((id + 1) % 3)));
+            (connect(&group.redis_address(id)), connect(&group.redis_address((id + 1) % 3)));
         let mut append =
             move |number| client.append::<_, _, ()>("k", format!("{number},")).is_err();
         let appends = thread::spawn(move || (0..).find(|number| append(*number)));
@@ -182,9 +187,9 @@ fn a_shutdown_answers_every_command_that_has_started() {
 /// The manual lists every command that `COMMAND` reports.
 #[test]
 fn the_manual_has_all_commands() {
-    let server = Group::start("kvserver", &host(), 7000, &[]);
+    let server = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let commands: Vec<Vec<redis::Value>> =
-        cmd("COMMAND").query(&mut connect(&server.redis(0))).expect("a list");
+        cmd("COMMAND").query(&mut connect(&server.redis_address(0))).expect("a list");
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/src/real-cluster.md");
     let page = fs::read_to_string(page).expect("the manual is in the repository");
     for command in commands {

@@ -11,10 +11,10 @@ use std::{
 use redis::{Commands, Connection};
 use serde_json::Value;
 
-use crate::harness::{Group, Server, host, kvctl};
+use crate::harness::{Group, Server, kvctl, random_loopback_host};
 
 fn connect(group: &Group, id: usize) -> Connection {
-    let client = redis::Client::open(format!("redis://{}", group.redis(id as u16)));
+    let client = redis::Client::open(format!("redis://{}", group.redis_address(id as u16)));
     client.and_then(|client| client.get_connection()).expect("the client connects")
 }
 
@@ -40,7 +40,7 @@ fn log_bytes(group: &Group) -> u64 {
 /// change, and the log must contain each value only once, however often its clerk retried.
 #[test]
 fn a_large_value_is_one_entry_and_causes_no_election() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let before = term(&group);
     let (value, is_over) = ("v".repeat(4 << 20), AtomicBool::new(false));
     thread::scope(|scope| {
@@ -71,13 +71,14 @@ fn a_large_value_is_one_entry_and_causes_no_election() {
 #[test]
 fn a_long_command_may_arrive_in_many_pieces() {
     const KEYS: usize = 100_000;
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let id = group.leader();
     let mut command = redis::cmd("MSET");
     for key in 0..KEYS {
         command.arg(key).arg("v");
     }
-    let mut slow = TcpStream::connect(group.redis(id as u16)).expect("the server is listening");
+    let mut slow =
+        TcpStream::connect(group.redis_address(id as u16)).expect("the server is listening");
     slow.set_nodelay(true).expect("it is a socket");
     let mut other = connect(&group, id);
     for piece in command.get_packed_command().chunks(350) {
@@ -94,7 +95,8 @@ fn a_long_command_may_arrive_in_many_pieces() {
 /// must accept a write at once, although followers learn of the deletion after the client does.
 #[test]
 fn a_full_store_has_room_again_when_something_is_deleted() {
-    let mut group = Group::start("kvserver", &host(), 7000, &["--store-bytes-max", "2000000"]);
+    let mut group =
+        Group::start("kvserver", &random_loopback_host(), 7000, &["--store-bytes-max", "2000000"]);
     let mut client = connect(&group, 0);
     let value = "v".repeat(100_000);
     for _ in 0..200 {
@@ -122,7 +124,7 @@ fn a_full_store_has_room_again_when_something_is_deleted() {
 #[test]
 fn short_commands_cannot_ask_for_unlimited_memory() {
     const READS: usize = 300;
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let leader = group.leader();
     let mut client = connect(&group, leader);
     let value = "v".repeat(1 << 20);

@@ -4,19 +4,20 @@ use std::thread;
 
 use redis::Commands;
 
-use crate::harness::{Group, host};
+use crate::harness::{Group, random_loopback_host};
 
 /// The leader is paused until a new leader has been elected, and a hundred commands arrive at the
 /// old leader in the meantime. When the old leader resumes, it appends them to its log, loses those
 /// entries, and must retry the commands in order.
 #[test]
 fn commands_keep_their_order_when_the_leader_changes() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let numbers: Vec<String> = (0..100).map(|number| format!("{number},")).collect();
     for key in 0..3 {
         let leader = group.leader();
         let [mut client, mut other] = [leader, (leader + 1) % 3].map(|server| {
-            let client = redis::Client::open(format!("redis://{}", group.redis(server as u16)));
+            let client =
+                redis::Client::open(format!("redis://{}", group.redis_address(server as u16)));
             client.and_then(|client| client.get_connection()).expect("the client connects")
         });
         group.servers[leader].signal("STOP");

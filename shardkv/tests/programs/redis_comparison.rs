@@ -8,7 +8,7 @@ use std::{
     process::{Child, Command, Stdio},
 };
 
-use crate::harness::{Group, host};
+use crate::harness::{Group, random_loopback_host};
 
 /// Sequences of commands, each sent on its own connection. A command that causes a protocol error
 /// is always the last of its sequence.
@@ -38,7 +38,7 @@ impl Drop for Redis {
 }
 
 /// Sends the commands, and returns the lines of the replies. Errors are reduced to their codes.
-fn answers(address: &str, conversation: &str) -> Vec<String> {
+fn reply_lines(address: &str, conversation: &str) -> Vec<String> {
     let mut stream = loop {
         if let Ok(stream) = TcpStream::connect(address) {
             break stream;
@@ -62,7 +62,7 @@ fn answers(address: &str, conversation: &str) -> Vec<String> {
 
 #[test]
 fn answers_are_those_of_redis() {
-    let host = host();
+    let host = random_loopback_host();
     let Some(_redis) = Redis::start(&host) else {
         eprintln!("skipped: there is no redis-server");
         return;
@@ -70,8 +70,8 @@ fn answers_are_those_of_redis() {
     let group = Group::start("kvserver", &host, 7000, &[]);
     for conversation in CONVERSATIONS.split("\n\n") {
         let conversation = format!("{}\n", conversation.trim_end_matches('\n'));
-        let [expected, found] = [format!("{host}:6379"), group.redis(0)]
-            .map(|address| answers(&address, &conversation));
+        let [expected, found] = [format!("{host}:6379"), group.redis_address(0)]
+            .map(|address| reply_lines(&address, &conversation));
         assert_eq!(found, expected, "{conversation}");
     }
 }

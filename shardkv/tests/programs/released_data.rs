@@ -13,14 +13,14 @@ use kvraft::{KvClerk, real_server::text};
 use labrpc::{End, tcp::Party};
 use shardkv::real_server::{AnyClerk, Directory};
 
-use crate::harness::{Group, host, kvctl_output, program};
+use crate::harness::{Group, kvctl_output, program, random_loopback_host};
 
 /// The prefixes of the archives' names, one per release.
-const RELEASES: [&str; 3] = ["", "c895a2b-", "1494174-"];
+const RELEASE_ARCHIVE_PREFIXES: [&str; 3] = ["", "c895a2b-", "1494174-"];
 
 /// Unpacks a release's archive. Returns its folder, and a function that gives a group's data
 /// directories.
-fn unpacked(
+fn unpack_archive(
     release: &str,
     name: &str,
 ) -> (tempfile::TempDir, impl Fn(&str) -> [String; 3] + use<>) {
@@ -35,7 +35,7 @@ fn unpacked(
 }
 
 /// Returns the keys and values that a release's archives contain.
-fn written(release: &str) -> BTreeMap<String, String> {
+fn expected_key_values(release: &str) -> BTreeMap<String, String> {
     let numbers = (0..500).map(|number| (format!("key-{number}"), format!("value {number}")));
     let list = (0..100).map(|number| format!("{number},")).collect();
     let bytes = |bytes: &[u8]| text::from_bytes(bytes);
@@ -53,12 +53,12 @@ fn written(release: &str) -> BTreeMap<String, String> {
 }
 
 /// Reads every key of a release's archive through a clerk, and checks its value.
-fn read_all(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
+fn assert_all_keys_readable(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let mut clerk = make_clerk(&Party::new("lab", "reader").expect("the names are valid"));
-        for (key, value) in written(release) {
+        for (key, value) in expected_key_values(release) {
             let found = clerk.submit(kvraft::kv::Command::Get { key: key.clone() }).await;
             assert!(found == value, "{release}: {key} is {found:?}");
         }
@@ -68,10 +68,11 @@ fn read_all(release: &str, make_clerk: impl FnOnce(&Party) -> AnyClerk) {
 /// Reads every key from the data directories of servers that were shut down cleanly.
 #[test]
 fn data_of_lab_3_opens_without_loss() {
-    for release in RELEASES {
-        let (_folder, folders) = unpacked(release, "lab-3");
-        let group = Group::on_folders("kvserver", &host(), 7000, &[], folders("kv"));
-        read_all(release, |party| {
+    for release in RELEASE_ARCHIVE_PREFIXES {
+        let (_folder, folders) = unpack_archive(release, "lab-3");
+        let group =
+            Group::start_on_folders("kvserver", &random_loopback_host(), 7000, &[], folders("kv"));
+        assert_all_keys_readable(release, |party| {
             let ends: Vec<End> =
                 group.addresses().split(',').map(|address| party.end(address)).collect();
             AnyClerk::Lab3(KvClerk::new(&ends))
@@ -84,26 +85,32 @@ fn data_of_lab_3_opens_without_loss() {
 /// address.
 #[test]
 fn data_of_lab_4_opens_without_loss() {
-    let config = lab_4_of("");
+    let config = check_lab_4_archive("");
     assert!(config.starts_with("configuration 7\n"), "{config}");
     assert!(
         config.contains("group 1  shards 1 2 3 4  ")
             && config.contains("group 2  shards 0 5 6 7 8 9  ")
     );
-    lab_4_of("c895a2b-");
-    assert!(lab_4_of("1494174-").starts_with("configuration 7\n"));
+    check_lab_4_archive("c895a2b-");
+    assert!(check_lab_4_archive("1494174-").starts_with("configuration 7\n"));
 }
 
 /// Checks every key of a release's Lab 4 archive, and returns the newest configuration.
-fn lab_4_of(release: &str) -> String {
-    let ((_folder, folders), host) = (unpacked(release, "lab-4"), host());
-    let controller = Group::on_folders("ctrlerd", &host, 7200, &[], folders("controller"));
+fn check_lab_4_archive(release: &str) -> String {
+    let ((_folder, folders), host) = (unpack_archive(release, "lab-4"), random_loopback_host());
+    let controller = Group::start_on_folders("ctrlerd", &host, 7200, &[], folders("controller"));
     let start = |gid: &str, port| {
         let arguments = ["--gid", gid, "--controller", &controller.addresses()];
-        Group::on_folders("shardserver", &host, port, &arguments, folders(&format!("group-{gid}")))
+        Group::start_on_folders(
+            "shardserver",
+            &host,
+            port,
+            &arguments,
+            folders(&format!("group-{gid}")),
+        )
     };
     let _groups = [start("1", 7210), start("2", 7220)];
-    read_all(release, |party| {
+    assert_all_keys_readable(release, |party| {
         let ends: Vec<End> =
             controller.addresses().split(',').map(|address| party.end(address)).collect();
         let directory = Directory::new(party.clone());
@@ -116,7 +123,7 @@ fn lab_4_of(release: &str) -> String {
 /// A server refuses data in a format that is newer than its own, and leaves that data unchanged.
 #[test]
 fn data_of_a_newer_version_is_refused() {
-    let (_folder, folders) = unpacked("", "lab-3");
+    let (_folder, folders) = unpack_archive("", "lab-3");
     let [folder, ..] = folders("kv");
     let log = Path::new(&folder).join("log-00000007");
     let mut bytes = fs::read(&log).expect("it exists");

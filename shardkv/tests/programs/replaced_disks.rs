@@ -3,7 +3,7 @@
 
 use std::{fs, path::Path};
 
-use crate::harness::{Group, Server, host, kvctl, kvctl_output};
+use crate::harness::{Group, Server, kvctl, kvctl_output, random_loopback_host};
 
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).expect("the write succeeds");
@@ -17,7 +17,7 @@ fn copy(from: &Path, to: &Path) {
 /// date.
 #[test]
 fn a_server_with_an_empty_or_outdated_disk_catches_up() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     let put = |key: &str| kvctl_output(&["--servers", &addresses, "put", key, "value"]);
     put("first");
@@ -47,7 +47,7 @@ fn a_server_with_an_empty_or_outdated_disk_catches_up() {
 /// lacks the write, and must not be elected.
 #[test]
 fn a_server_that_has_lost_its_data_does_not_vote() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     kvctl_output(&["--servers", &addresses, "put", "key", "before"]);
     let leader = group.leader();
@@ -71,7 +71,7 @@ fn a_server_that_has_lost_its_data_does_not_vote() {
 /// the operator has passed `--accept-loss`.
 #[test]
 fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let addresses = group.addresses();
     kvctl_output(&["--servers", &addresses, "put", "key", "value"]);
     let intact = group.leader();
@@ -106,7 +106,7 @@ fn the_remaining_copy_is_used_when_the_operator_accepts_the_loss() {
 #[test]
 fn a_restored_copy_and_a_shortened_log_wait_for_all_other_servers() {
     for is_restored in [true, false] {
-        let mut group = Group::start("kvserver", &host(), 7000, &[]);
+        let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
         let (addresses, backup) = (group.addresses(), tempfile::tempdir().expect("a folder"));
         let folder = group.folder(0).to_owned();
         kvctl_output(&["--servers", &addresses, "put", "key", "before"]);

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 
 use redis::{Commands, cmd};
 
-use crate::harness::{Group, host, kvctl_output, wait_until};
+use crate::harness::{Group, kvctl_output, random_loopback_host, wait_until};
 
 /// As in Redis Cluster, the keys of one command must have the same slot, and each group lists only
 /// its own keys.
 #[test]
 fn the_keys_of_a_command_must_share_a_slot() {
-    let host = host();
+    let host = random_loopback_host();
     let controller = Group::start("ctrlerd", &host, 7000, &[]);
     let start = |gid: &str, port| {
         Group::start(
@@ -24,7 +24,7 @@ fn the_keys_of_a_command_must_share_a_slot() {
     for (gid, group) in ["1", "2"].iter().zip(&groups) {
         kvctl_output(&["--controller", &controller.addresses(), "join", gid, &group.addresses()]);
     }
-    let urls = groups.each_ref().map(|group| format!("redis://{}", group.redis(0)));
+    let urls = groups.each_ref().map(|group| format!("redis://{}", group.redis_address(0)));
     let connect = |url: &String| {
         redis::Client::open(url.as_str())
             .and_then(|client| client.get_connection())

@@ -14,7 +14,7 @@ use labrpc::{End, tcp::Party};
 use redis::Commands;
 
 use crate::harness::{
-    Group, host, kvctl_output, reconfigure_directly, wait_until, wait_until_healthy,
+    Group, kvctl_output, random_loopback_host, reconfigure_directly, wait_until, wait_until_healthy,
 };
 
 /// A network link with limited bandwidth, which several connections share.
@@ -32,7 +32,7 @@ impl SlowLink {
     }
 
     /// Starts a proxy for each server of a group, and returns the proxies' addresses.
-    fn to(&self, group: &Group) -> String {
+    fn start_proxies_for(&self, group: &Group) -> String {
         let addresses = group.addresses();
         let through = addresses.split(',').map(|address| {
             let (listener, address, link) = (
@@ -81,16 +81,16 @@ impl SlowLink {
 const MEGABYTE: usize = 1 << 20;
 
 /// A controller and two groups. The first group is reached through a slow link.
-struct Lab4 {
+struct ShardedCluster {
     controller: Group,
     first: Group,
     second: Group,
     first_proxies: String,
 }
 
-impl Lab4 {
-    fn start(link: &SlowLink) -> Lab4 {
-        let host = host();
+impl ShardedCluster {
+    fn start(link: &SlowLink) -> ShardedCluster {
+        let host = random_loopback_host();
         let controller = Group::start("ctrlerd", &host, 7000, &[]);
         let start = |gid: &str, port| {
             Group::start(
@@ -101,12 +101,12 @@ impl Lab4 {
             )
         };
         let [first, second] = [start("1", 7100), start("2", 7200)];
-        let first_proxies = link.to(&first);
-        Lab4 { controller, first, second, first_proxies }
+        let first_proxies = link.start_proxies_for(&first);
+        ShardedCluster { controller, first, second, first_proxies }
     }
 
     /// Runs `kvctl` against the controller, and returns its output.
-    fn ask(&self, args: &[&str]) -> String {
+    fn run_kvctl(&self, args: &[&str]) -> String {
         kvctl_output(
             &[&["--controller", &self.controller.addresses(), "--timeout", "60"], args].concat(),
         )
@@ -114,7 +114,7 @@ impl Lab4 {
 
     /// Writes ten keys of one shard, with a megabyte each.
     fn put_ten_megabytes(&self) {
-        let node = format!("redis://{}", self.first.redis(0));
+        let node = format!("redis://{}", self.first.redis_address(0));
         let client = redis::Client::open(node).and_then(|client| client.get_connection());
         let mut client = client.expect("it exists");
         for number in 0..10 {
@@ -128,7 +128,7 @@ impl Lab4 {
     #[track_caller]
     fn assert_ten_megabytes(&self) {
         for number in 0..10 {
-            assert_eq!(self.ask(&["get", &format!("{{one}}{number}")]).len(), MEGABYTE);
+            assert_eq!(self.run_kvctl(&["get", &format!("{{one}}{number}")]).len(), MEGABYTE);
         }
     }
 }
@@ -136,11 +136,11 @@ impl Lab4 {
 /// Moves ten megabytes over a link of 100 Mbit/s, which takes longer than the timeout of one RPC.
 #[test]
 fn a_large_shard_moves_over_a_slow_network() {
-    let lab = Lab4::start(&SlowLink::new(100));
-    lab.ask(&["join", "1", &lab.first_proxies]);
+    let lab = ShardedCluster::start(&SlowLink::new(100));
+    lab.run_kvctl(&["join", "1", &lab.first_proxies]);
     lab.put_ten_megabytes();
-    lab.ask(&["join", "2", &lab.second.addresses()]);
-    lab.ask(&["leave", "1"]);
+    lab.run_kvctl(&["join", "2", &lab.second.addresses()]);
+    lab.run_kvctl(&["leave", "1"]);
     lab.assert_ten_megabytes();
     let target = ["--controller", &lab.controller.addresses()];
     wait_until("all transfers are complete", || !wait_until_healthy(&target).contains("shard "));
@@ -150,23 +150,23 @@ fn a_large_shard_moves_over_a_slow_network() {
 /// link.
 #[test]
 fn a_large_shard_is_recovered_over_a_slow_network() {
-    let lab = Lab4::start(&SlowLink::new(100));
-    lab.ask(&["join", "1", &lab.first_proxies]);
+    let lab = ShardedCluster::start(&SlowLink::new(100));
+    lab.run_kvctl(&["join", "1", &lab.first_proxies]);
     lab.put_ten_megabytes();
     reconfigure_directly(&lab.controller.addresses(), async |clerk| {
         clerk.join(BTreeMap::from([(3, vec!["nowhere:1".to_owned()])])).await?;
         clerk.leave(&[1]).await
     });
-    lab.ask(&["join", "2", &lab.second.addresses()]);
-    lab.ask(&["leave", "3", "--abandon"]);
+    lab.run_kvctl(&["join", "2", &lab.second.addresses()]);
+    lab.run_kvctl(&["leave", "3", "--abandon"]);
     lab.assert_ten_megabytes();
 }
 
 /// A clerk writes and reads a value that takes seconds to transmit in each direction.
 #[test]
 fn a_large_value_does_not_time_out_on_a_slow_network() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
-    let addresses = SlowLink::new(16).to(&group);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
+    let addresses = SlowLink::new(16).start_proxies_for(&group);
     let runtime =
         tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {

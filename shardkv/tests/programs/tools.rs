@@ -5,10 +5,10 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use crate::harness::{Group, certificates, host, tls_folder};
+use crate::harness::{Group, certificates, random_loopback_host, tls_folder};
 
 /// Runs a Redis tool and returns its output, or `None` if the tool cannot be started.
-fn tool(name: &str, arguments: &[&str]) -> Option<Output> {
+fn run_redis_tool(name: &str, arguments: &[&str]) -> Option<Output> {
     match Command::new(name).args(arguments).output() {
         Ok(output) => Some(output),
         Err(error) => {
@@ -25,9 +25,9 @@ fn output_text(output: &Output) -> String {
 
 #[test]
 fn redis_cli_and_redis_benchmark_work() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let server = ["-h", &group.host, "-p", "8000"];
-    let ask = |args: &[&str]| tool("redis-cli", &[&server, args].concat());
+    let ask = |args: &[&str]| run_redis_tool("redis-cli", &[&server, args].concat());
     let Some(output) = ask(&["SET", "greeting", "hello"]) else { return };
     assert_eq!(output_text(&output), "OK\n");
     assert_eq!(
@@ -36,7 +36,7 @@ fn redis_cli_and_redis_benchmark_work() {
     );
     assert!(ask(&["INFO"]).is_some_and(|output| output_text(&output).contains("raft_term:")));
     let load = ["-n", "500", "-c", "20", "-P", "4", "-q"];
-    let output = tool("redis-benchmark", &[&server[..], &load].concat())
+    let output = run_redis_tool("redis-benchmark", &[&server[..], &load].concat())
         .expect("redis-benchmark is installed with redis-cli");
     let text = output_text(&output);
     // The benchmark runs its default tests until it reaches the first unsupported command.
@@ -44,8 +44,10 @@ fn redis_cli_and_redis_benchmark_work() {
         ["SET:", "GET:", "INCR:", "unknown command 'lpush'"].iter().all(|test| text.contains(test)),
         "{text}"
     );
-    let output =
-        tool("redis-benchmark", &[&server[..], &load, &["-t", "ping,set,get,incr,mset"]].concat());
+    let output = run_redis_tool(
+        "redis-benchmark",
+        &[&server[..], &load, &["-t", "ping,set,get,incr,mset"]].concat(),
+    );
     let text = output_text(&output.expect("the program is installed"));
     assert!(
         text.contains("MSET (10 keys):") && !text.contains("WARNING") && !text.contains("rror"),
@@ -56,10 +58,10 @@ fn redis_cli_and_redis_benchmark_work() {
 /// Uses `redis-cli` interactively in a terminal, including its help, and runs its cluster check.
 #[test]
 fn redis_cli_shows_help_and_checks_the_cluster() {
-    let group = Group::start("kvserver", &host(), 7000, &[]);
-    let address = group.redis(0);
+    let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
+    let address = group.redis_address(0);
     let server = ["-h", &group.host, "-p", "8000"];
-    if tool("redis-cli", &[&server[..], &["SET", "n", "1"]].concat()).is_none() {
+    if run_redis_tool("redis-cli", &[&server[..], &["SET", "n", "1"]].concat()).is_none() {
         return;
     }
     let mut terminal = Command::new("script");
@@ -93,8 +95,8 @@ fn redis_cli_shows_help_and_checks_the_cluster() {
     wait_for_output("8000> ");
     keyboard.write_all(b"quit\r").expect("the server is listening");
     assert!(terminal.wait().is_ok_and(|status| status.success()));
-    let output =
-        tool("redis-cli", &["--cluster", "check", &address]).expect("the program is installed");
+    let output = run_redis_tool("redis-cli", &["--cluster", "check", &address])
+        .expect("the program is installed");
     let text = output_text(&output);
     assert!(output.status.success() && text.contains("All 16384 slots covered"), "{text}");
     assert!(text.contains("1 keys") && !text.contains("[ERR]"), "{text}");
@@ -102,7 +104,7 @@ fn redis_cli_shows_help_and_checks_the_cluster() {
 
 #[test]
 fn redis_cli_works_over_tls() {
-    let host = host();
+    let host = random_loopback_host();
     let [folder, _] = certificates(&host);
     let own = tls_folder(&folder, &host);
     let group = Group::start("kvserver", &host, 7000, &["--tls", &own]);
@@ -110,6 +112,6 @@ fn redis_cli_works_over_tls() {
     let (authority, certificate, key) = (file("ca.pem"), file("cert.pem"), file("key.pem"));
     let secure = ["--tls", "--cacert", &authority, "--cert", &certificate, "--key", &key];
     let ask = [&["-h", &group.host, "-p", "8000"], &secure[..], &["SET", "k", "v"]].concat();
-    let Some(output) = tool("redis-cli", &ask) else { return };
+    let Some(output) = run_redis_tool("redis-cli", &ask) else { return };
     assert_eq!(output_text(&output), "OK\n");
 }

@@ -3,39 +3,42 @@
 use std::{collections::BTreeMap, process::Stdio};
 
 use crate::harness::{
-    Group, Server, host, kvctl, kvctl_output, program, reconfigure_directly, wait_until,
+    Group, Server, kvctl, kvctl_output, program, random_loopback_host, reconfigure_directly,
+    wait_until,
 };
 
 /// A controller, and one group that owns all shards and stores some keys.
-struct Lab4 {
+struct ShardedCluster {
     host: String,
     controller: Group,
     first: Group,
 }
 
-const KEYS: usize = 18;
+const KEY_COUNT: usize = 18;
 
-impl Lab4 {
-    fn start() -> Lab4 {
-        let lab = Lab4::empty();
-        lab.ask(&["join", "1", &lab.first.addresses()]);
+impl ShardedCluster {
+    fn start() -> ShardedCluster {
+        let lab = ShardedCluster::start_without_joining();
+        lab.run_kvctl(&["join", "1", &lab.first.addresses()]);
         lab.put_all_keys();
         lab
     }
 
     /// Starts the servers, but does not add any group to the configuration.
-    fn empty() -> Lab4 {
-        let host = host();
+    fn start_without_joining() -> ShardedCluster {
+        let host = random_loopback_host();
         let controller = Group::start("ctrlerd", &host, 7000, &[]);
-        let first = Lab4::group(&controller, &host, "1", 7100);
-        Lab4 { host, controller, first }
+        let first = ShardedCluster::start_group(&controller, &host, "1", 7100);
+        ShardedCluster { host, controller, first }
     }
 
     fn put_all_keys(&self) {
-        (0..KEYS).for_each(|key| drop(self.ask(&["put", &format!("key-{key}"), &key.to_string()])));
+        (0..KEY_COUNT).for_each(|key| {
+            drop(self.run_kvctl(&["put", &format!("key-{key}"), &key.to_string()]))
+        });
     }
 
-    fn group(controller: &Group, host: &str, gid: &str, port: u16) -> Group {
+    fn start_group(controller: &Group, host: &str, gid: &str, port: u16) -> Group {
         Group::start(
             "shardserver",
             host,
@@ -45,7 +48,7 @@ impl Lab4 {
     }
 
     /// Runs `kvctl` against the controller, and returns its output.
-    fn ask(&self, args: &[&str]) -> String {
+    fn run_kvctl(&self, args: &[&str]) -> String {
         kvctl_output(&[&["--controller", &self.controller.addresses()], args].concat())
     }
 
@@ -70,8 +73,8 @@ impl Lab4 {
 
     #[track_caller]
     fn assert_all_keys(&self) {
-        for key in 0..KEYS {
-            assert_eq!(self.ask(&["get", &format!("key-{key}")]), key.to_string());
+        for key in 0..KEY_COUNT {
+            assert_eq!(self.run_kvctl(&["get", &format!("key-{key}")]), key.to_string());
         }
     }
 }
@@ -80,7 +83,7 @@ impl Lab4 {
 /// server listens. It waits for a group that is still starting.
 #[test]
 fn only_a_group_that_answers_gets_shards() {
-    let lab = Lab4::start();
+    let lab = ShardedCluster::start();
     let (controller, first) = (lab.controller.addresses(), lab.first.addresses());
     let dead_address = format!("{}:1", lab.host);
     lab.assert_refused(&["join", "3", "nonsense"], 2, "nonsense");
@@ -91,13 +94,13 @@ fn only_a_group_that_answers_gets_shards() {
         1,
         &format!("{dead_address}: Connection refused"),
     );
-    assert!(lab.ask(&["query"]).starts_with("configuration 1\n"));
+    assert!(lab.run_kvctl(&["query"]).starts_with("configuration 1\n"));
     let second = format!("{0}:7200,{0}:7201,{0}:7202", lab.host);
     let mut join = program("kvctl");
     join.args(["join", "2", &second, "--timeout", "60", "--controller", &controller])
         .stdout(Stdio::null());
     let mut join = join.spawn().expect("the program starts");
-    let mut second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
+    let mut second = ShardedCluster::start_group(&lab.controller, &lab.host, "2", 7200);
     assert!(join.wait().is_ok_and(|status| status.success()));
     lab.assert_all_keys();
     second.servers[1..].iter_mut().for_each(Server::kill);
@@ -109,14 +112,14 @@ fn only_a_group_that_answers_gets_shards() {
 /// data.
 #[test]
 fn shards_come_back_from_a_group_that_never_answered() {
-    let mut lab = Lab4::start();
+    let mut lab = ShardedCluster::start();
     lab.join_unchecked(3, "nonsense");
     let status = lab.status();
     assert!(status.contains("for group 3, which does not answer"), "{status}");
-    lab.ask(&["leave", "3"]);
+    lab.run_kvctl(&["leave", "3"]);
     lab.assert_all_keys();
     lab.join_unchecked(4, &format!("{}:1", lab.host));
-    lab.ask(&["leave", "4"]);
+    lab.run_kvctl(&["leave", "4"]);
     // Group 1 has to apply these configurations first.
     wait_until("group 4 is reported", || {
         lab.status().contains("for group 4, which does not answer")
@@ -124,7 +127,7 @@ fn shards_come_back_from_a_group_that_never_answered() {
     let follower = (lab.first.leader() + 1) % 3;
     lab.first.servers[follower].kill();
     lab.assert_refused(&["leave", "1", "--abandon"], 2, "group 1 answers");
-    lab.ask(&["leave", "4", "--abandon"]);
+    lab.run_kvctl(&["leave", "4", "--abandon"]);
     lab.assert_all_keys();
     wait_until("all servers have forgotten group 4", || !lab.status().contains("group 4"));
 }
@@ -134,23 +137,24 @@ fn shards_come_back_from_a_group_that_never_answered() {
 /// while it owns shards.
 #[test]
 fn shards_that_only_a_lost_group_had_start_empty() {
-    let lab = Lab4::empty();
+    let lab = ShardedCluster::start_without_joining();
     lab.join_unchecked(3, "nonsense");
-    lab.ask(&["join", "1", &lab.first.addresses()]);
-    lab.ask(&["leave", "3"]);
+    lab.run_kvctl(&["join", "1", &lab.first.addresses()]);
+    lab.run_kvctl(&["leave", "3"]);
     lab.put_all_keys();
-    let second = Lab4::group(&lab.controller, &lab.host, "2", 7200);
-    lab.ask(&["join", "2", &second.addresses()]);
+    let second = ShardedCluster::start_group(&lab.controller, &lab.host, "2", 7200);
+    lab.run_kvctl(&["join", "2", &second.addresses()]);
     // `kvctl status` lists no transfers both before they start and after they end, so first wait
     // until group 2 serves its shards.
     lab.assert_all_keys();
     wait_until("group 1 has deleted its copies", || !lab.status().contains("shard "));
     drop(second);
-    lab.ask(&["leave", "2", "--abandon"]);
-    let values = (0..KEYS).map(|key| (key.to_string(), lab.ask(&["get", &format!("key-{key}")])));
+    lab.run_kvctl(&["leave", "2", "--abandon"]);
+    let values =
+        (0..KEY_COUNT).map(|key| (key.to_string(), lab.run_kvctl(&["get", &format!("key-{key}")])));
     let lost: Vec<String> =
         values.filter(|(put, value)| put != value).map(|(_, value)| value).collect();
-    assert!((1..KEYS).contains(&lost.len()) && lost.iter().all(String::is_empty), "{lost:?}");
+    assert!((1..KEY_COUNT).contains(&lost.len()) && lost.iter().all(String::is_empty), "{lost:?}");
     lab.put_all_keys();
     lab.assert_all_keys();
 }

@@ -14,13 +14,15 @@ use tokio_rustls::rustls::{
     pki_types::{CertificateDer, PrivateKeyDer, ServerName, pem::PemObject},
 };
 
-use crate::harness::{Group, Server, certificates, host, kvctl, kvctl_output, program, tls_folder};
+use crate::harness::{
+    Group, Server, certificates, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
+};
 
 /// The server keeps working after it has received another protocol, an oversized frame, and a
 /// thousand connections that send nothing.
 #[test]
 fn invalid_connections_are_dropped() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let address = format!("{}:7000", group.host);
     let connect = || TcpStream::connect(&address).expect("the server is listening");
     let mut scanner = connect();
@@ -44,7 +46,7 @@ fn invalid_connections_are_dropped() {
 /// the reply. Both sides must refuse the connection.
 #[test]
 fn a_server_of_another_release_is_refused() {
-    let mut group = Group::start("kvserver", &host(), 7000, &[]);
+    let mut group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
     let mut old =
         TcpStream::connect(format!("{}:7000", group.host)).expect("the server is listening");
     old.write_all(b"6.824-labrpc 1 0.1.0 lab kv-9\n").expect("the server is listening");
@@ -57,7 +59,7 @@ fn a_server_of_another_release_is_refused() {
 /// Idle and misbehaving clients must not use up the file descriptors that the storage needs.
 #[test]
 fn idle_clients_cannot_use_up_the_file_descriptors() {
-    let (host, folder) = (host(), tempfile::tempdir().expect("a folder"));
+    let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
     let (address, redis) = (format!("{host}:7000"), format!("{host}:8000"));
     let kvserver = program("kvserver").get_program().to_owned();
     let mut server = Command::new("sh");
@@ -127,7 +129,7 @@ fn request_over_tls(
 /// certificate.
 #[test]
 fn a_client_without_a_valid_certificate_gets_no_data() {
-    let host = host();
+    let host = random_loopback_host();
     let [ours, theirs] = certificates(&host);
     let (ours, theirs) = (tls_folder(&ours, &host), tls_folder(&theirs, &host));
     let group = Group::start("kvserver", &host, 7000, &["--tls", &ours]);
@@ -138,13 +140,19 @@ fn a_client_without_a_valid_certificate_gets_no_data() {
         let output = ask(stranger);
         assert_eq!((output.status.code(), &*output.stdout), (Some(1), &b""[..]));
     }
-    let mut redis = TcpStream::connect(group.redis(0)).expect("the server is listening");
+    let mut redis = TcpStream::connect(group.redis_address(0)).expect("the server is listening");
     redis.write_all(b"GET secret\r\n").expect("the server is listening");
     let mut response = Vec::new();
     redis.read_to_end(&mut response).ok();
     assert!(!response.contains(&b'1'), "{}", response.escape_ascii());
     let ask = |has_certificate| {
-        request_over_tls(&group.redis(0), &host, &ours, has_certificate, b"GET secret\r\nQUIT\r\n")
+        request_over_tls(
+            &group.redis_address(0),
+            &host,
+            &ours,
+            has_certificate,
+            b"GET secret\r\nQUIT\r\n",
+        )
     };
     assert_eq!([true, false].map(ask), [b"$1\r\n1\r\n+OK\r\n".to_vec(), Vec::new()]);
 }
@@ -152,7 +160,7 @@ fn a_client_without_a_valid_certificate_gets_no_data() {
 /// A server with TLS serves its metrics on a loopback address over both HTTP and HTTPS.
 #[test]
 fn metrics_on_this_machine_need_no_certificate() {
-    let host = host();
+    let host = random_loopback_host();
     let [folder, _] = certificates(&host);
     let (address, metrics) = (format!("{host}:7000"), format!("{host}:7180"));
     let mut server = program("kvserver");
@@ -180,7 +188,7 @@ fn metrics_on_this_machine_need_no_certificate() {
 /// Strict clients, such as Python 3.13, require the authority key identifier extension.
 #[test]
 fn a_certificate_names_its_authority() {
-    let host = host();
+    let host = random_loopback_host();
     let [folder, _] = certificates(&host);
     let file = Path::new(&tls_folder(&folder, &host)).join(CERTIFICATE_FILE);
     let certificate = CertificateDer::from_pem_file(file).expect("a certificate");
@@ -190,7 +198,7 @@ fn a_certificate_names_its_authority() {
 
 #[test]
 fn another_cluster_is_refused() {
-    let host = host();
+    let host = random_loopback_host();
     let address = format!("{host}:7000");
     let mut server = Server::start(program("kvserver").args(["--id", "0", "--peers", &address]));
     let output =
@@ -203,7 +211,7 @@ fn another_cluster_is_refused() {
 /// lists the new authority first, and the servers still use the old one.
 #[test]
 fn several_authorities_can_be_trusted() {
-    let host = host();
+    let host = random_loopback_host();
     let [old, new] = certificates(&host);
     let folders = [&new, &old].map(|folder| tls_folder(folder, &host));
     let group = Group::start("kvserver", &host, 7000, &["--tls", &folders[1]]);

@@ -54,7 +54,7 @@ impl ShardCtrler {
     /// controller that started it may have crashed.
     pub async fn init_controller(&mut self) {
         if let (Record { current, next: Some(next) }, version) = self.read().await {
-            self.complete(&current, next, version).await;
+            self.complete_config_change(&current, next, version).await;
         }
     }
 
@@ -74,7 +74,12 @@ impl ShardCtrler {
 
     /// Moves the shards and makes `next` the current configuration. `version` is the version of the
     /// record that announced this change.
-    async fn complete(&mut self, current: &ShardConfig, next: ShardConfig, version: Version) {
+    async fn complete_config_change(
+        &mut self,
+        current: &ShardConfig,
+        next: ShardConfig,
+        version: Version,
+    ) {
         for shard in (0..SHARDS).filter(|&shard| current.shards[shard] != next.shards[shard]) {
             if let Err(Superseded) = self.move_shard(shard, current, &next, version).await {
                 return;

@@ -76,11 +76,12 @@ impl ShardConfig {
     fn rebalanced(mut self) -> ShardConfig {
         for shard in 0..SHARDS {
             if !self.groups.contains_key(&self.shards[shard]) {
-                self.shards[shard] = self.lightest().unwrap_or(0);
+                self.shards[shard] = self.group_with_fewest_shards().unwrap_or(0);
             }
         }
-        while let (Some(lightest), Some(heaviest)) = (self.lightest(), self.heaviest())
-            && self.load(heaviest) > self.load(lightest) + 1
+        while let (Some(lightest), Some(heaviest)) =
+            (self.group_with_fewest_shards(), self.group_with_most_shards())
+            && self.shard_count(heaviest) > self.shard_count(lightest) + 1
             && let Some(owner) = self.shards.iter_mut().find(|owner| **owner == heaviest)
         {
             *owner = lightest;
@@ -89,18 +90,18 @@ impl ShardConfig {
     }
 
     /// Returns the number of shards that a group owns.
-    fn load(&self, gid: Gid) -> usize {
+    fn shard_count(&self, gid: Gid) -> usize {
         self.shards.iter().filter(|&&owner| owner == gid).count()
     }
 
     /// Returns the group with the fewest shards.
-    fn lightest(&self) -> Option<Gid> {
-        self.groups.keys().copied().min_by_key(|&gid| self.load(gid))
+    fn group_with_fewest_shards(&self) -> Option<Gid> {
+        self.groups.keys().copied().min_by_key(|&gid| self.shard_count(gid))
     }
 
     /// Returns the group with the most shards.
-    fn heaviest(&self) -> Option<Gid> {
-        self.groups.keys().copied().min_by_key(|&gid| Reverse(self.load(gid)))
+    fn group_with_most_shards(&self) -> Option<Gid> {
+        self.groups.keys().copied().min_by_key(|&gid| Reverse(self.shard_count(gid)))
     }
 }
 

@@ -67,11 +67,12 @@ impl Durable {
         let mut snapshot = None::<JoinHandle<()>>;
         let mut threshold = rand::random_range(SNAPSHOT_THRESHOLD);
         let mut applied = 0;
-        while ready_or_saved(&receiver, &mut snapshot).await {
+        while wait_for_message_or_saved_snapshot(&receiver, &mut snapshot).await {
             loop {
                 if let Some(limit) = log_bytes_max
                     && snapshot.as_ref().is_none_or(JoinHandle::is_finished)
-                    && let Some(copy) = server.replica().copy_if_due((limit * threshold) as usize)
+                    && let Some(copy) =
+                        server.replica().copy_if_snapshot_is_due((limit * threshold) as usize)
                 {
                     let save = server.clone().save_snapshot(persister.clone(), applied, copy);
                     snapshot = Some(tokio::spawn(save));
@@ -104,7 +105,9 @@ impl<S: StateMachine> Backend<S> for Durable {
             return append(server, command).map(|(_, answer)| answer);
         };
         let first_attempt = self.pending_calls().entry_of(client, serial);
-        if let Some(answer) = first_attempt.and_then(|entry| server.waiting().redirect(entry)) {
+        if let Some(answer) =
+            first_attempt.and_then(|entry| server.waiting().redirect_result_to_retry(entry))
+        {
             return Ok(answer);
         }
         let (entry, answer) = append(server, command)?;
@@ -161,7 +164,10 @@ impl<C, T> Waiting<C, T> {
     /// Redirects the result of an entry to a retry of the same request, because the client has
     /// given up on its first attempt. Returns the channel on which the retry receives the result,
     /// or `None` if no caller is waiting for that entry.
-    fn redirect(&mut self, (index, term): (Index, Term)) -> Option<AnswerReceiver<T>> {
+    fn redirect_result_to_retry(
+        &mut self,
+        (index, term): (Index, Term),
+    ) -> Option<AnswerReceiver<T>> {
         let position = self.waiters.binary_search_by_key(&index, |waiter| waiter.index).ok()?;
         let waiter = self.waiters.get_mut(position).filter(|waiter| waiter.term == term)?;
         let (answer_to, answer) = oneshot::channel();
@@ -209,7 +215,7 @@ impl<S: StateMachine> Replica<S> {
     }
 
     /// Returns a copy of the state machine to make a snapshot from, if a snapshot is due.
-    fn copy_if_due(&mut self, log_bytes: usize) -> Option<S> {
+    fn copy_if_snapshot_is_due(&mut self, log_bytes: usize) -> Option<S> {
         let is_due = self.applied_bytes >= (log_bytes / 3).max(1)
             && self.persister.raft_state_size() >= log_bytes;
         if !is_due {
@@ -231,7 +237,10 @@ impl<S: StateMachine> Replica<S> {
 /// Waits until the apply channel has a message or the snapshot in progress has been saved. The end
 /// of the save matters because the entries that were applied during it may need another snapshot,
 /// even if no message follows. Returns `false` once the channel is closed.
-async fn ready_or_saved(receiver: &ApplyReceiver, snapshot: &mut Option<JoinHandle<()>>) -> bool {
+async fn wait_for_message_or_saved_snapshot(
+    receiver: &ApplyReceiver,
+    snapshot: &mut Option<JoinHandle<()>>,
+) -> bool {
     let Some(saving) = snapshot else { return receiver.ready().await };
     tokio::select! {
         biased;

@@ -63,7 +63,7 @@ fn commands_are_answered_while_a_snapshot_is_made() {
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
     runtime.block_on(async {
         let persister = Persister::open(folder.path(), "me").expect("a new folder");
-        let server = leader_with(&persister, Some(1000), machine).await;
+        let server = start_leader_with_log_limit(&persister, Some(1000), machine).await;
         let submit = || async {
             let answer = timeout(Duration::from_secs(20), server.submit("x".repeat(100))).await;
             answer.expect("the snapshot must not block commands").expect("the server is the leader")
@@ -102,7 +102,7 @@ fn entries_applied_during_a_snapshot_trigger_another_snapshot() {
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(allowed)) };
     runtime.block_on(async {
         let persister = Persister::open(folder.path(), "me").expect("a new folder");
-        let server = leader_with(&persister, Some(1000), machine).await;
+        let server = start_leader_with_log_limit(&persister, Some(1000), machine).await;
         for count in 1..=100 {
             assert_eq!(server.submit("x".repeat(100)).await, Ok(count));
         }
@@ -129,7 +129,7 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
     let machine = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
     runtime.block_on(async {
         let persister = Persister::open(folder.path(), "me").expect("a new folder").limited(10_000);
-        let server = leader_with(&persister, Some(usize::MAX), machine).await;
+        let server = start_leader_with_log_limit(&persister, Some(usize::MAX), machine).await;
         let saved = Arc::new(tokio::sync::Notify::new());
         let notify = saved.clone();
         persister.watch(move |_| notify.notify_one());
@@ -149,18 +149,18 @@ fn the_log_is_compacted_when_the_store_limit_is_small() {
 }
 
 /// Starts a group of one server that runs a `Counter`, and waits until that server is the leader.
-async fn leader(persister: &Persister) -> Rsm<Counter> {
-    leader_of(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
+async fn start_counter_leader(persister: &Persister) -> Rsm<Counter> {
+    start_leader(persister, Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) })
         .await
 }
 
-/// Like `leader_with`, but without a limit on the log's size.
-async fn leader_of<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S> {
-    leader_with(persister, None, machine).await
+/// Like `start_leader_with_log_limit`, but without a limit on the log's size.
+async fn start_leader<S: StateMachine>(persister: &Persister, machine: S) -> Rsm<S> {
+    start_leader_with_log_limit(persister, None, machine).await
 }
 
 /// Starts a group of one server, and waits until that server is the leader.
-async fn leader_with<S: StateMachine>(
+async fn start_leader_with_log_limit<S: StateMachine>(
     persister: &Persister,
     bytes_max: Option<usize>,
     machine: S,
@@ -179,7 +179,7 @@ async fn leader_with<S: StateMachine>(
 #[expect(clippy::disallowed_methods, reason = "this test needs two threads")]
 async fn a_caller_registers_before_its_entry_can_be_applied() {
     let persister = Persister::new();
-    let server = leader(&persister).await;
+    let server = start_counter_leader(&persister).await;
     let (shared, once, (sender, receiver)) = (server.shared.clone(), Once::new(), mpsc::channel());
     // The storage stays locked while this listener runs.
     persister.listen(move |_| {
@@ -206,7 +206,7 @@ async fn a_caller_registers_before_its_entry_can_be_applied() {
 #[cfg(feature = "read-index")]
 #[tokio::test(start_paused = true)]
 async fn a_read_waits_until_its_index_is_applied() {
-    let server = leader(&Persister::new()).await;
+    let server = start_counter_leader(&Persister::new()).await;
     for count in 1..=2 {
         assert_eq!(server.submit("x".into()).await, Ok(count));
     }
@@ -223,7 +223,7 @@ async fn a_read_waits_until_its_index_is_applied() {
 /// A caller must be answered even if its entry arrives as part of a snapshot.
 #[tokio::test(start_paused = true)]
 async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
-    let server = leader(&Persister::new()).await;
+    let server = start_counter_leader(&Persister::new()).await;
     let waiter = server.shared.waiting().wait((5, 1), "entry".into(), None);
     let snapshot = labgob::encode(&9_u64).expect("a number can be encoded").into();
     server.shared.install(ApplyMsg::Snapshot { index: 7, term: 1, snapshot });
@@ -242,7 +242,8 @@ async fn a_caller_gets_an_error_if_a_snapshot_covers_its_entry() {
 #[tokio::test]
 async fn a_killed_server_answers_all_callers() {
     let folder = tempfile::tempdir().expect("a folder");
-    let server = leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
+    let server =
+        start_counter_leader(&Persister::open(folder.path(), "me").expect("a new folder")).await;
     let waiter = server.shared.waiting().wait((5, 1), "entry".into(), None);
     server.kill();
     let answer = timeout(Duration::from_secs(20), waiter).await.expect("the answer arrives");
@@ -275,7 +276,8 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
     let folder = tempfile::tempdir().expect("a folder");
     let persister = Persister::open(folder.path(), "me").expect("a new folder");
     let counter = Counter { count: 0, allowed: Arc::new(Mutex::new(mpsc::channel().1)) };
-    let server = leader_with(&persister, Some(1000), UncopyableCounter(counter)).await;
+    let server =
+        start_leader_with_log_limit(&persister, Some(1000), UncopyableCounter(counter)).await;
     while persister.snapshot_size() == 0 {
         let count = server.submit("x".repeat(100)).await.expect("the server is the leader");
         assert!(count < 1000, "the log was never compacted");
@@ -289,13 +291,13 @@ async fn an_uncopyable_state_machine_takes_and_installs_snapshots() {
 /// Starts a server on disk, with one append that has been started but not applied.
 async fn server_with_pending_append(folder: &TempDir) -> (Persister, Rsm<ExactlyOnce<Kv>>) {
     let persister = Persister::open(folder.path(), "me").expect("a new folder");
-    let server = leader_of(&persister, ExactlyOnce::new(Kv::default())).await;
-    assert!(poll!(pin!(server.submit(append()))).is_pending());
+    let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
+    assert!(poll!(pin!(server.submit(append_request()))).is_pending());
     (persister, server)
 }
 
 /// Returns the append request that these tests send and retry.
-fn append() -> Request<Command> {
+fn append_request() -> Request<Command> {
     let command = Command::Append { key: "k".into(), value: "a".into() };
     Request { client: 1, serial: 1, command }
 }
@@ -305,7 +307,7 @@ fn append() -> Request<Command> {
 async fn a_repeated_call_waits_for_the_first_entry() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
-    assert_eq!(server.submit(append()).await, Ok(Some(String::new())));
+    assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
     let backend: &dyn Any = &*server.shared.backend;
     let calls = backend.downcast_ref::<Durable>().expect("the storage is on disk").pending_calls();
@@ -322,7 +324,7 @@ async fn a_repeated_call_waits_for_the_first_entry() {
 async fn a_new_call_does_not_get_the_previous_result() {
     let folder = tempfile::tempdir().expect("a folder");
     let (_, server) = server_with_pending_append(&folder).await;
-    let next = Request { serial: 2, command: Command::Get { key: "k".into() }, ..append() };
+    let next = Request { serial: 2, command: Command::Get { key: "k".into() }, ..append_request() };
     assert_eq!(server.submit(next).await, Ok(Some("a".into())));
     server.kill();
 }
@@ -333,10 +335,10 @@ async fn a_new_call_does_not_get_the_previous_result() {
 async fn a_replaced_attempt_does_not_cause_a_second_entry() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
-    let [mut replaced, mut next] = [(); 2].map(|()| Box::pin(server.submit(append())));
+    let [mut replaced, mut next] = [(); 2].map(|()| Box::pin(server.submit(append_request())));
     assert!(poll!(&mut replaced).is_pending() && poll!(&mut next).is_pending());
     assert_eq!(poll!(&mut replaced), Poll::Ready(Err(NotLeader)));
-    assert_eq!(server.submit(append()).await, Ok(Some(String::new())));
+    assert_eq!(server.submit(append_request()).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 1);
     server.kill();
 }
@@ -346,7 +348,7 @@ async fn a_replaced_attempt_does_not_cause_a_second_entry() {
 async fn a_retry_is_recognised_while_an_older_call_is_pending() {
     let folder = tempfile::tempdir().expect("a folder");
     let (persister, server) = server_with_pending_append(&folder).await;
-    let next = Request { serial: 2, ..append() };
+    let next = Request { serial: 2, ..append_request() };
     assert!(poll!(pin!(server.submit(next.clone()))).is_pending());
     assert_eq!(server.submit(next).await, Ok(Some(String::new())));
     assert_eq!(persister.raft_state().records.len(), 2);
@@ -357,11 +359,11 @@ async fn a_retry_is_recognised_while_an_older_call_is_pending() {
 #[tokio::test(start_paused = true)]
 async fn an_installed_snapshot_counts_towards_the_size_limit() {
     let persister = Persister::new().limited(100);
-    let server = leader_of(&persister, ExactlyOnce::new(Kv::default())).await;
+    let server = start_leader(&persister, ExactlyOnce::new(Kv::default())).await;
     let (mut other, mut snapshot) = (ExactlyOnce::new(Kv::default()), Vec::new());
     other.apply(Request {
         command: Command::Put { key: "k".into(), value: "v".repeat(80) },
-        ..append()
+        ..append_request()
     });
     other.snapshot(&mut snapshot);
     assert!(persister.has_room(50));
@@ -374,32 +376,32 @@ async fn an_installed_snapshot_counts_towards_the_size_limit() {
 /// published to readers at that moment.
 #[cfg(feature = "read-index")]
 #[derive(Clone, Default)]
-struct Witness {
+struct AppliedIndexRecorder {
     applied: Arc<std::sync::OnceLock<tokio::sync::watch::Receiver<Index>>>,
     seen: Arc<Mutex<Vec<Index>>>,
 }
 
 #[cfg(feature = "read-index")]
-impl Witness {
-    fn record(&self) {
+impl AppliedIndexRecorder {
+    fn record_applied_index(&self) {
         let applied = *self.applied.get().expect("the test has set the receiver").borrow();
         self.seen.lock().expect("not poisoned").push(applied);
     }
 }
 
 #[cfg(feature = "read-index")]
-impl StateMachine for Witness {
+impl StateMachine for AppliedIndexRecorder {
     type Command = ();
     type Output = ();
 
     fn apply(&mut self, (): ()) {
-        self.record();
+        self.record_applied_index();
     }
 
     fn snapshot(&self, _: &mut Vec<u8>) {}
 
     fn restore(&mut self, _: &mut Decoder<'_>) -> Result<(), DecodeError> {
-        self.record();
+        self.record_applied_index();
         Ok(())
     }
 
@@ -413,8 +415,8 @@ impl StateMachine for Witness {
 #[cfg(feature = "read-index")]
 #[tokio::test(start_paused = true)]
 async fn the_applied_index_is_published_after_the_entry_is_applied() {
-    let witness = Witness::default();
-    let server = leader_of(&Persister::new(), witness.clone()).await;
+    let witness = AppliedIndexRecorder::default();
+    let server = start_leader(&Persister::new(), witness.clone()).await;
     witness
         .applied
         .set(server.shared.backend.applied_index().subscribe())
@@ -431,11 +433,15 @@ async fn the_applied_index_is_published_after_the_entry_is_applied() {
 fn a_retry_receives_the_result_of_the_first_attempt() {
     let (mut waiting, entry) = (Waiting::<(), _>::new(), Bytes::from("entry"));
     let mut first = waiting.wait((5, 2), entry.clone(), None);
-    assert!(waiting.redirect((5, 3)).is_none() && waiting.redirect((6, 2)).is_none());
-    let mut retry = waiting.redirect((5, 2)).expect("the entry has not been applied");
+    assert!(
+        waiting.redirect_result_to_retry((5, 3)).is_none()
+            && waiting.redirect_result_to_retry((6, 2)).is_none()
+    );
+    let mut retry =
+        waiting.redirect_result_to_retry((5, 2)).expect("the entry has not been applied");
     waiting.applied(5, &entry, "five");
     assert_eq!((first.try_recv().ok(), retry.try_recv()), (None, Ok(Ok("five"))));
-    assert!(waiting.redirect((5, 2)).is_none());
+    assert!(waiting.redirect_result_to_retry((5, 2)).is_none());
 }
 
 #[test]

@@ -13,7 +13,7 @@ const INLINE_BYTES_MAX: usize = 4096;
 pub(super) struct Bucket {
     /// The inline pairs, concatenated as key, value, key, value and so on.
     text: String,
-    pairs: Vec<Pair>,
+    pairs: Vec<InlinePairHeader>,
     long: BTreeMap<Arc<str>, Arc<LongValue>>,
 }
 
@@ -51,16 +51,16 @@ fn two_byte_chars(text: &str) -> usize {
 /// Describes an inline pair: the upper half of its key's hash, and the lengths of its key and
 /// value.
 #[derive(Clone, Copy, Debug)]
-struct Pair {
+struct InlinePairHeader {
     hash: u32,
     key: u16,
     value: u16,
 }
 
-impl Pair {
-    fn new(hash: u64, key: &str, value_bytes: usize) -> Option<Pair> {
+impl InlinePairHeader {
+    fn new(hash: u64, key: &str, value_bytes: usize) -> Option<InlinePairHeader> {
         let is_short = key.len() + value_bytes <= INLINE_BYTES_MAX;
-        is_short.then_some(Pair {
+        is_short.then_some(InlinePairHeader {
             hash: (hash >> 32) as u32,
             key: key.len() as u16,
             value: value_bytes as u16,
@@ -71,7 +71,7 @@ impl Pair {
 impl Bucket {
     /// Returns the value of a key.
     pub(super) fn get(&self, hash: u64, key: &str) -> Option<&str> {
-        match self.find(hash, key) {
+        match self.find_inline_pair(hash, key) {
             Some((_, range)) => Some(&self.text[range]),
             None => self.long.get(key).map(|value| &*value.text),
         }
@@ -95,22 +95,22 @@ impl Bucket {
 
     /// Sets the value of a key. Returns the length of the old value, if there was one.
     pub(super) fn insert(&mut self, hash: u64, key: &str, value: &str) -> Option<usize> {
-        let Some(pair) = Pair::new(hash, key, value.len()) else {
+        let Some(pair) = InlinePairHeader::new(hash, key, value.len()) else {
             let before = self.remove(hash, key);
             let mut long = LongValue::default();
             long.append(value);
             self.long.insert(key.into(), long.into());
             return before;
         };
-        if let Some((number, range)) = self.find(hash, key) {
+        if let Some((number, range)) = self.find_inline_pair(hash, key) {
             let before = range.len();
-            self.replace(range, value);
+            self.replace_inline_text(range, value);
             self.pairs[number] = pair;
             return Some(before);
         }
         for text in [key, value] {
             let end = self.text.len();
-            self.replace(end..end, text);
+            self.replace_inline_text(end..end, text);
         }
         self.pairs.push(pair);
         self.long.remove(key).map(|value| value.text.len())
@@ -118,11 +118,11 @@ impl Bucket {
 
     /// Removes a key. Returns the length of its value, if there was one.
     pub(super) fn remove(&mut self, hash: u64, key: &str) -> Option<usize> {
-        let Some((number, range)) = self.find(hash, key) else {
+        let Some((number, range)) = self.find_inline_pair(hash, key) else {
             return self.long.remove(key).map(|value| value.text.len());
         };
         let before = range.len();
-        self.replace(range.start - key.len()..range.end, "");
+        self.replace_inline_text(range.start - key.len()..range.end, "");
         self.pairs.remove(number);
         Some(before)
     }
@@ -144,7 +144,7 @@ impl Bucket {
     }
 
     /// Returns the position of an inline pair in `pairs`, and the range of its value in `text`.
-    fn find(&self, hash: u64, key: &str) -> Option<(usize, Range<usize>)> {
+    fn find_inline_pair(&self, hash: u64, key: &str) -> Option<(usize, Range<usize>)> {
         let mut start = 0;
         for (number, pair) in self.pairs.iter().enumerate() {
             let value = start + usize::from(pair.key);
@@ -160,7 +160,7 @@ impl Bucket {
     }
 
     /// Replaces a range of the inline text with `new`.
-    fn replace(&mut self, range: Range<usize>, new: &str) {
+    fn replace_inline_text(&mut self, range: Range<usize>, new: &str) {
         let length = self.text.len() - range.len() + new.len();
         if length > self.text.capacity() {
             self.text.reserve_exact(grown_capacity(length) - self.text.len());

@@ -21,11 +21,11 @@ use bucket::Bucket;
 pub(crate) const BUCKETS: u64 = 1 << 14;
 /// The maximum number of bytes that a snapshot needs to encode the lengths of one key and its
 /// value.
-const PAIR_BYTES: usize = 10;
+const PAIR_OVERHEAD_BYTES: usize = 10;
 
 /// The type tag of the map in a snapshot. It must keep the name `HashMap`, because existing
 /// snapshots contain that tag.
-const VALUES: Tag =
+const VALUES_TAG: Tag =
     Tag::new("std::collections::hash::map::HashMap<alloc::string::String, alloc::string::String>");
 
 /// Keys and their values.
@@ -57,7 +57,7 @@ impl Values {
         let bucket = Arc::make_mut(self.buckets.entry(hash % BUCKETS).or_default());
         match bucket.insert(hash, key, value) {
             Some(before) => self.bytes -= before,
-            None => self.bytes += key.len() + PAIR_BYTES,
+            None => self.bytes += key.len() + PAIR_OVERHEAD_BYTES,
         }
         self.bytes += value.len();
     }
@@ -91,12 +91,12 @@ impl Values {
 
     /// Appends the map to a snapshot.
     pub(crate) fn write(&self, out: &mut Vec<u8>) -> Result<(), EncodeError> {
-        VALUES.encode_into(self, out)
+        VALUES_TAG.encode_into(self, out)
     }
 
     /// Reads what [`Values::write`] has written.
     pub(crate) fn read(from: &mut Decoder<'_>) -> Result<Values, DecodeError> {
-        from.get_tagged(VALUES)
+        from.get_tagged(VALUES_TAG)
     }
 }
 
@@ -111,7 +111,7 @@ impl Values {
         if bucket.len() == 0 {
             self.buckets.remove(&(hash % BUCKETS));
         }
-        self.bytes -= key.len() + value.len() + PAIR_BYTES;
+        self.bytes -= key.len() + value.len() + PAIR_OVERHEAD_BYTES;
         Some(value)
     }
 
@@ -126,7 +126,7 @@ impl Values {
     /// Returns an upper bound for the size of one bucket in a snapshot.
     pub(crate) fn bucket_bytes(&self, number: u64) -> usize {
         let bytes = |bucket: &Arc<Bucket>| {
-            bucket.iter().map(|(key, value)| key.len() + value.len() + PAIR_BYTES).sum()
+            bucket.iter().map(|(key, value)| key.len() + value.len() + PAIR_OVERHEAD_BYTES).sum()
         };
         self.buckets.get(&number).map_or(0, bytes)
     }
@@ -197,7 +197,7 @@ mod tests {
     use super::*;
 
     /// Returns a map whose keys are the numbers below `count`. Each value is twice its key.
-    fn numbers(count: usize) -> Values {
+    fn map_with_numeric_keys(count: usize) -> Values {
         let mut values = Values::default();
         (0..count).for_each(|number| values.insert(&number.to_string(), &(number * 2).to_string()));
         values
@@ -205,7 +205,7 @@ mod tests {
 
     #[test]
     fn a_clone_is_unaffected_by_writes_and_shares_unchanged_buckets() {
-        let mut values = numbers(50_000);
+        let mut values = map_with_numeric_keys(50_000);
         let copy = values.clone();
         values.append("7", "x");
         values.insert("new", "");
@@ -224,7 +224,7 @@ mod tests {
 
     #[test]
     fn a_snapshot_is_encoded_like_a_hash_map() {
-        let values = numbers(1000);
+        let values = map_with_numeric_keys(1000);
         let map: HashMap<String, String> =
             values.iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
         let (mut ours, theirs) = (Vec::new(), labgob::encode(&map).expect("text can be encoded"));
@@ -238,7 +238,7 @@ mod tests {
     /// test detects copies by counting the memory addresses that the value has had.
     #[test]
     fn a_long_value_is_not_copied_for_each_append() {
-        let mut values = numbers(1);
+        let mut values = map_with_numeric_keys(1);
         let mut addresses = std::collections::BTreeSet::new();
         for _ in 0..100_000 {
             values.append("0", "more,");
@@ -247,12 +247,12 @@ mod tests {
         let moved = addresses.len();
         // Below a few kilobytes, the value is stored inline and moves more often.
         assert!(moved < 200, "the value was copied too often: it had {moved} different addresses");
-        assert_eq!(values.bytes(), numbers(1).bytes() + 500_000);
+        assert_eq!(values.bytes(), map_with_numeric_keys(1).bytes() + 500_000);
     }
 
     #[test]
     fn deleting_all_keys_frees_everything() {
-        let mut values = numbers(1000);
+        let mut values = map_with_numeric_keys(1000);
         values.append("7", "more");
         assert_eq!(values.remove("1000"), None);
         for number in 0..1000 {

@@ -23,30 +23,30 @@ pub const APPLICATIONS: &[(&str, &str, Make)] = &[
     ("indexer", "lists the files in which a word occurs", |argument| {
         plain(argument, indexer::Indexer)
     }),
-    ("grep", "finds the lines that match; grep:EXPRESSION", grep::make),
+    ("grep", "finds lines that match a regular expression; use grep:EXPRESSION", grep::make),
     ("mtiming", "test: do maps run in parallel?", |argument| plain(argument, timing::MapTiming)),
     ("rtiming", "test: do reduces run in parallel?", |argument| {
         plain(argument, timing::ReduceTiming)
     }),
-    ("jobcount", "test: how often do maps run?", |argument| {
+    ("jobcount", "test: how many map tasks are run in total?", |argument| {
         plain(argument, jobcount::JobCount::default())
     }),
-    ("early_exit", "test: does a worker leave too early?", |argument| {
+    ("early_exit", "test: does a worker exit before the job is done?", |argument| {
         plain(argument, early_exit::EarlyExit)
     }),
     ("stop", "test: counts words, and stops a worker on request", |argument| {
         plain(argument, stop::Stop)
     }),
-    ("crash", "test: dies or delays at random", |argument| {
+    ("crash", "test: crashes or delays the worker at random", |argument| {
         plain(argument, crash::Crash { may_crash: true })
     }),
-    ("nocrash", "test: like crash, but never dies or delays", |argument| {
+    ("nocrash", "test: like crash, but never crashes or delays the worker", |argument| {
         plain(argument, crash::Crash { may_crash: false })
     }),
 ];
 
 /// The minimum similarity at which a name is suggested as a correction.
-const LIKENESS_MIN: f64 = 0.5;
+const SUGGESTION_SIMILARITY_MIN: f64 = 0.5;
 
 /// Returns `app`, which takes no argument. Fails if an argument was given.
 fn plain(argument: Option<&str>, app: impl Application + 'static) -> Result<Box<dyn Application>> {
@@ -65,17 +65,18 @@ pub fn application(name: &str) -> Result<Box<dyn Application>> {
         name.split_once(':').map_or((name, None), |(name, argument)| (name, Some(argument)));
     match APPLICATIONS.iter().find(|(known, ..)| *known == name) {
         Some((_, _, make)) => make(argument),
-        None => bail!("{}", unknown(name)),
+        None => bail!("{}", unknown_application_message(name)),
     }
 }
 
 /// Returns the error message for an unknown application name, with the most similar known name.
-fn unknown(name: &str) -> String {
+fn unknown_application_message(name: &str) -> String {
     let likeness = |known: &str| strsim::jaro_winkler(known, name);
     let names = APPLICATIONS.iter().map(|(known, ..)| *known);
     let nearest = names.clone().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
     let mut text = format!("no application is called `{name}`");
-    if let Some(nearest) = nearest.filter(|nearest| likeness(nearest) >= LIKENESS_MIN) {
+    if let Some(nearest) = nearest.filter(|nearest| likeness(nearest) >= SUGGESTION_SIMILARITY_MIN)
+    {
         text += &format!("; did you mean `{nearest}`?");
     }
     text + &format!(" There are: {}", names.collect::<Vec<_>>().join(", "))
@@ -98,7 +99,7 @@ mod tests {
     use crate::Values;
 
     /// Returns the application's output for two small files.
-    fn results(name: &str) -> Vec<String> {
+    fn output_for_sample_files(name: &str) -> Vec<String> {
         let app = application(name).expect("the application exists");
         let mut pairs: BTreeMap<String, Values> = BTreeMap::new();
         for (file, contents) in [("two.txt", "two words, two"), ("one", "words")] {
@@ -113,14 +114,17 @@ mod tests {
     /// running a job cannot check this, because both sides use the same application.
     #[test]
     fn applications_give_the_same_results_as_in_the_course() {
-        assert_eq!(results("wc"), ["two 2", "words 2"]);
-        assert_eq!(results("indexer"), ["two 1 two.txt", "words 2 one,two.txt"]);
-        assert_eq!(results("early_exit"), ["one 1", "two.txt 1"]);
-        assert_eq!(results("nocrash"), ["a one two.txt", "b 3 7", "c 14 5", "d xyzzy xyzzy"]);
+        assert_eq!(output_for_sample_files("wc"), ["two 2", "words 2"]);
+        assert_eq!(output_for_sample_files("indexer"), ["two 1 two.txt", "words 2 one,two.txt"]);
+        assert_eq!(output_for_sample_files("early_exit"), ["one 1", "two.txt 1"]);
+        assert_eq!(
+            output_for_sample_files("nocrash"),
+            ["a one two.txt", "b 3 7", "c 14 5", "d xyzzy xyzzy"]
+        );
     }
 
     /// Returns the error message with which the application `name` is rejected.
-    fn error(name: &str) -> String {
+    fn rejection_message(name: &str) -> String {
         application(name).err().expect("refused").to_string()
     }
 
@@ -130,11 +134,11 @@ mod tests {
             let argument = if *name == "grep" { "grep:x" } else { name };
             assert!(application(argument).is_ok(), "{name}");
         }
-        assert!(error("wcc").contains("did you mean `wc`?"));
-        assert!(error("indxer").contains("did you mean `indexer`?"));
-        assert!(!error("qqqq").contains("did you mean"));
-        assert!(error("wc:x").contains("takes no argument"));
-        assert!(error("grep").contains("grep:EXPRESSION"));
-        assert!(error("grep:(").contains("not a valid regular expression"));
+        assert!(rejection_message("wcc").contains("did you mean `wc`?"));
+        assert!(rejection_message("indxer").contains("did you mean `indexer`?"));
+        assert!(!rejection_message("qqqq").contains("did you mean"));
+        assert!(rejection_message("wc:x").contains("takes no argument"));
+        assert!(rejection_message("grep").contains("grep:EXPRESSION"));
+        assert!(rejection_message("grep:(").contains("not a valid regular expression"));
     }
 }

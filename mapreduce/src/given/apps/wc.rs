@@ -10,11 +10,11 @@ impl Application for WordCount {
 
     /// Without the combiner every value is a 1, and the sum is the number of values.
     fn reduce(&self, _word: &str, counts: &Values) -> String {
-        counts.iter().map(number).sum::<u64>().to_string()
+        counts.iter().map(parse_count).sum::<u64>().to_string()
     }
 
     fn combiner(&self) -> Option<Combiner> {
-        Some(add)
+        Some(add_count_to_total)
     }
 
     fn border(&self) -> Border {
@@ -31,13 +31,13 @@ impl Application for WordCount {
 }
 
 /// Parses a count, with a fast path for "1".
-fn number(count: &str) -> u64 {
+fn parse_count(count: &str) -> u64 {
     if count == "1" { 1 } else { count.parse().expect("counts are numbers") }
 }
 
 /// Adds `count` to the decimal number in `total`, `times` times.
-fn add(total: &mut String, count: &str, times: u64) {
-    *total = (number(total) + number(count) * times).to_string();
+fn add_count_to_total(total: &mut String, count: &str, times: u64) {
+    *total = (parse_count(total) + parse_count(count) * times).to_string();
 }
 
 #[cfg(test)]
@@ -47,9 +47,9 @@ mod tests {
     #[test]
     fn the_combiner_adds_counts() {
         let mut total = "99".to_owned();
-        add(&mut total, "1", 1);
+        add_count_to_total(&mut total, "1", 1);
         assert_eq!(total, "100");
-        add(&mut total, "70", 3);
+        add_count_to_total(&mut total, "70", 3);
         assert_eq!(total, "310");
     }
 }

@@ -26,20 +26,20 @@ const REPLY_DELAY: Duration = Duration::from_millis(20);
 /// A peer that grants votes and accepts entries, unless its term is newer than the caller's. It
 /// rejects empty heartbeats as if its log were behind, which must still confirm the leader.
 #[derive(Clone, Default)]
-struct Peer(Arc<AtomicU64>);
+struct MockPeer(Arc<AtomicU64>);
 
-impl Peer {
+impl MockPeer {
     /// Returns the term for the peer's reply to a request of `term`, after `REPLY_DELAY`.
-    async fn answer(&self, term: Term) -> Term {
+    async fn reply_term_after_delay(&self, term: Term) -> Term {
         let term = term.max(self.0.load(Ordering::Acquire));
         sleep(REPLY_DELAY).await;
         term
     }
 }
 
-impl RaftService for Peer {
+impl RaftService for MockPeer {
     async fn request_vote(self, _: context::Context, args: RequestVoteArgs) -> RequestVoteReply {
-        let term = self.answer(args.term).await;
+        let term = self.reply_term_after_delay(args.term).await;
         RequestVoteReply { term, vote_granted: term == args.term }
     }
 
@@ -48,7 +48,7 @@ impl RaftService for Peer {
         _: context::Context,
         args: AppendEntriesArgs,
     ) -> AppendEntriesReply {
-        let term = self.answer(args.term).await;
+        let term = self.reply_term_after_delay(args.term).await;
         AppendEntriesReply {
             term,
             success: term == args.term && !args.entries.is_empty(),
@@ -61,7 +61,7 @@ impl RaftService for Peer {
         _: context::Context,
         args: InstallSnapshotArgs,
     ) -> InstallSnapshotReply {
-        InstallSnapshotReply { term: self.answer(args.term).await }
+        InstallSnapshotReply { term: self.reply_term_after_delay(args.term).await }
     }
 }
 
@@ -69,14 +69,14 @@ struct Fixture {
     raft: Raft,
     applied: ApplyReceiver,
     /// The term of both peers.
-    peers: Peer,
+    peers: MockPeer,
     net: Network,
 }
 
 impl Fixture {
     /// Creates a leader that has committed entry 1 in its own term.
     async fn with_leader() -> Fixture {
-        let (net, peers) = (Network::new(1, Latency::None), Peer::default());
+        let (net, peers) = (Network::new(1, Latency::None), MockPeer::default());
         for name in ["1", "2"] {
             let peer = peers.clone();
             let service = Service::new("RaftService", move |ctx, request| {
@@ -135,7 +135,7 @@ async fn a_leader_answers_with_its_commit_index() {
 /// even though confirmations for an earlier round of heartbeats are still in flight.
 #[tokio::test(start_paused = true)]
 async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
-    const ELECTION_AT: u64 = 30;
+    const ELECTION_AT_MS: u64 = 30;
     let fixture = Fixture::with_leader().await;
     let reads: Vec<_> = (0..100)
         .map(|at| {
@@ -148,16 +148,16 @@ async fn a_read_that_arrives_during_a_round_waits_for_the_next() {
         .collect();
     // If a reader's sleep is due at the same instant, this sleep ends after it. That reader's
     // heartbeats have therefore been sent before the other leader is elected.
-    sleep(Duration::from_millis(ELECTION_AT)).await;
+    sleep(Duration::from_millis(ELECTION_AT_MS)).await;
     fixture.elect_another_leader();
     for read in reads {
         let (at, index) = read.await.expect("the task does not panic");
         match at {
             0..5 => assert_eq!(index, Some(1), "at {at} ms the server is still the leader"),
-            5..=ELECTION_AT => {}
+            5..=ELECTION_AT_MS => {}
             _ => assert_eq!(
                 index, None,
-                "the read at {at} ms succeeded after the new election at {ELECTION_AT} ms"
+                "the read at {at} ms succeeded after the new election at {ELECTION_AT_MS} ms"
             ),
         }
     }

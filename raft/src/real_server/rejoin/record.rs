@@ -4,10 +4,10 @@ use labgob::{DecodeError, Tag};
 use serde::{Deserialize, Serialize};
 
 /// The tag of a stored [`Record`].
-const RECORD: Tag = Tag::new("raft::Record");
+const RECORD_TAG: Tag = Tag::new("raft::Record");
 /// The tag of the note file in data format 2, which contains a [`Membership`] and a number for each
 /// server.
-const FORMAT_2_NOTE: Tag = Tag::new("raft::Memory");
+const FORMAT_2_NOTE_TAG: Tag = Tag::new("raft::Memory");
 
 /// A random number that identifies a group. It is chosen when the group first forms.
 pub(super) type GroupId = u64;
@@ -76,7 +76,7 @@ pub enum Mismatch {
     },
     /// The group size in the directory differs from the length of the list of peers.
     #[error(
-        "this directory belongs to a group of {recorded} servers, but the list of peers has {listed}. \
+        "this directory belongs to a group of {recorded} servers, but the list of peers has {listed} addresses. \
          Servers cannot be added to a group or removed from it"
     )]
     DirectorySize {
@@ -87,7 +87,7 @@ pub enum Mismatch {
     },
     /// The group size that the peers report differs from the length of the list of peers.
     #[error(
-        "the listed peers belong to a group of {peers} servers, but the list has {listed}. \
+        "the listed peers belong to a group of {peers} servers, but the list has {listed} addresses. \
          Servers cannot be added to a group or removed from it"
     )]
     PeersSize {
@@ -113,22 +113,22 @@ impl Record {
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        RECORD.encode(self).expect("a record can be encoded")
+        RECORD_TAG.encode(self).expect("a record can be encoded")
     }
 
     /// Decodes a note of the current data format or of format 2.
     pub(super) fn decode(note: &[u8]) -> Result<Record, DecodeError> {
-        match FORMAT_2_NOTE.decode::<(Membership, Vec<u64>)>(note) {
+        match FORMAT_2_NOTE_TAG.decode::<(Membership, Vec<u64>)>(note) {
             // In format 2, the founder of a new group has no group id and has never taken part in
             // Raft, so it counts as empty.
             Ok((Membership::Founder, servers)) => Ok(Record::new(Membership::Empty, servers.len())),
             Ok((membership, servers)) => Ok(Record::new(membership, servers.len())),
-            Err(_) => RECORD.decode(note),
+            Err(_) => RECORD_TAG.decode(note),
         }
     }
 
     /// Fails if the record belongs to a founded group whose size is not `listed`.
-    pub(super) fn check_size(&self, listed: usize) -> Result<(), Mismatch> {
+    pub(super) fn check_group_size(&self, listed: usize) -> Result<(), Mismatch> {
         let recorded = self.identity.servers;
         if recorded == listed || self.membership == Membership::Empty {
             return Ok(());
@@ -141,12 +141,12 @@ impl Record {
         self.identity.group.filter(|_| self.membership != Membership::Empty)
     }
 
-    pub(super) fn in_group(self, id: GroupId) -> Record {
+    pub(super) fn with_group_id(self, id: GroupId) -> Record {
         Record { identity: Identity { group: Some(id), ..self.identity }, ..self }
     }
 
     /// Returns this record, marked as that of a server that may have lost data.
-    pub(super) fn recovering(self) -> Record {
+    pub(super) fn marked_as_recovering(self) -> Record {
         let identity = Identity { group: self.saved_group(), ..self.identity };
         Record { membership: Membership::Recovering, identity }
     }

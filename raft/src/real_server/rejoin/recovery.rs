@@ -162,7 +162,7 @@ impl Recovery {
     // --- What the server may do ---
 
     /// Returns whether the server may accept entries and snapshots from a leader.
-    pub(super) fn follows(&self) -> bool {
+    pub(super) fn may_follow_leader(&self) -> bool {
         self.floor.is_some()
     }
 
@@ -185,7 +185,7 @@ impl Recovery {
 
     /// Returns whether the server is stuck at step 2 of the recovery rule, because a majority has
     /// lost data.
-    pub(super) fn is_lost(&self) -> bool {
+    pub(super) fn majority_has_lost_data(&self) -> bool {
         self.is_lost
     }
 
@@ -193,7 +193,7 @@ impl Recovery {
     /// part.
     pub(super) fn mismatch(&self) -> Option<Mismatch> {
         let foreign: Vec<_> = self.peers.iter().filter_map(|peer| peer.foreign).collect();
-        self.record.identity.check(&foreign).err().filter(|_| !self.follows())
+        self.record.identity.check(&foreign).err().filter(|_| !self.may_follow_leader())
     }
 
     pub(super) fn record(&self) -> Record {
@@ -210,12 +210,12 @@ impl Recovery {
 
     /// Returns the servers to ask, which are those that have not answered in the current round of
     /// questions.
-    pub(super) fn unanswered(&self) -> Vec<ServerId> {
+    pub(super) fn peers_yet_to_answer(&self) -> Vec<ServerId> {
         // While any peer does not answer, a server that is founding a new group asks all peers
         // again, because one of them may have become a full member in the meantime.
         let asks_all = self.record.membership == Membership::Founder
-            && self.others().any(|(_, peer)| peer.is_silent);
-        self.others()
+            && self.other_peers().any(|(_, peer)| peer.is_silent);
+        self.other_peers()
             .filter(|(_, peer)| asks_all || peer.answer.is_none())
             .map(|(server, _)| server)
             .collect()
@@ -251,7 +251,7 @@ impl Recovery {
     }
 
     /// Notes that a call to `server` has failed or is overdue.
-    pub(super) fn no_answer(&mut self, server: ServerId) {
+    pub(super) fn record_failed_call(&mut self, server: ServerId) {
         self.peers[server].is_silent = true;
     }
 
@@ -296,7 +296,7 @@ impl Recovery {
         if !matches!(core.role, Role::Follower) {
             core.observe_term(core.current_term + 1, now);
         }
-        self.record = self.record.recovering();
+        self.record = self.record.marked_as_recovering();
         self.unsaved = Some(self.record);
         (self.floor, self.has_reached_floor) = (None, false);
         self.next_round();
@@ -331,12 +331,12 @@ impl Recovery {
 
     /// Returns the changed membership record, which the caller must save once the log is durable.
     /// Returns `None` if the record has not changed.
-    pub(super) fn unsaved(&self) -> Option<Record> {
+    pub(super) fn unsaved_record(&self) -> Option<Record> {
         self.unsaved
     }
 
     /// Notes that `record` is durable.
-    pub(super) fn saved(&mut self, record: Record) {
+    pub(super) fn mark_record_saved(&mut self, record: Record) {
         if self.unsaved == Some(record) {
             let was_founder = self.record.membership == Membership::Founder;
             if was_founder && record.membership == Membership::Member && self.started_empty {
@@ -346,7 +346,7 @@ impl Recovery {
         }
     }
 
-    fn others(&self) -> impl Iterator<Item = (ServerId, &Peer)> {
+    fn other_peers(&self) -> impl Iterator<Item = (ServerId, &Peer)> {
         self.peers.iter().enumerate().filter(|(server, _)| *server != self.me)
     }
 
@@ -357,7 +357,8 @@ impl Recovery {
     /// Returns whether every peer has answered in the current round. A full member needs answers
     /// from only a majority, if the calls to all remaining peers have failed.
     fn is_round_complete(&self) -> bool {
-        let missing: Vec<_> = self.others().filter(|(_, peer)| peer.answer.is_none()).collect();
+        let missing: Vec<_> =
+            self.other_peers().filter(|(_, peer)| peer.answer.is_none()).collect();
         let may_skip_missing = self.record.membership == Membership::Member
             && self.peers.len() - missing.len() >= self.majority()
             && missing.iter().all(|(_, peer)| peer.is_silent);
@@ -373,7 +374,7 @@ impl Recovery {
     /// Performs steps 2 to 4 of the recovery rule, given the answers from two consecutive rounds of
     /// questions.
     fn recover(&mut self, first: &[Answer], second: &[Answer], core: &mut Core, now: Time) {
-        if !self.learn_group(first, second) || self.has_reached_floor {
+        if !self.adopt_group_id(first, second) || self.has_reached_floor {
             return;
         }
         let answers = || first.iter().chain(second);
@@ -386,12 +387,12 @@ impl Recovery {
             .filter(|answer| answer.record.membership.may_have_forgotten())
             .count();
         if is_recovering && forgetful >= self.majority() && !self.accepts_loss {
-            self.is_lost = !self.follows() || leader.is_none();
+            self.is_lost = !self.may_follow_leader() || leader.is_none();
             return;
         }
         self.is_lost = false;
-        if !self.follows() {
-            core.give_up_vote(term, now);
+        if !self.may_follow_leader() {
+            core.block_voting_in_term(term, now);
         }
         // A recovering peer may be waiting for a dead server, so a server that restarts normally
         // ignores that peer's log.
@@ -403,7 +404,7 @@ impl Recovery {
     }
 
     /// Adopts the group's id if this server has none. Returns false if its peers disagree about it.
-    fn learn_group(&mut self, first: &[Answer], second: &[Answer]) -> bool {
+    fn adopt_group_id(&mut self, first: &[Answer], second: &[Answer]) -> bool {
         if self.record.identity.group.is_some() {
             return true;
         }
@@ -415,7 +416,7 @@ impl Recovery {
         // A group that was founded in data format 1 or 2 has no id yet.
         let all_have_answered = first.len().min(second.len()) + 1 == self.peers.len();
         if let Some(id) = known.or((self.me == 0 && all_have_answered).then_some(self.proposal)) {
-            self.unsaved = Some(self.record.in_group(id));
+            self.unsaved = Some(self.record.with_group_id(id));
         }
         true
     }
@@ -451,7 +452,7 @@ impl Recovery {
     fn become_member(&mut self) {
         let first_server = self.peers[0].answer.and_then(|answer| answer.record.saved_group());
         if let Some(id) = first_server.filter(|id| Some(*id) != self.record.identity.group) {
-            self.unsaved = Some(self.record.in_group(id));
+            self.unsaved = Some(self.record.with_group_id(id));
             return;
         }
         for peer in &mut self.peers {
@@ -471,7 +472,7 @@ impl Core {
 
     /// Performs step 3 of the recovery rule: moves to `term`, and votes for this server, so that no
     /// candidate gets its vote in that term.
-    fn give_up_vote(&mut self, term: Term, now: Time) {
+    fn block_voting_in_term(&mut self, term: Term, now: Time) {
         self.observe_term(term, now);
         if self.voted_for.is_none() && self.current_term > 0 {
             self.voted_for = Some(self.me);

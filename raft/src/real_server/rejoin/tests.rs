@@ -13,13 +13,13 @@ use std::time::Duration;
 use simulation::{Counts, Simulation};
 
 /// How many seeds are tried for each group size. `LAB_REPLACED_DISKS=2000` searches longer.
-fn seeds() -> u64 {
+fn seed_count() -> u64 {
     std::env::var("LAB_REPLACED_DISKS").map_or(40, |count| count.parse().expect("a number"))
 }
 
 fn survives_disk_faults(servers: usize) {
     let mut counts = Counts::default();
-    for seed in 0..seeds() {
+    for seed in 0..seed_count() {
         println!("{servers} servers, seed {seed}");
         let mut simulation = Simulation::new(servers, seed, &mut counts);
         simulation.run(Duration::from_secs(20));
@@ -27,11 +27,11 @@ fn survives_disk_faults(servers: usize) {
     }
     println!("{servers} servers: {counts:?}");
     let Counts { emptied, restored, undeclared, cut, committed } = counts;
-    assert!(committed > 5 * seeds());
+    assert!(committed > 5 * seed_count());
     // A lone server has no peer to recover from, so it only crashes.
     assert!(
         servers == 1
-            || [emptied, restored, undeclared, cut].iter().all(|count| *count > seeds() / 10)
+            || [emptied, restored, undeclared, cut].iter().all(|count| *count > seed_count() / 10)
     );
 }
 

@@ -36,11 +36,15 @@ fn folder() -> TempDir {
 
 /// Starts server 0 of `servers`, whose peers are unreachable. Also returns the gate with which a
 /// test can block the disk's syncs. The gate is open at first.
-fn server(folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
-    server_on(&Network::new(1, Latency::None), folder, servers)
+fn start_server(folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
+    start_server_on_network(&Network::new(1, Latency::None), folder, servers)
 }
 
-fn server_on(net: &Network, folder: &Path, servers: usize) -> (Raft, ApplyReceiver, GateGuard) {
+fn start_server_on_network(
+    net: &Network,
+    folder: &Path,
+    servers: usize,
+) -> (Raft, ApplyReceiver, GateGuard) {
     let (persister, gate) = gated(folder);
     let peers = (0..servers).map(|peer| net.make_end(peer.to_string()).client()).collect();
     let (sender, receiver) = apply_channel();
@@ -65,7 +69,7 @@ async fn must_wait_for_the_disk<T>(gate: &Gate, answer: impl Future<Output = T>)
 }
 
 /// Returns the request in which the leader of term 10 sends its first entry.
-fn first_entry() -> AppendEntriesArgs {
+fn first_append_request() -> AppendEntriesArgs {
     let entries = vec![Entry { term: 10, command: "x".into() }];
     AppendEntriesArgs {
         term: 10,
@@ -81,12 +85,12 @@ fn first_entry() -> AppendEntriesArgs {
 #[tokio::test]
 async fn answers_wait_for_the_disk() {
     let folder = folder();
-    let (raft, _applied, gate) = server(folder.path(), 3);
+    let (raft, _applied, gate) = start_server(folder.path(), 3);
     let vote = RequestVoteArgs { term: 10, candidate_id: 1, last_log_index: 0, last_log_term: 0 };
     let asked = raft.clone().request_vote(context::current(), vote);
     assert!(must_wait_for_the_disk(&gate, asked).await.vote_granted);
 
-    let asked = raft.clone().append_entries(context::current(), first_entry());
+    let asked = raft.clone().append_entries(context::current(), first_append_request());
     assert!(must_wait_for_the_disk(&gate, asked).await.success);
 
     let install = InstallSnapshotArgs {
@@ -105,7 +109,7 @@ async fn answers_wait_for_the_disk() {
 #[tokio::test]
 async fn a_repeated_request_waits_too() {
     let folder = folder();
-    let (raft, _applied, gate) = server(folder.path(), 3);
+    let (raft, _applied, gate) = start_server(folder.path(), 3);
     let vote = RequestVoteArgs { term: 10, candidate_id: 1, last_log_index: 0, last_log_term: 0 };
     let first = raft.clone().request_vote(context::current(), vote);
     let both = async {
@@ -126,8 +130,8 @@ async fn a_repeated_request_waits_too() {
 #[tokio::test]
 async fn repeated_entries_wait_for_the_disk() {
     let folder = folder();
-    let (raft, _applied, gate) = server(folder.path(), 3);
-    let ask = || Box::pin(raft.clone().append_entries(context::current(), first_entry()));
+    let (raft, _applied, gate) = start_server(folder.path(), 3);
+    let ask = || Box::pin(raft.clone().append_entries(context::current(), first_append_request()));
     let (mut first, mut second) = (ask(), ask());
     gate.set_open(false);
     assert!(poll_once(&mut first).await.is_pending(), "the first answer came before the save");
@@ -141,12 +145,12 @@ async fn repeated_entries_wait_for_the_disk() {
 #[tokio::test]
 async fn a_duplicate_sent_in_pieces_waits_for_the_disk() {
     let folder = folder();
-    let (raft, _applied, gate) = server(folder.path(), 3);
-    let args = first_entry();
+    let (raft, _applied, gate) = start_server(folder.path(), 3);
+    let args = first_append_request();
     gate.set_open(false);
     let mut first = std::pin::pin!(raft.clone().append_entries(context::current(), args.clone()));
     assert!(poll_once(&mut first).await.is_pending(), "the first answer came before the save");
-    let mut second = std::pin::pin!(raft.take_in_one_piece(args));
+    let mut second = std::pin::pin!(raft.receive_as_single_piece(args));
     assert!(poll_once(&mut second).await.is_pending(), "the second answer came before the save");
     gate.set_open(true);
     assert!(second.await.success && first.await.success);
@@ -157,8 +161,8 @@ async fn a_duplicate_sent_in_pieces_waits_for_the_disk() {
 #[tokio::test]
 async fn the_answer_to_the_last_piece_waits_for_the_disk() {
     let folder = folder();
-    let (raft, _applied, gate) = server(folder.path(), 3);
-    let asked = Box::pin(raft.take_in_one_piece(first_entry()));
+    let (raft, _applied, gate) = start_server(folder.path(), 3);
+    let asked = Box::pin(raft.receive_as_single_piece(first_append_request()));
     assert!(must_wait_for_the_disk(&gate, asked).await.success);
     raft.kill();
 }
@@ -167,7 +171,7 @@ async fn the_answer_to_the_last_piece_waits_for_the_disk() {
 #[tokio::test]
 async fn a_candidate_requests_votes_only_after_its_own_is_durable() {
     let (folder, net) = (folder(), Network::new(1, Latency::None));
-    let (raft, _applied, gate) = server_on(&net, folder.path(), 3);
+    let (raft, _applied, gate) = start_server_on_network(&net, folder.path(), 3);
     gate.set_open(false);
     let waiting = Arc::clone(&gate);
     tokio::task::spawn_blocking(move || waiting.wait_for_one())
@@ -194,7 +198,7 @@ async fn a_candidate_requests_votes_only_after_its_own_is_durable() {
 #[tokio::test]
 async fn a_lone_leader_commits_what_is_on_its_disk() {
     let folder = folder();
-    let (raft, applied, gate) = server(folder.path(), 1);
+    let (raft, applied, gate) = start_server(folder.path(), 1);
     let mut state = raft.watch_state();
     state.wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     gate.set_open(false);
@@ -249,7 +253,7 @@ async fn a_lone_leader_commits_no_more_than_was_synced() {
 #[tokio::test]
 async fn an_older_snapshot_does_not_replace_the_newest() {
     let folder = folder();
-    let (raft, applied, gate) = server(folder.path(), 1);
+    let (raft, applied, gate) = start_server(folder.path(), 1);
     raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     for index in 1..=3 {
         assert_eq!(raft.start("command").0, index);
@@ -288,7 +292,7 @@ async fn an_older_snapshot_does_not_replace_the_newest() {
 #[tokio::test]
 async fn the_log_stays_until_its_snapshot_is_on_the_disk() {
     let folder = folder();
-    let (raft, applied, gate) = server(folder.path(), 1);
+    let (raft, applied, gate) = start_server(folder.path(), 1);
     raft.watch_state().wait_for(|(_, is_leader)| *is_leader).await.expect("the server is running");
     raft.start("command");
     applied.recv().await;

@@ -29,7 +29,7 @@ use crate::{
 const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Returns a payload that is too large to be batched with other entries.
-fn large() -> Bytes {
+fn large_payload() -> Bytes {
     vec![7; 300_000].into()
 }
 
@@ -68,7 +68,7 @@ impl Cluster {
 
     /// Drops large requests to a server until the leader has tried twice. Each attempt consists of
     /// two requests: the first piece, and then the whole request as a fallback.
-    async fn lose_twice(&self, to: usize) {
+    async fn drop_two_large_attempts(&self, to: usize) {
         let ends = [1, 2].map(|step| format!("{} to {to}", (to + step) % 3));
         ends.iter().for_each(|end| self.net.keep_requests_from(end, 100_000));
         let again = async {
@@ -80,7 +80,7 @@ impl Cluster {
         ends.iter().for_each(|end| self.net.keep_no_requests(end));
     }
 
-    async fn applied(&self, server: usize) -> Option<ApplyMsg> {
+    async fn next_applied_message(&self, server: usize) -> Option<ApplyMsg> {
         timeout(TIMEOUT, self.servers[server].1.recv()).await.expect("a message is applied")
     }
 }
@@ -90,11 +90,11 @@ async fn a_large_command_is_sent_until_it_arrives() {
     let cluster = Cluster::new();
     let leader = cluster.leader().await;
     let follower = (leader + 1) % 3;
-    assert_eq!(cluster.servers[leader].0.start(large()).0, 1);
-    cluster.lose_twice(follower).await;
+    assert_eq!(cluster.servers[leader].0.start(large_payload()).0, 1);
+    cluster.drop_two_large_attempts(follower).await;
     assert_eq!(
-        cluster.applied(follower).await,
-        Some(ApplyMsg::Command { index: 1, command: large() })
+        cluster.next_applied_message(follower).await,
+        Some(ApplyMsg::Command { index: 1, command: large_payload() })
     );
 }
 
@@ -112,14 +112,14 @@ async fn a_snapshot_is_sent_until_it_arrives() {
     set_reachable(false);
     assert_eq!(cluster.servers[leader].0.start("command").0, 1);
     for other in [leader, (leader + 2) % 3] {
-        cluster.applied(other).await;
-        cluster.servers[other].0.save_snapshot(1, large()).await;
+        cluster.next_applied_message(other).await;
+        cluster.servers[other].0.save_snapshot(1, large_payload()).await;
     }
     set_reachable(true);
-    cluster.lose_twice(late).await;
-    let applied = cluster.applied(late).await;
+    cluster.drop_two_large_attempts(late).await;
+    let applied = cluster.next_applied_message(late).await;
     assert!(
-        matches!(applied, Some(ApplyMsg::Snapshot { index: 1, snapshot, .. }) if snapshot == large())
+        matches!(applied, Some(ApplyMsg::Snapshot { index: 1, snapshot, .. }) if snapshot == large_payload())
     );
 }
 
@@ -129,7 +129,7 @@ struct SlowPeer(Arc<AtomicU32>);
 
 impl SlowPeer {
     /// Counts a large request, and takes a minute to handle it.
-    async fn work(&self) {
+    async fn handle_large_request_slowly(&self) {
         self.0.fetch_add(1, Ordering::Relaxed);
         sleep(TIMEOUT).await;
     }
@@ -146,7 +146,7 @@ impl RaftService for SlowPeer {
         args: AppendEntriesArgs,
     ) -> AppendEntriesReply {
         if !args.entries.is_empty() {
-            self.work().await;
+            self.handle_large_request_slowly().await;
         }
         let success = args.prev_log_index == 0;
         let conflict = (!success).then_some(Conflict { conflict_index: 0, conflict_term: 0 });
@@ -158,7 +158,7 @@ impl RaftService for SlowPeer {
         _: context::Context,
         args: InstallSnapshotArgs,
     ) -> InstallSnapshotReply {
-        self.work().await;
+        self.handle_large_request_slowly().await;
         InstallSnapshotReply { term: args.term }
     }
 }
@@ -183,7 +183,7 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
             head,
             from: last_included_index + 1,
             entries: Vec::new(),
-            snapshot: Some(large()),
+            snapshot: Some(large_payload()),
         };
         storage::save(&persister, persist);
         let raft = Raft::make(ends.map(|end| end.client()).into(), 0, persister, apply_channel().0);
@@ -192,7 +192,7 @@ async fn a_large_request_is_not_repeated_while_in_flight() {
             .await
             .expect("the server is running");
         if last_included_index == 0 {
-            raft.start(large());
+            raft.start(large_payload());
         }
         sleep(Duration::from_secs(2)).await;
         assert_eq!(peer.0.load(Ordering::Relaxed), 1, "snapshot up to {last_included_index}");

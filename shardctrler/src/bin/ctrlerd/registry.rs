@@ -16,7 +16,7 @@ use shardctrler::{Command as LabCommand, Config, ConfigNum, Gid, NEWEST, Refusal
 use tarpc::{context::Context, server::Serve};
 
 /// The type tag of the group IDs in a snapshot, where they follow the configurations.
-const IDS: Tag = Tag::new("shardctrler group ids");
+const GROUP_IDS_TAG: Tag = Tag::new("shardctrler group ids");
 
 /// The commands of Lab 4A in their original order, followed by `Register`. Clerks, and logs in data
 /// formats 1 and 2, use the lab's own `Command` type, whose variants are encoded like the first
@@ -70,13 +70,13 @@ impl StateMachine for Registry {
 
     fn snapshot(&self, out: &mut Vec<u8>) {
         self.controller.snapshot(out);
-        IDS.encode_into(&self.ids, out).expect("numbers can be encoded");
+        GROUP_IDS_TAG.encode_into(&self.ids, out).expect("numbers can be encoded");
     }
 
     fn restore(&mut self, from: &mut Decoder<'_>) -> Result<(), DecodeError> {
         self.controller.restore(from)?;
         // Snapshots of data formats 1 and 2 end here.
-        self.ids = if from.is_empty() { BTreeMap::new() } else { from.get_tagged(IDS)? };
+        self.ids = if from.is_empty() { BTreeMap::new() } else { from.get_tagged(GROUP_IDS_TAG)? };
         Ok(())
     }
 

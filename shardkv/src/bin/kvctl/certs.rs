@@ -32,7 +32,7 @@ pub(crate) struct Arguments {
 }
 
 /// Returns the name for a host's certificate, without any brackets or port.
-fn name(host: &str) -> &str {
+fn bare_host_name(host: &str) -> &str {
     let is_address = host.parse::<IpAddr>().is_err() && real_server::address(host).is_ok();
     let host = if is_address { host.rsplit_once(':').map_or(host, |(host, _)| host) } else { host };
     host.trim().trim_matches(['[', ']'])
@@ -50,8 +50,8 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
     let issuer = Issuer::from_ca_cert_pem(&authority, key)?;
     for host in hosts {
         let own_key = KeyPair::generate()?;
-        let mut certificate = CertificateParams::new(vec![name(host).to_owned()])?;
-        certificate.distinguished_name = subject(name(host));
+        let mut certificate = CertificateParams::new(vec![bare_host_name(host).to_owned()])?;
+        certificate.distinguished_name = subject(bare_host_name(host));
         // Strict clients, such as Python 3.13, reject certificates without this extension.
         certificate.use_authority_key_identifier_extension = true;
         let certificate = certificate.signed_by(&own_key, &issuer)?;
@@ -76,7 +76,8 @@ fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
     // authority, whose private key may be stored elsewhere.
     let file = fs::File::create_new(&file).with_context(|| {
         format!(
-            "cannot create {}; if it exists, {AUTHORITY_KEY_FILE} must be next to it",
+            "cannot create {}; if that certificate already exists, put its private key \
+             {AUTHORITY_KEY_FILE} in the same folder",
             file.display()
         )
     });

@@ -50,7 +50,7 @@ struct Group {
     colour: u8,
 }
 
-const LAB_3: [Group; 1] = [Group {
+const LAB_3_GROUPS: [Group; 1] = [Group {
     program: "kvserver",
     name: "kv",
     gid: None,
@@ -58,7 +58,7 @@ const LAB_3: [Group; 1] = [Group {
     first_redis_port: Some(6380),
     colour: 39,
 }];
-const LAB_4: [Group; 3] = [
+const LAB_4_GROUPS: [Group; 3] = [
     Group {
         program: "ctrlerd",
         name: "controller",
@@ -115,7 +115,7 @@ impl Group {
                 "--gid",
                 &gid.to_string(),
                 "--controller",
-                &LAB_4[0].addresses(host).join(","),
+                &LAB_4_GROUPS[0].addresses(host).join(","),
             ]);
         }
         Ok(command)
@@ -125,7 +125,7 @@ impl Group {
 /// Runs the cluster until Ctrl-C. `connection` supplies the cluster's name and certificates.
 pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> anyhow::Result<()> {
     let party = connection.party()?;
-    let groups: &[Group] = if arguments.lab == 3 { &LAB_3 } else { &LAB_4 };
+    let groups: &[Group] = if arguments.lab == 3 { &LAB_3_GROUPS } else { &LAB_4_GROUPS };
     let mut terminate = signal(SignalKind::terminate())?;
     let shutdown = CancellationToken::new();
     let mut tasks = JoinSet::new();
@@ -153,7 +153,7 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
     };
     let joined = async {
         if arguments.lab == 4 {
-            join(&party, &arguments.host).await?;
+            join_groups_on_first_run(&party, &arguments.host).await?;
         }
         std::future::pending::<anyhow::Result<()>>().await
     };
@@ -210,11 +210,13 @@ async fn run_server(
 }
 
 /// Adds the groups of Lab 4 to the controller, unless an earlier run has already configured it.
-async fn join(party: &Party, host: &str) -> anyhow::Result<()> {
-    let ends: Vec<_> = LAB_4[0].addresses(host).iter().map(|address| party.end(address)).collect();
+async fn join_groups_on_first_run(party: &Party, host: &str) -> anyhow::Result<()> {
+    let ends: Vec<_> =
+        LAB_4_GROUPS[0].addresses(host).iter().map(|address| party.end(address)).collect();
     let mut clerk = Clerk::new(&ends);
     if clerk.newest().await.num == 0 {
-        let groups = LAB_4.iter().filter_map(|group| Some((group.gid?, group.addresses(host))));
+        let groups =
+            LAB_4_GROUPS.iter().filter_map(|group| Some((group.gid?, group.addresses(host))));
         clerk.join(groups.collect::<BTreeMap<_, _>>()).await?;
     }
     Ok(())

@@ -87,7 +87,7 @@ async fn leave(
     let (mut gone, mut silent) = (Vec::new(), Vec::new());
     for &gid in gids {
         let servers = connection
-            .with_timeout(async { Ok(last_servers(&mut history, &config, gid).await) })
+            .with_timeout(async { Ok(last_known_addresses(&mut history, &config, gid).await) })
             .await?;
         let answers = probe::probe_all(&party, &servers).await.iter().any(Result::is_ok);
         anyhow::ensure!(
@@ -132,7 +132,7 @@ fn has_only_invalid_addresses(servers: &[String]) -> bool {
 }
 
 /// Returns the most recent addresses of a group, even if it has left.
-async fn last_servers(history: &mut History, newest: &Config, gid: Gid) -> Vec<String> {
+async fn last_known_addresses(history: &mut History, newest: &Config, gid: Gid) -> Vec<String> {
     for num in (1..=newest.num).rev() {
         if let Some(servers) = history.at(num).await.groups.get(&gid) {
             return servers.clone();
@@ -181,6 +181,6 @@ mod tests {
         };
         let configs = [(1, &["old:1"][..]), (2, &[]), (3, &["new:1"]), (4, &[])].map(config);
         let mut history = History::known(configs.clone());
-        assert_eq!(last_servers(&mut history, &configs[3], 1).await, ["new:1"]);
+        assert_eq!(last_known_addresses(&mut history, &configs[3], 1).await, ["new:1"]);
     }
 }

@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::probe::{self, ProbeResult};
 
 /// The pause between attempts. Servers that have just been started may need a moment.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
 /// Waits until a majority of `servers` identify themselves as servers of group `gid`. A script can
 /// therefore run `kvctl join` right after it has started them.
@@ -43,7 +43,7 @@ pub(crate) async fn check_group(
                 probe::describe(servers, &found)
             );
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_PAUSE).await;
     }
 }
 
@@ -57,7 +57,9 @@ fn permanent_problem(gid: Gid, servers: &[String], found: &[ProbeResult]) -> Opt
             let is_ours =
                 name.strip_prefix(&format!("group-{gid}-")).is_some_and(|id| !id.contains('-'));
             if !is_ours {
-                return Some(format!("{address} is {name}, not a server of group {gid}"));
+                return Some(format!(
+                    "the server at {address} is {name}, not a server of group {gid}"
+                ));
             }
             let other = names.insert(name, address)?;
             Some(format!("{other} and {address} are the same server, {name}"))

@@ -36,23 +36,23 @@ pub(crate) async fn recover_shards(
         }
         let (Some(destination), Some(ownership)) = (destination, ownership) else { continue };
         let wanted = HandOver { shard, num: destination.since };
-        let destinations = GroupClient::of(history, directory, destination).await;
-        if !destinations.awaits(wanted).await {
+        let destinations = GroupClient::for_owner(history, directory, destination).await;
+        if !destinations.awaits_shard(wanted).await {
             continue;
         }
         let previous = history.before(shard, ownership.since).await;
         report.push(match previous {
             None => {
-                destinations.bring(wanted, empty()).await;
+                destinations.send_shard_data(wanted, encoded_empty_shard()).await;
                 format!("shard {shard} starts empty, because group {gone} was its first owner")
             }
             Some(previous) => {
-                let sources = GroupClient::of(history, directory, previous).await;
+                let sources = GroupClient::for_owner(history, directory, previous).await;
                 let given = HandOver { shard, num: ownership.since };
-                if destinations.copy_from(wanted, &sources, given).await {
+                if destinations.move_shard_from(wanted, &sources, given).await {
                     format!("shard {shard} was recovered from group {}", previous.gid)
                 } else {
-                    destinations.bring(wanted, empty()).await;
+                    destinations.send_shard_data(wanted, encoded_empty_shard()).await;
                     format!(
                         "shard {shard} is lost and starts empty, because only group {gone} had it"
                     )
@@ -64,7 +64,7 @@ pub(crate) async fn recover_shards(
 }
 
 /// Returns an encoded shard without any keys.
-fn empty() -> Bytes {
+fn encoded_empty_shard() -> Bytes {
     SHARD.encode(&Shard::default()).expect("a shard can be encoded").into()
 }
 
@@ -77,7 +77,11 @@ struct GroupClient {
 
 impl GroupClient {
     /// Creates the clients for the group that `ownership` describes.
-    async fn of(history: &mut History, directory: &Directory, ownership: Ownership) -> GroupClient {
+    async fn for_owner(
+        history: &mut History,
+        directory: &Directory,
+        ownership: Ownership,
+    ) -> GroupClient {
         let config = history.at(ownership.since).await;
         let ends = config.groups[&ownership.gid].iter().map(|address| directory.end(address));
         let ends: Vec<_> = ends.collect();
@@ -95,7 +99,7 @@ impl GroupClient {
     }
 
     /// Returns whether this group is still waiting for the transfer's data.
-    async fn awaits(&self, id: HandOver) -> bool {
+    async fn awaits_shard(&self, id: HandOver) -> bool {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.awaits(context::current(), id).await
         };
@@ -105,14 +109,19 @@ impl GroupClient {
     /// Copies a departing shard from `sources` to this group, chunk by chunk, and then deletes it
     /// from `sources`. The transfer's ID is `wanted` in this group and `given` in `sources`.
     /// Returns false if `sources` no longer has the shard.
-    async fn copy_from(&self, wanted: HandOver, sources: &GroupClient, given: HandOver) -> bool {
+    async fn move_shard_from(
+        &self,
+        wanted: HandOver,
+        sources: &GroupClient,
+        given: HandOver,
+    ) -> bool {
         let first = async |server: TransferServiceClient<TransferEnd>| {
             server.contents(context::current(), given).await
         };
         let Some(mut contents) = retry(&sources.transfers, first).await else { return false };
         loop {
             let next = next_piece(&contents).expect("the source group sent a valid chunk");
-            self.bring(wanted, contents).await;
+            self.send_shard_data(wanted, contents).await;
             let Some(number) = next else { break };
             let piece = async |server: ShardPieceServiceClient<ShardPieceEnd>| {
                 server.piece(context::current(), given, number).await
@@ -124,7 +133,7 @@ impl GroupClient {
     }
 
     /// Sends this group the data of an arriving shard, or one chunk of that data.
-    async fn bring(&self, id: HandOver, contents: Bytes) {
+    async fn send_shard_data(&self, id: HandOver, contents: Bytes) {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.bring(context::current(), id, contents.clone()).await
         };

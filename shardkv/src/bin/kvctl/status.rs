@@ -21,7 +21,7 @@ use crate::{
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// How often to poll a lagging server, to see whether it catches up.
-const LAG_INTERVAL: Duration = Duration::from_millis(50);
+const LAG_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The report on one server.
 #[derive(PartialEq, Eq, Serialize)]
@@ -78,7 +78,8 @@ pub(crate) async fn run(connection: &ConnectionArgs, watch: bool) -> anyhow::Res
                 let found = probe::probe_all(&connection.party()?, addresses).await;
                 anyhow::bail!("there is no leader{}", probe::describe(addresses, &found));
             }
-            let problems = join_all(lines.iter().map(|line| problem(&directory, line))).await;
+            let problems =
+                join_all(lines.iter().map(|line| describe_server_problem(&directory, line))).await;
             let problems = problems
                 .into_iter()
                 .flatten()
@@ -102,9 +103,9 @@ async fn collect_status(
             !connection.servers.is_empty(),
             Usage("no servers given; pass --servers or --controller HOST:PORT,…".into())
         );
-        return Ok((ask(directory, &connection.servers).await, Vec::new()));
+        return Ok((query_group_status(directory, &connection.servers).await, Vec::new()));
     }
-    let mut lines = ask(directory, &connection.controller).await;
+    let mut lines = query_group_status(directory, &connection.controller).await;
     let mut clerk = Clerk::new(&connection.controller()?);
     // Without a majority, the controller cannot list the groups, but its own servers are still
     // shown.
@@ -112,7 +113,7 @@ async fn collect_status(
         tokio::time::timeout(connection.time_limit(), clerk.newest()).await.unwrap_or_default();
     let (mut leading, mut owners) = (BTreeSet::new(), vec![NO_GROUP; lines.len()]);
     for (&gid, servers) in &newest.groups {
-        let group = ask(directory, servers).await;
+        let group = query_group_status(directory, servers).await;
         if group.iter().flat_map(|line| &line.status).any(|server| server.role == "leader") {
             leading.insert(gid);
         }
@@ -142,7 +143,7 @@ fn data_loss_problem(server: &Status) -> Option<String> {
 
 /// Describes a server's problem, if it has one. A lagging server gets some time to catch up,
 /// because it may be just about to apply the latest entries.
-async fn problem(
+async fn describe_server_problem(
     directory: &Directory,
     ServerReport { address, status, .. }: &ServerReport,
 ) -> Option<String> {
@@ -155,7 +156,7 @@ async fn problem(
     let (committed, server) = (server.applied + lag, [directory.end(address)]);
     let catches_up = async {
         while status::ask(&server).await.iter().flatten().all(|now| now.last_applied < committed) {
-            tokio::time::sleep(LAG_INTERVAL).await;
+            tokio::time::sleep(LAG_POLL_INTERVAL).await;
         }
     };
     let is_behind = lag > 0 && tokio::time::timeout(probe::TIMEOUT, catches_up).await.is_err();
@@ -163,7 +164,7 @@ async fn problem(
 }
 
 /// Requests the status of one group's servers, and returns a report for each address.
-async fn ask(directory: &Directory, addresses: &[String]) -> Vec<ServerReport> {
+async fn query_group_status(directory: &Directory, addresses: &[String]) -> Vec<ServerReport> {
     let ends: Vec<End> = addresses.iter().map(|address| directory.end(address)).collect();
     let answers = status::ask_within(&ends, probe::TIMEOUT).await;
     let committed = status::leader(answers.iter().flatten()).map(|leader| leader.commit_index);

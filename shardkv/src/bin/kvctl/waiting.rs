@@ -58,7 +58,7 @@ pub(crate) async fn find(
 ) -> Vec<UnservedShard> {
     let servers: Vec<End> =
         newest.groups.values().flatten().map(|address| directory.end(address)).collect();
-    let transfers = transfers(&servers).await;
+    let transfers = unfinished_transfer_ages(&servers).await;
     let mut waiting = Vec::new();
     for shard in 0..N_SHARDS {
         let owner = newest.shards[shard];
@@ -66,7 +66,7 @@ pub(crate) async fn find(
         // shard is waiting for.
         let first = transfers.iter().find(|(id, _)| id.shard == shard);
         let (cause, answers) = match first {
-            Some((id, _)) => cause(history, directory, leading, *id).await,
+            Some((id, _)) => group_blocking_transfer(history, directory, leading, *id).await,
             // Before the first group has joined, there is nothing to serve.
             None if newest.num == 0 || leading.contains(&owner) => continue,
             None => (owner, false),
@@ -83,7 +83,7 @@ pub(crate) async fn find(
 }
 
 /// Returns the unfinished transfers, with their ages in seconds.
-async fn transfers(servers: &[End]) -> BTreeMap<HandOver, u64> {
+async fn unfinished_transfer_ages(servers: &[End]) -> BTreeMap<HandOver, u64> {
     let ask = async |server: &End| {
         let client = TransferServiceClient::from(server.client());
         tokio::time::timeout(probe::TIMEOUT, client.transfers(context::current())).await.ok()?.ok()
@@ -98,7 +98,7 @@ async fn transfers(servers: &[End]) -> BTreeMap<HandOver, u64> {
 
 /// Returns the group that a transfer is waiting for, and whether that group has a leader. The group
 /// is the source if only the source has no leader, and the destination otherwise.
-async fn cause(
+async fn group_blocking_transfer(
     history: &mut History,
     directory: &Directory,
     leading: &BTreeSet<Gid>,

@@ -9,15 +9,15 @@ use std::{
 };
 
 /// The Redis client library for Python, with its version.
-const PYTHON: &str = "redis==8.2.1";
+const PYTHON_PACKAGE: &str = "redis==8.2.1";
 /// The Redis client libraries for Node.js, with their versions.
-const NODE: [&str; 2] = ["redis@6.4.0", "ioredis@6.2.0"];
+const NODE_PACKAGES: [&str; 2] = ["redis@6.4.0", "ioredis@6.2.0"];
 /// The Redis client library for Go, with its version.
-const GO: &str = "github.com/redis/go-redis/v9@v9.22.0";
+const GO_MODULE: &str = "github.com/redis/go-redis/v9@v9.22.0";
 
 /// Returns, for each available library, its name, whether it always reports a lost connection, and
 /// the command that starts its program. The caller appends the mode and the addresses.
-pub(super) fn programs() -> Vec<(&'static str, bool, Command)> {
+pub(super) fn available_client_commands() -> Vec<(&'static str, bool, Command)> {
     static INSTALLING: Mutex<()> = Mutex::new(());
     let _guard = INSTALLING.lock().unwrap_or_else(PoisonError::into_inner);
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/programs/clients");
@@ -36,15 +36,15 @@ pub(super) fn programs() -> Vec<(&'static str, bool, Command)> {
         "--root-user-action=ignore",
         "--target",
         ".",
-        PYTHON,
+        PYTHON_PACKAGE,
     ];
-    if let Some(folder) = installed("redis-py", &pip) {
+    if let Some(folder) = install_once("redis-py", &pip) {
         let mut python = start("python3", "redis_py.py");
         python.env("PYTHONPATH", folder);
         programs.push(("redis-py", false, python));
     }
     let npm = ["npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", "."];
-    if let Some(folder) = installed("node", &[&npm[..], &NODE].concat()) {
+    if let Some(folder) = install_once("node", &[&npm[..], &NODE_PACKAGES].concat()) {
         for library in ["redis", "ioredis"] {
             let mut node = start("node", "node.cjs");
             node.env("NODE_PATH", folder.join("node_modules")).arg(library);
@@ -55,7 +55,7 @@ pub(super) fn programs() -> Vec<(&'static str, bool, Command)> {
     let source =
         fs::read_to_string(scripts.join("main.go")).expect("main.go is part of the project");
     let build = "printf %s \"$0\" > main.go && { [ -e go.mod ] || go mod init client; } && go get \"$1\" && go build -o client";
-    if let Some(folder) = installed("go-redis", &["sh", "-c", build, &source, GO]) {
+    if let Some(folder) = install_once("go-redis", &["sh", "-c", build, &source, GO_MODULE]) {
         programs.push(("go-redis", false, Command::new(folder.join("client"))));
     }
     if succeeds(Command::new("ruby").args(["-e", "require 'redis'"])) {
@@ -75,19 +75,19 @@ fn succeeds(command: &mut Command) -> bool {
         .status()
         .is_ok_and(|status| status.success());
     if !succeeds {
-        report(&format!("skipped, because this command failed: {command:?}"));
+        print_uncaptured(&format!("skipped, because this command failed: {command:?}"));
     }
     succeeds
 }
 
 /// Prints a line even if the test passes, so that the output shows which clients took part.
-pub(super) fn report(line: &str) {
+pub(super) fn print_uncaptured(line: &str) {
     io::stderr().write_all(format!("{line}\n").as_bytes()).expect("it is open");
 }
 
 /// Runs an installation command in a cached folder, unless it has succeeded there before. Returns
 /// the folder, or `None` if the command fails.
-fn installed(name: &str, command: &[&str]) -> Option<PathBuf> {
+fn install_once(name: &str, command: &[&str]) -> Option<PathBuf> {
     let target =
         Path::new(env!("CARGO_BIN_EXE_kvctl")).ancestors().nth(2).expect("a folder for builds");
     let folder = target.join("redis-clients").join(name);

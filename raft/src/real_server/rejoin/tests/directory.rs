@@ -61,5 +61,5 @@ fn a_format_2_note_gives_the_membership_and_group_size() {
 #[test]
 fn a_record_is_stored_as_in_format_3() {
     let stored = Tag::new("raft::Record").encode(&(3_u32, Some(7_u64), 5_u64)).expect("numbers");
-    assert_eq!(Record::new(Membership::Member, 5).in_group(7).encode(), stored);
+    assert_eq!(Record::new(Membership::Member, 5).with_group_id(7).encode(), stored);
 }

@@ -11,7 +11,7 @@ use crate::{
     state::{Core, Saved},
 };
 
-const GROUP: u64 = 7;
+const GROUP_ID: u64 = 7;
 
 /// Server 0 of three, with an empty log.
 struct Server {
@@ -20,9 +20,9 @@ struct Server {
 }
 
 /// Returns the answer of a full member that is not the leader.
-fn member(term: Term, log_end: LogEnd) -> Answer {
+fn member_answer(term: Term, log_end: LogEnd) -> Answer {
     Answer {
-        record: Record::new(Membership::Member, 3).in_group(GROUP),
+        record: Record::new(Membership::Member, 3).with_group_id(GROUP_ID),
         term,
         log_end,
         acknowledged: None,
@@ -31,37 +31,42 @@ fn member(term: Term, log_end: LogEnd) -> Answer {
 
 impl Server {
     fn new(membership: Membership) -> Server {
-        let recovery = Recovery::new(0, Record::new(membership, 3).in_group(GROUP), 1, false);
+        let recovery =
+            Recovery::new(0, Record::new(membership, 3).with_group_id(GROUP_ID), 1, false);
         Server { core: Core::new(0, 3, Saved::default(), 1, Time::ZERO), recovery }
     }
 
     /// Delivers one round of answers from servers 1 and 2. `None` is a failed call.
-    fn round(&mut self, answers: [Option<Answer>; 2]) {
+    fn deliver_answers(&mut self, answers: [Option<Answer>; 2]) {
         let round = self.recovery.round();
         for (from, answer) in (1..).zip(answers) {
             match answer {
                 Some(answer) => {
                     self.recovery.receive(round, from, answer, &mut self.core, Time::ZERO);
                 }
-                None => self.recovery.no_answer(from),
+                None => self.recovery.record_failed_call(from),
             }
         }
         self.recovery.advance(&mut self.core, Time::ZERO);
-        if let Some(record) = self.recovery.unsaved() {
-            self.recovery.saved(record);
+        if let Some(record) = self.recovery.unsaved_record() {
+            self.recovery.mark_record_saved(record);
         }
     }
 
     /// Returns a server that has received the same `answers` from its peers `rounds` times.
-    fn after(membership: Membership, rounds: usize, answers: [Option<Answer>; 2]) -> Server {
+    fn after_answer_rounds(
+        membership: Membership,
+        rounds: usize,
+        answers: [Option<Answer>; 2],
+    ) -> Server {
         let mut server = Server::new(membership);
-        (0..rounds).for_each(|_| server.round(answers));
+        (0..rounds).for_each(|_| server.deliver_answers(answers));
         server
     }
 
     /// Returns whether the server grants its vote to a candidate of `term` with this last log
     /// entry.
-    fn votes(&mut self, term: Term, (last_log_term, last_log_index): LogEnd) -> bool {
+    fn grants_vote(&mut self, term: Term, (last_log_term, last_log_index): LogEnd) -> bool {
         let candidate = RequestVoteArgs { term, candidate_id: 2, last_log_index, last_log_term };
         self.recovery.may_vote_for(&candidate)
             && self.core.request_vote(candidate, Time::ZERO).vote_granted
@@ -70,10 +75,10 @@ impl Server {
 
 #[test]
 fn a_recovered_server_takes_no_part_in_past_terms() {
-    let mut server = Server::after(
+    let mut server = Server::after_answer_rounds(
         Membership::Recovering,
         2,
-        [Some(member(5, (0, 0))), Some(member(4, (0, 0)))],
+        [Some(member_answer(5, (0, 0))), Some(member_answer(4, (0, 0)))],
     );
     assert!(server.recovery.may_campaign());
     let entries = Vec::new();
@@ -86,7 +91,7 @@ fn a_recovered_server_takes_no_part_in_past_terms() {
         leader_commit: 0,
     };
     assert!(!server.core.append_entries(heartbeat, Time::ZERO).success);
-    assert_eq!([4, 5, 6].map(|term| server.votes(term, (0, 0))), [false, false, true]);
+    assert_eq!([4, 5, 6].map(|term| server.grants_vote(term, (0, 0))), [false, false, true]);
 }
 
 /// Server 1 answers, then stores entry 9. Leader 2 commits it with server 1's reply and the reply
@@ -94,40 +99,56 @@ fn a_recovered_server_takes_no_part_in_past_terms() {
 /// entry.
 #[test]
 fn the_second_round_finds_a_commit_that_the_first_has_missed() {
-    let mut server = Server::after(Membership::Recovering, 1, [Some(member(5, (5, 8))); 2]);
-    assert!(!server.recovery.follows());
-    server.round([Some(member(5, (5, 9))), Some(member(5, (5, 8)))]);
-    assert!(!server.votes(6, (5, 8)));
-    assert!(server.votes(7, (5, 9)) && !server.recovery.may_campaign());
+    let mut server =
+        Server::after_answer_rounds(Membership::Recovering, 1, [Some(member_answer(5, (5, 8))); 2]);
+    assert!(!server.recovery.may_follow_leader());
+    server.deliver_answers([Some(member_answer(5, (5, 9))), Some(member_answer(5, (5, 8)))]);
+    assert!(!server.grants_vote(6, (5, 8)));
+    assert!(server.grants_vote(7, (5, 9)) && !server.recovery.may_campaign());
 }
 
 #[test]
 fn only_a_server_with_intact_data_rejoins_while_a_peer_is_down() {
-    let answers = [Some(member(5, (0, 0))), None];
-    assert!(Server::after(Membership::Member, 2, answers).recovery.may_campaign());
-    assert!(!Server::after(Membership::Recovering, 10, answers).recovery.follows());
-    assert!(!Server::after(Membership::Member, 10, [None; 2]).recovery.follows());
+    let answers = [Some(member_answer(5, (0, 0))), None];
+    assert!(Server::after_answer_rounds(Membership::Member, 2, answers).recovery.may_campaign());
+    assert!(
+        !Server::after_answer_rounds(Membership::Recovering, 10, answers)
+            .recovery
+            .may_follow_leader()
+    );
+    assert!(
+        !Server::after_answer_rounds(Membership::Member, 10, [None; 2])
+            .recovery
+            .may_follow_leader()
+    );
 }
 
 #[test]
 fn a_silently_restored_server_refuses_a_candidate_that_is_behind_a_peer() {
-    let mut server =
-        Server::after(Membership::Member, 2, [Some(member(5, (5, 25))), Some(member(5, (5, 5)))]);
-    assert!(!server.recovery.may_campaign() && !server.votes(6, (5, 5)));
+    let mut server = Server::after_answer_rounds(
+        Membership::Member,
+        2,
+        [Some(member_answer(5, (5, 25))), Some(member_answer(5, (5, 5)))],
+    );
+    assert!(!server.recovery.may_campaign() && !server.grants_vote(6, (5, 5)));
 }
 
 #[test]
 fn a_server_that_lacks_an_acknowledged_entry_starts_to_recover() {
-    let leader = Answer { acknowledged: Some((5, 3)), ..member(5, (5, 3)) };
-    let server = Server::after(Membership::Member, 10, [Some(leader), None]);
+    let leader = Answer { acknowledged: Some((5, 3)), ..member_answer(5, (5, 3)) };
+    let server = Server::after_answer_rounds(Membership::Member, 10, [Some(leader), None]);
     assert_eq!(server.recovery.record().membership, Membership::Recovering);
-    assert!(!server.recovery.follows());
+    assert!(!server.recovery.may_follow_leader());
 }
 
 #[test]
 fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
-    let leader = Answer { acknowledged: Some((0, 0)), ..member(2, (0, 0)) };
-    let server = Server::after(Membership::Recovering, 2, [Some(leader), Some(member(2, (1, 1)))]);
+    let leader = Answer { acknowledged: Some((0, 0)), ..member_answer(2, (0, 0)) };
+    let server = Server::after_answer_rounds(
+        Membership::Recovering,
+        2,
+        [Some(leader), Some(member_answer(2, (1, 1)))],
+    );
     assert!(server.recovery.may_campaign());
 }
 
@@ -136,21 +157,31 @@ fn an_uncommitted_entry_of_a_deposed_leader_does_not_delay_recovery() {
 #[test]
 fn a_new_group_begins_after_two_rounds() {
     let answer = |membership| {
-        Some(Answer { record: Record::new(membership, 3).in_group(1), ..member(0, (0, 0)) })
+        Some(Answer {
+            record: Record::new(membership, 3).with_group_id(1),
+            ..member_answer(0, (0, 0))
+        })
     };
-    let mut server = Server::after(Membership::Empty, 1, [answer(Membership::Empty); 2]);
-    server.round([answer(Membership::Founder), answer(Membership::Empty)]);
-    assert_eq!((server.recovery.follows(), server.recovery.unanswered()), (false, vec![2]));
-    server.round([None, answer(Membership::Founder)]);
+    let mut server =
+        Server::after_answer_rounds(Membership::Empty, 1, [answer(Membership::Empty); 2]);
+    server.deliver_answers([answer(Membership::Founder), answer(Membership::Empty)]);
+    assert_eq!(
+        (server.recovery.may_follow_leader(), server.recovery.peers_yet_to_answer()),
+        (false, vec![2])
+    );
+    server.deliver_answers([None, answer(Membership::Founder)]);
     assert!(server.recovery.may_campaign());
 }
 
 #[test]
 fn no_server_votes_when_a_majority_has_lost_data() {
-    let empty = Answer { record: Record::new(Membership::Empty, 3), ..member(0, (0, 0)) };
-    let mut server =
-        Server::after(Membership::Recovering, 10, [Some(empty), Some(member(5, (5, 8)))]);
-    assert!(server.recovery.is_lost() && !server.votes(6, (5, 8)));
+    let empty = Answer { record: Record::new(Membership::Empty, 3), ..member_answer(0, (0, 0)) };
+    let mut server = Server::after_answer_rounds(
+        Membership::Recovering,
+        10,
+        [Some(empty), Some(member_answer(5, (5, 8)))],
+    );
+    assert!(server.recovery.majority_has_lost_data() && !server.grants_vote(6, (5, 8)));
 }
 
 #[test]
@@ -158,17 +189,24 @@ fn answers_from_another_group_are_not_counted() {
     let foreign = |identity| {
         Some(Answer {
             record: Record { membership: Membership::Member, identity },
-            ..member(9, (9, 9))
+            ..member_answer(9, (9, 9))
         })
     };
     for (identity, mismatch) in [
-        (Identity { group: Some(8), servers: 3 }, Mismatch::Group { own: GROUP, peers: 8 }),
-        (Identity { group: Some(GROUP), servers: 5 }, Mismatch::PeersSize { listed: 3, peers: 5 }),
+        (Identity { group: Some(8), servers: 3 }, Mismatch::Group { own: GROUP_ID, peers: 8 }),
+        (
+            Identity { group: Some(GROUP_ID), servers: 5 },
+            Mismatch::PeersSize { listed: 3, peers: 5 },
+        ),
     ] {
-        let Server { recovery, .. } = Server::after(Membership::Member, 10, [foreign(identity); 2]);
-        assert_eq!((recovery.follows(), recovery.mismatch()), (false, Some(mismatch)));
-        let Server { recovery, core } =
-            Server::after(Membership::Member, 2, [foreign(identity), Some(member(5, (0, 0)))]);
+        let Server { recovery, .. } =
+            Server::after_answer_rounds(Membership::Member, 10, [foreign(identity); 2]);
+        assert_eq!((recovery.may_follow_leader(), recovery.mismatch()), (false, Some(mismatch)));
+        let Server { recovery, core } = Server::after_answer_rounds(
+            Membership::Member,
+            2,
+            [foreign(identity), Some(member_answer(5, (0, 0)))],
+        );
         assert!(recovery.may_campaign() && recovery.may_send_to(2) && !recovery.may_send_to(1));
         assert_eq!((core.current_term, recovery.mismatch()), (5, None));
     }

@@ -166,7 +166,7 @@ impl<'a> Simulation<'a> {
             );
         }
         let before = self.committed.len();
-        self.submit();
+        self.submit_to_leaders();
         self.run(Time::from_secs(3));
         assert!(
             self.committed.len() > before,
@@ -190,7 +190,7 @@ impl<'a> Simulation<'a> {
 
     /// Decides at random whether a fault with this probability occurs. Always false after the
     /// faults have ended, and while a silently restored server is catching up.
-    fn happens(&mut self, per_thousand: u32) -> bool {
+    fn fault_occurs(&mut self, per_thousand: u32) -> bool {
         !self.is_fault_free && self.restored.is_none() && self.rng.random_ratio(per_thousand, 1000)
     }
 
@@ -225,14 +225,14 @@ impl<'a> Simulation<'a> {
     fn handle_event(&mut self, event: Event) {
         match event {
             Event::Request { from, incarnation, message } => {
-                self.request(from, incarnation, message);
+                self.deliver_request(from, incarnation, message);
             }
             Event::Reply { to, incarnation, message, reply } => {
-                self.reply(to, incarnation, &message, reply);
+                self.deliver_reply(to, incarnation, &message, reply);
             }
             Event::Question { to, incarnation, round, question } => {
                 let from = question.server;
-                if self.side[from] != self.side[to] || self.happens(20) {
+                if self.side[from] != self.side[to] || self.fault_occurs(20) {
                     return self.receive_answer(from, incarnation, to, None);
                 }
                 let answer =
@@ -244,15 +244,15 @@ impl<'a> Simulation<'a> {
                     self.receive_answer(to, incarnation, from, answer);
                 }
             }
-            Event::Ask { server, incarnation } => self.ask(server, incarnation),
+            Event::Ask { server, incarnation } => self.ask_peers_for_state(server, incarnation),
             Event::Client => {
-                self.submit();
+                self.submit_to_leaders();
                 let pause = Time::from_millis(self.rng.random_range(0..self.pause_millis_max));
                 self.schedule(pause, Event::Client);
             }
             Event::Change => {
                 if !self.is_fault_free && self.restored.is_none() {
-                    self.change();
+                    self.make_random_change();
                 }
                 let pause = Time::from_millis(self.rng.random_range(0..800));
                 self.schedule(pause, Event::Change);
@@ -261,7 +261,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Submits a command to every server that believes it is the leader.
-    fn submit(&mut self) {
+    fn submit_to_leaders(&mut self) {
         for me in 0..self.machines.len() {
             let command = Bytes::copy_from_slice(&self.rng.random::<u64>().to_be_bytes());
             self.step(me, |core, _, _| core.start(command));
@@ -277,16 +277,16 @@ impl<'a> Simulation<'a> {
         let (core, recovery) = self.machines[me].up.as_mut()?;
         let outcome = event(core, recovery, self.now);
         let ready = core.take_ready(self.now);
-        if self.crashes(me) {
+        if self.maybe_back_up_or_crash(me) {
             return None;
         }
         if let Some(persist) = ready.persist {
             save(&mut self.machines[me].disk, persist);
         }
-        if self.crashes(me) {
+        if self.maybe_back_up_or_crash(me) {
             return None;
         }
-        self.check(me);
+        self.check_safety_properties(me);
         let (core, _) = self.machines[me].up.as_mut()?;
         core.take_committed(usize::MAX);
         if self.rng.random_ratio(1, 50) {
@@ -303,11 +303,11 @@ impl<'a> Simulation<'a> {
 
     /// Sends a message, which may be lost, delayed or duplicated.
     fn send_message(&mut self, event: Event) {
-        if self.happens(80) {
+        if self.fault_occurs(80) {
             return;
         }
-        for _ in 0..1 + usize::from(self.happens(80)) {
-            let slowest = if self.happens(80) { 3_000_000 } else { 20_000 };
+        for _ in 0..1 + usize::from(self.fault_occurs(80)) {
+            let slowest = if self.fault_occurs(80) { 3_000_000 } else { 20_000 };
             let delay = Time::from_micros(self.rng.random_range(100..slowest));
             self.schedule(delay, event.clone());
         }
@@ -315,7 +315,7 @@ impl<'a> Simulation<'a> {
 
     /// Delivers a request to its receiver, unless a partition separates the two servers, and sends
     /// the reply.
-    fn request(&mut self, from: ServerId, incarnation: u32, message: Message) {
+    fn deliver_request(&mut self, from: ServerId, incarnation: u32, message: Message) {
         let me = message.to;
         if self.side[from] != self.side[me] {
             return;
@@ -325,10 +325,10 @@ impl<'a> Simulation<'a> {
             Request::RequestVote(args) if recovery.may_vote_for(&args) => {
                 Some(Reply::Vote(core.request_vote(args, now)))
             }
-            Request::AppendEntries(args) if recovery.follows() => {
+            Request::AppendEntries(args) if recovery.may_follow_leader() => {
                 Some(Reply::Append(core.append_entries(args, now)))
             }
-            Request::InstallSnapshot(args) if recovery.follows() => {
+            Request::InstallSnapshot(args) if recovery.may_follow_leader() => {
                 Some(Reply::Install(core.install_snapshot(args, now)))
             }
             _ => None,
@@ -339,7 +339,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Delivers a reply to server `me`, unless `me` has restarted or is cut off from the sender.
-    fn reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply) {
+    fn deliver_reply(&mut self, me: ServerId, incarnation: u32, message: &Message, reply: Reply) {
         let (from, seq) = (message.to, message.seq);
         if self.machines[me].incarnation != incarnation || self.side[from] != self.side[me] {
             return;
@@ -362,7 +362,7 @@ impl<'a> Simulation<'a> {
 
     // --- Figure 3 ---
 
-    fn check(&mut self, me: ServerId) {
+    fn check_safety_properties(&mut self, me: ServerId) {
         let machine = &self.machines[me];
         let Some((core, _)) = &machine.up else { return };
         let (term, leads) = core.state();

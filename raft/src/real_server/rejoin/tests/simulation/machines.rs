@@ -5,7 +5,7 @@ use super::*;
 const ASK_INTERVAL: Time = Time::from_millis(100);
 
 /// How many earlier states of a disk are kept as copies.
-const COPIES_MAX: usize = 8;
+const DISK_BACKUPS_MAX: usize = 8;
 
 impl Simulation<'_> {
     pub(super) fn start_server(&mut self, me: ServerId) {
@@ -20,15 +20,15 @@ impl Simulation<'_> {
 
     /// Sometimes takes a backup of the server's disk, and sometimes crashes the server. Returns
     /// true if it has crashed. This is called between any two saves.
-    pub(super) fn crashes(&mut self, me: ServerId) -> bool {
-        if self.happens(10) {
+    pub(super) fn maybe_back_up_or_crash(&mut self, me: ServerId) -> bool {
+        if self.fault_occurs(10) {
             let machine = &mut self.machines[me];
-            if machine.copies.len() == COPIES_MAX {
-                machine.copies.swap_remove(self.rng.random_range(0..COPIES_MAX));
+            if machine.copies.len() == DISK_BACKUPS_MAX {
+                machine.copies.swap_remove(self.rng.random_range(0..DISK_BACKUPS_MAX));
             }
             machine.copies.push((machine.disk.clone(), machine.record));
         }
-        let crashes = self.happens(1);
+        let crashes = self.fault_occurs(1);
         if crashes {
             self.machines[me].up = None;
         }
@@ -37,14 +37,14 @@ impl Simulation<'_> {
 
     /// Makes one random change: crashes a server, damages or replaces its disk, restarts servers,
     /// or partitions or heals the network.
-    pub(super) fn change(&mut self) {
+    pub(super) fn make_random_change(&mut self) {
         let servers = self.machines.len();
         let me = self.rng.random_range(0..servers);
         match self.rng.random_range(0..15) {
             0 => self.machines[me].up = None,
-            1 => self.empty(me),
-            2 => self.restore(me),
-            3 => self.restore_undeclared(me),
+            1 => self.wipe_disk(me),
+            2 => self.restore_backup(me),
+            3 => self.restore_backup_silently(me),
             4 => self.cut_log(me),
             5..=9 => (0..servers).for_each(|me| {
                 if self.machines[me].up.is_none() && self.rng.random() {
@@ -58,9 +58,11 @@ impl Simulation<'_> {
 
     /// Returns whether server `me` can lose data without a majority of the servers having lost
     /// data.
-    fn may_forget(&self, me: ServerId) -> bool {
-        let forgetful =
-            self.others(me).filter(|other| other.record.membership.may_have_forgotten()).count();
+    fn may_lose_data(&self, me: ServerId) -> bool {
+        let forgetful = self
+            .other_machines(me)
+            .filter(|other| other.record.membership.may_have_forgotten())
+            .count();
         forgetful < self.machines.len() / 2
     }
 
@@ -73,8 +75,8 @@ impl Simulation<'_> {
     }
 
     /// Replaces the server's disk with an empty one, unless a majority would then have lost data.
-    fn empty(&mut self, me: ServerId) {
-        if self.may_forget(me) {
+    fn wipe_disk(&mut self, me: ServerId) {
+        if self.may_lose_data(me) {
             self.counts.emptied += 1;
             self.replace_disk(
                 me,
@@ -86,7 +88,7 @@ impl Simulation<'_> {
 
     /// Returns a backup of the server's disk from a random earlier instant. Returns `None` if there
     /// is no backup, if the group has not been founded yet, or if the backup has another group id.
-    fn copy(&mut self, me: ServerId) -> Option<(Saved, Record)> {
+    fn random_backup(&mut self, me: ServerId) -> Option<(Saved, Record)> {
         let copy = self.machines[me].copies.choose(&mut self.rng)?;
         self.group
             .is_some_and(|id| copy.1.saved_group().is_none_or(|own| own == id))
@@ -94,18 +96,21 @@ impl Simulation<'_> {
     }
 
     /// Restores a backup of the server's disk, and tells the server that it may have lost data.
-    fn restore(&mut self, me: ServerId) {
-        if let Some((disk, record)) = self.copy(me).filter(|_| self.may_forget(me)) {
+    fn restore_backup(&mut self, me: ServerId) {
+        if let Some((disk, record)) = self.random_backup(me).filter(|_| self.may_lose_data(me)) {
             self.counts.restored += 1;
-            self.replace_disk(me, disk, record.recovering());
+            self.replace_disk(me, disk, record.marked_as_recovering());
         }
     }
 
     /// Restores a backup of the server's disk without telling the server. No other fault happens
     /// until that server has caught up.
-    fn restore_undeclared(&mut self, me: ServerId) {
-        let are_intact = self.others(me).all(|other| other.record.membership == Membership::Member);
-        if let Some((disk, record)) = self.copy(me).filter(|_| are_intact && self.may_forget(me)) {
+    fn restore_backup_silently(&mut self, me: ServerId) {
+        let are_intact =
+            self.other_machines(me).all(|other| other.record.membership == Membership::Member);
+        if let Some((disk, record)) =
+            self.random_backup(me).filter(|_| are_intact && self.may_lose_data(me))
+        {
             self.counts.undeclared += 1;
             self.replace_disk(me, disk, record);
             self.restored = Some(me);
@@ -117,10 +122,10 @@ impl Simulation<'_> {
     /// detects this.
     fn cut_log(&mut self, me: ServerId) {
         let record = self.machines[me].record;
-        if let Some((mut disk, _)) = self.copy(me).filter(|_| self.may_forget(me)) {
+        if let Some((mut disk, _)) = self.random_backup(me).filter(|_| self.may_lose_data(me)) {
             self.counts.cut += 1;
             disk.entries.truncate(self.rng.random_range(0..=disk.entries.len()));
-            self.replace_disk(me, disk, record.recovering());
+            self.replace_disk(me, disk, record.marked_as_recovering());
         }
     }
 
@@ -133,7 +138,7 @@ impl Simulation<'_> {
         }
     }
 
-    fn others(&self, me: ServerId) -> impl Iterator<Item = &Machine> {
+    fn other_machines(&self, me: ServerId) -> impl Iterator<Item = &Machine> {
         self.machines
             .iter()
             .enumerate()
@@ -143,15 +148,15 @@ impl Simulation<'_> {
 
     // --- Questions and answers ---
 
-    pub(super) fn ask(&mut self, me: ServerId, incarnation: u32) {
+    pub(super) fn ask_peers_for_state(&mut self, me: ServerId, incarnation: u32) {
         if self.machines[me].incarnation != incarnation {
             return;
         }
-        self.advance(me);
+        self.advance_recovery_and_save(me);
         let Some((_, recovery)) = &self.machines[me].up else { return };
         let (round, question, may_campaign) =
             (recovery.round(), recovery.question(), recovery.may_campaign());
-        for to in recovery.unanswered() {
+        for to in recovery.peers_yet_to_answer() {
             self.send_message(Event::Question { to, incarnation, round, question });
         }
         let interval = if may_campaign { 10 * ASK_INTERVAL } else { ASK_INTERVAL };
@@ -171,19 +176,19 @@ impl Simulation<'_> {
         }
         self.step(me, |core, recovery, now| match answer {
             Some((round, answer)) => recovery.receive(round, from, answer, core, now),
-            None => recovery.no_answer(from),
+            None => recovery.record_failed_call(from),
         });
-        self.advance(me);
+        self.advance_recovery_and_save(me);
     }
 
     /// Applies the recovery rule, and saves the record. The server may crash before the save.
-    fn advance(&mut self, me: ServerId) {
+    fn advance_recovery_and_save(&mut self, me: ServerId) {
         self.step(me, |core, recovery, now| recovery.advance(core, now));
         let machine = &mut self.machines[me];
         let Some((_, recovery)) = &mut machine.up else { return };
-        if let Some(record) = recovery.unsaved() {
+        if let Some(record) = recovery.unsaved_record() {
             machine.record = record;
-            recovery.saved(record);
+            recovery.mark_record_saved(record);
         }
         if machine.record.membership == Membership::Member {
             let id = machine.record.identity.group.expect("a member knows its group");
