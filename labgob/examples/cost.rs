@@ -18,7 +18,7 @@ struct Sample {
 }
 
 /// Times seven batches of `rounds` calls, and prints the time per call of the fastest batch.
-fn time(name: &str, rounds: u32, mut call: impl FnMut()) {
+fn print_time_per_call(name: &str, rounds: u32, mut call: impl FnMut()) {
     let round = |_| {
         let start = Instant::now();
         (0..rounds).for_each(|_| call());
@@ -40,19 +40,25 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     };
     let bytes = labgob::encode(&sample)?;
     println!("sample: {} bytes", bytes.len());
-    time("encode", 200_000, || drop(black_box(labgob::encode(black_box(&sample)))));
-    time("encoded_len", 200_000, || drop(black_box(labgob::encoded_len(black_box(&sample)))));
-    time("decode", 200_000, || drop(black_box(labgob::decode::<Sample>(black_box(&bytes)))));
+    print_time_per_call("encode", 200_000, || drop(black_box(labgob::encode(black_box(&sample)))));
+    print_time_per_call("encoded_len", 200_000, || {
+        drop(black_box(labgob::encoded_len(black_box(&sample))));
+    });
+    print_time_per_call("decode", 200_000, || {
+        drop(black_box(labgob::decode::<Sample>(black_box(&bytes))));
+    });
 
     let unit = labgob::encode(&())?;
-    time("decode nothing but a tag", 200_000, || {
+    print_time_per_call("decode nothing but a tag", 200_000, || {
         drop(black_box(labgob::decode::<()>(black_box(&unit))));
     });
 
     let numbers: Vec<u64> = (0..10_000).collect();
     let bytes = labgob::encode(&numbers)?;
-    time("encode 10,000 integers", 500, || drop(black_box(labgob::encode(black_box(&numbers)))));
-    time("decode 10,000 integers", 500, || {
+    print_time_per_call("encode 10,000 integers", 500, || {
+        drop(black_box(labgob::encode(black_box(&numbers))));
+    });
+    print_time_per_call("decode 10,000 integers", 500, || {
         drop(black_box(labgob::decode::<Vec<u64>>(black_box(&bytes))));
     });
     Ok(())

@@ -13,7 +13,7 @@ use thiserror::Error;
 #[non_exhaustive]
 pub enum EncodeError {
     /// The bytes would exceed [`ENCODED_BYTES_MAX`](crate::ENCODED_BYTES_MAX).
-    #[error("encoding {type_name}: needs more than {bytes_max} bytes")]
+    #[error("encoding {type_name}: the value exceeds the limit of {bytes_max} bytes")]
     TooLarge {
         /// The type that was being encoded.
         type_name: &'static str,
@@ -73,7 +73,8 @@ pub enum DecodeError {
     },
     /// A length prefix is larger than the rest of the input allows. No memory was allocated for it.
     #[error(
-        "decoding {type_name} at byte {offset}: length {claimed} claimed, {remaining} byte(s) left"
+        "decoding {type_name} at byte {offset}: the length prefix is {claimed}, \
+         but only {remaining} byte(s) are left"
     )]
     LengthTooLarge {
         /// The type that was being decoded.
@@ -121,7 +122,7 @@ pub enum DecodeError {
         reason: String,
     },
     /// The value is complete, but more input follows.
-    #[error("{trailing} byte(s) left over at byte {offset}, after {type_name}")]
+    #[error("{trailing} byte(s) left over at byte {offset}, after decoding {type_name}")]
     TrailingBytes {
         /// The last type that was decoded, `"nothing"` if none was.
         type_name: &'static str,

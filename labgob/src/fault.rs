@@ -11,7 +11,7 @@ use crate::{DEPTH_MAX, DecodeError, EMPTY_ELEMENTS_MAX};
 
 /// A decoding error that does not have its position and its type's name yet.
 #[derive(Debug)]
-pub(crate) struct Fault(Box<Kind>);
+pub(crate) struct UnlocatedDecodeError(Box<Kind>);
 
 #[derive(Debug)]
 enum Kind {
@@ -22,7 +22,7 @@ enum Kind {
     Invalid(String),
 }
 
-impl Fault {
+impl UnlocatedDecodeError {
     #[cold]
     fn new(kind: Kind) -> Self {
         Self(Box::new(kind))
@@ -33,12 +33,12 @@ impl Fault {
     }
 
     /// Returns the error for a length prefix that is too large for the `remaining` bytes.
-    pub(crate) fn length(claimed: u64, remaining: usize) -> Self {
+    pub(crate) fn length_exceeds_input(claimed: u64, remaining: usize) -> Self {
         Self::new(Kind::Length { claimed, remaining })
     }
 
     /// Returns the error for a value with too many zero-sized elements.
-    pub(crate) fn too_many_empty() -> Self {
+    pub(crate) fn too_many_zero_sized_elements() -> Self {
         Self::new(Kind::TooManyEmpty)
     }
 
@@ -60,7 +60,11 @@ impl Fault {
     }
 
     /// Converts this into the public error, adding the type's name and the position.
-    pub(crate) fn locate(self, type_name: &'static str, offset: usize) -> DecodeError {
+    pub(crate) fn with_type_and_position(
+        self,
+        type_name: &'static str,
+        offset: usize,
+    ) -> DecodeError {
         match *self.0 {
             Kind::Truncated { missing } => DecodeError::Truncated { type_name, offset, missing },
             Kind::Length { claimed, remaining } => {
@@ -75,7 +79,7 @@ impl Fault {
     }
 }
 
-impl From<BincodeError> for Fault {
+impl From<BincodeError> for UnlocatedDecodeError {
     #[cold]
     fn from(error: BincodeError) -> Self {
         match error {
@@ -94,15 +98,15 @@ impl From<BincodeError> for Fault {
     }
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for UnlocatedDecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Debug::fmt(&self.0, f)
     }
 }
 
-impl std::error::Error for Fault {}
+impl std::error::Error for UnlocatedDecodeError {}
 
-impl serde::de::Error for Fault {
+impl serde::de::Error for UnlocatedDecodeError {
     #[cold]
     fn custom<T: fmt::Display>(reason: T) -> Self {
         Self::invalid(reason.to_string())

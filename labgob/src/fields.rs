@@ -49,20 +49,20 @@ pub trait Contents {
 impl<T: Serialize> Contents for T {
     fn read(&self, reader: &mut dyn Reader) {
         // Errors can be ignored, because a value that fails to serialize was never encoded or sent.
-        self.serialize(Part { reader, name: "" }).ok();
+        self.serialize(FieldSerializer { reader, name: "" }).ok();
     }
 }
 
 /// Serializes one field into a [`Reader`].
-struct Part<'r> {
+struct FieldSerializer<'r> {
     reader: &'r mut dyn Reader,
     name: &'static str,
 }
 
 /// Serializes the parts of a compound field.
-struct Parts<'r>(&'r mut dyn Reader);
+struct CompoundFieldSerializer<'r>(&'r mut dyn Reader);
 
-impl<'r> Part<'r> {
+impl<'r> FieldSerializer<'r> {
     /// Passes this field to the reader as a primitive value.
     fn value(self, value: Value<'_>) -> Result<(), fmt::Error> {
         self.reader.value(self.name, value);
@@ -70,25 +70,25 @@ impl<'r> Part<'r> {
     }
 
     /// Starts this field as a compound field, and returns the serializer for its parts.
-    fn parts(self, is_list: bool) -> Result<Parts<'r>, fmt::Error> {
+    fn begin_compound(self, is_list: bool) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
         self.reader.begin(self.name, is_list);
-        Ok(Parts(self.reader))
+        Ok(CompoundFieldSerializer(self.reader))
     }
 
     /// Replaces the name of the field with the name of its enum variant.
-    fn variant(self, name: &'static str) -> Part<'r> {
-        Part { reader: self.reader, name }
+    fn named_after_variant(self, name: &'static str) -> FieldSerializer<'r> {
+        FieldSerializer { reader: self.reader, name }
     }
 }
 
-impl Parts<'_> {
+impl CompoundFieldSerializer<'_> {
     /// Passes one part of the compound field to the reader.
-    fn part<T: Serialize + ?Sized>(
+    fn serialize_part<T: Serialize + ?Sized>(
         &mut self,
         name: &'static str,
         value: &T,
     ) -> Result<(), fmt::Error> {
-        value.serialize(Part { reader: &mut *self.0, name })
+        value.serialize(FieldSerializer { reader: &mut *self.0, name })
     }
 
     /// Tells the reader that the compound field has no more parts.
@@ -106,16 +106,16 @@ macro_rules! values {
     };
 }
 
-impl<'r> Serializer for Part<'r> {
+impl<'r> Serializer for FieldSerializer<'r> {
     type Ok = ();
     type Error = fmt::Error;
-    type SerializeSeq = Parts<'r>;
-    type SerializeTuple = Parts<'r>;
-    type SerializeTupleStruct = Parts<'r>;
-    type SerializeTupleVariant = Parts<'r>;
-    type SerializeMap = Parts<'r>;
-    type SerializeStruct = Parts<'r>;
-    type SerializeStructVariant = Parts<'r>;
+    type SerializeSeq = CompoundFieldSerializer<'r>;
+    type SerializeTuple = CompoundFieldSerializer<'r>;
+    type SerializeTupleStruct = CompoundFieldSerializer<'r>;
+    type SerializeTupleVariant = CompoundFieldSerializer<'r>;
+    type SerializeMap = CompoundFieldSerializer<'r>;
+    type SerializeStruct = CompoundFieldSerializer<'r>;
+    type SerializeStructVariant = CompoundFieldSerializer<'r>;
 
     values! {
         serialize_bool bool => Value::Flag;
@@ -123,10 +123,10 @@ impl<'r> Serializer for Part<'r> {
         serialize_u16 u16 => |number| Value::Number(u64::from(number));
         serialize_u32 u32 => |number| Value::Number(u64::from(number));
         serialize_u64 u64 => Value::Number;
-        serialize_i8 i8 => |number| signed(i64::from(number));
-        serialize_i16 i16 => |number| signed(i64::from(number));
-        serialize_i32 i32 => |number| signed(i64::from(number));
-        serialize_i64 i64 => signed;
+        serialize_i8 i8 => |number| signed_integer_value(i64::from(number));
+        serialize_i16 i16 => |number| signed_integer_value(i64::from(number));
+        serialize_i32 i32 => |number| signed_integer_value(i64::from(number));
+        serialize_i64 i64 => signed_integer_value;
         serialize_f32 f32 => |number| Value::Real(f64::from(number));
         serialize_f64 f64 => Value::Real;
         serialize_str &str => Value::Text;
@@ -177,19 +177,23 @@ impl<'r> Serializer for Part<'r> {
         variant: &'static str,
         value: &T,
     ) -> Result<(), fmt::Error> {
-        value.serialize(self.variant(variant))
+        value.serialize(self.named_after_variant(variant))
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Result<Parts<'r>, fmt::Error> {
-        self.parts(true)
+    fn serialize_seq(self, _: Option<usize>) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.begin_compound(true)
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<Parts<'r>, fmt::Error> {
-        self.parts(false)
+    fn serialize_tuple(self, _: usize) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.begin_compound(false)
     }
 
-    fn serialize_tuple_struct(self, _: &'static str, _: usize) -> Result<Parts<'r>, fmt::Error> {
-        self.parts(false)
+    fn serialize_tuple_struct(
+        self,
+        _: &'static str,
+        _: usize,
+    ) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.begin_compound(false)
     }
 
     fn serialize_tuple_variant(
@@ -198,16 +202,20 @@ impl<'r> Serializer for Part<'r> {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Parts<'r>, fmt::Error> {
-        self.variant(variant).parts(false)
+    ) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.named_after_variant(variant).begin_compound(false)
     }
 
-    fn serialize_map(self, _: Option<usize>) -> Result<Parts<'r>, fmt::Error> {
-        self.parts(true)
+    fn serialize_map(self, _: Option<usize>) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.begin_compound(true)
     }
 
-    fn serialize_struct(self, _: &'static str, _: usize) -> Result<Parts<'r>, fmt::Error> {
-        self.parts(false)
+    fn serialize_struct(
+        self,
+        _: &'static str,
+        _: usize,
+    ) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.begin_compound(false)
     }
 
     fn serialize_struct_variant(
@@ -216,8 +224,8 @@ impl<'r> Serializer for Part<'r> {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Parts<'r>, fmt::Error> {
-        self.variant(variant).parts(false)
+    ) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
+        self.named_after_variant(variant).begin_compound(false)
     }
 
     /// Returns false, so that types serialize as they do for the binary encoding.
@@ -227,18 +235,18 @@ impl<'r> Serializer for Part<'r> {
 }
 
 /// Converts a signed integer to `Value::Number`, or to `Value::Negative` if it is below zero.
-fn signed(number: i64) -> Value<'static> {
+fn signed_integer_value(number: i64) -> Value<'static> {
     u64::try_from(number).map_or(Value::Negative(number), Value::Number)
 }
 
 macro_rules! lists {
     ($($kind:ident $method:ident;)*) => {
-        $(impl $kind for Parts<'_> {
+        $(impl $kind for CompoundFieldSerializer<'_> {
             type Ok = ();
             type Error = fmt::Error;
 
             fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), fmt::Error> {
-                self.part("", value)
+                self.serialize_part("", value)
             }
 
             fn end(self) -> Result<(), fmt::Error> {
@@ -255,16 +263,16 @@ lists! {
     SerializeTupleVariant serialize_field;
 }
 
-impl SerializeMap for Parts<'_> {
+impl SerializeMap for CompoundFieldSerializer<'_> {
     type Ok = ();
     type Error = fmt::Error;
 
     fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), fmt::Error> {
-        self.part("", key)
+        self.serialize_part("", key)
     }
 
     fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), fmt::Error> {
-        self.part("", value)
+        self.serialize_part("", value)
     }
 
     fn end(self) -> Result<(), fmt::Error> {
@@ -274,12 +282,12 @@ impl SerializeMap for Parts<'_> {
 
 macro_rules! structs {
     ($($kind:ident)*) => {
-        $(impl $kind for Parts<'_> {
+        $(impl $kind for CompoundFieldSerializer<'_> {
             type Ok = ();
             type Error = fmt::Error;
 
             fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), fmt::Error> {
-                self.part(name, value)
+                self.serialize_part(name, value)
             }
 
             fn end(self) -> Result<(), fmt::Error> {

@@ -13,15 +13,15 @@ use serde::de::{
     VariantAccess, Visitor,
 };
 
-use crate::fault::Fault;
+use crate::fault::UnlocatedDecodeError;
 use crate::reader::Reader;
 
 /// Implements the methods for primitive types, which bincode decodes directly.
 macro_rules! items {
     ($($deserialize:ident => $visit:ident,)*) => {$(
         #[inline]
-        fn $deserialize<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
-            visitor.$visit(self.item()?)
+        fn $deserialize<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, UnlocatedDecodeError> {
+            visitor.$visit(self.decode_primitive()?)
         }
     )*};
 }
@@ -29,14 +29,14 @@ macro_rules! items {
 /// Implements the methods that only a self-describing format can support. They return an error.
 macro_rules! self_describing_only {
     ($($deserialize:ident)*) => {$(
-        fn $deserialize<V: Visitor<'de>>(self, _: V) -> Result<V::Value, Fault> {
-            Err(Fault::not_self_describing())
+        fn $deserialize<V: Visitor<'de>>(self, _: V) -> Result<V::Value, UnlocatedDecodeError> {
+            Err(UnlocatedDecodeError::not_self_describing())
         }
     )*};
 }
 
 impl<'de> Deserializer<'de> for &mut Reader<'de> {
-    type Error = Fault;
+    type Error = UnlocatedDecodeError;
 
     items! {
         deserialize_bool => visit_bool,
@@ -57,41 +57,61 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
     self_describing_only! { deserialize_any deserialize_identifier deserialize_ignored_any }
 
     #[inline]
-    fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, UnlocatedDecodeError> {
         visitor.visit_u8(self.byte()?)
     }
 
     #[inline]
-    fn deserialize_str<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_str<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         visitor.visit_borrowed_str(self.str()?)
     }
 
     #[inline]
-    fn deserialize_string<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_string<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.deserialize_str(visitor)
     }
 
     #[inline]
-    fn deserialize_bytes<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_bytes<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         visitor.visit_borrowed_bytes(self.bytes()?)
     }
 
     #[inline]
-    fn deserialize_byte_buf<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_byte_buf<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.deserialize_bytes(visitor)
     }
 
     #[inline]
-    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_option<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         match self.byte()? {
             0 => visitor.visit_none(),
             1 => self.nested(|reader| visitor.visit_some(reader)),
-            byte => Err(Fault::invalid(format!("{byte} is neither None (0) nor Some (1)"))),
+            byte => Err(UnlocatedDecodeError::invalid(format!(
+                "{byte} is neither None (0) nor Some (1)"
+            ))),
         }
     }
 
     #[inline]
-    fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
+    fn deserialize_unit<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         visitor.visit_unit()
     }
 
@@ -100,7 +120,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         _name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, Fault> {
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         visitor.visit_unit()
     }
 
@@ -109,23 +129,33 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         _name: &'static str,
         visitor: V,
-    ) -> Result<V::Value, Fault> {
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         visitor.visit_newtype_struct(self)
     }
 
     #[inline]
-    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
-        Elements::read(self, |elements| visitor.visit_seq(elements))
+    fn deserialize_seq<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
+        LengthPrefixedAccess::read(self, |elements| visitor.visit_seq(elements))
     }
 
     #[inline]
-    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Fault> {
-        Elements::read(self, |elements| visitor.visit_map(elements))
+    fn deserialize_map<V: Visitor<'de>>(
+        self,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
+        LengthPrefixedAccess::read(self, |elements| visitor.visit_map(elements))
     }
 
     #[inline]
-    fn deserialize_tuple<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, Fault> {
-        visitor.visit_seq(Fields { reader: self, left: len })
+    fn deserialize_tuple<V: Visitor<'de>>(
+        self,
+        len: usize,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
+        visitor.visit_seq(FixedLengthAccess { reader: self, left: len })
     }
 
     #[inline]
@@ -134,7 +164,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         _name: &'static str,
         len: usize,
         visitor: V,
-    ) -> Result<V::Value, Fault> {
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.deserialize_tuple(len, visitor)
     }
 
@@ -144,7 +174,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         _name: &'static str,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Fault> {
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.deserialize_tuple(fields.len(), visitor)
     }
 
@@ -154,7 +184,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         _name: &'static str,
         _variants: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Fault> {
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.nested(|reader| visitor.visit_enum(Variant { reader }))
     }
 
@@ -165,19 +195,19 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
 }
 
 /// The fields of a struct, tuple or array. Their number comes from the type, so it needs no check.
-struct Fields<'a, 'de> {
+struct FixedLengthAccess<'a, 'de> {
     reader: &'a mut Reader<'de>,
     left: usize,
 }
 
-impl<'de> SeqAccess<'de> for Fields<'_, 'de> {
-    type Error = Fault;
+impl<'de> SeqAccess<'de> for FixedLengthAccess<'_, 'de> {
+    type Error = UnlocatedDecodeError;
 
     #[inline]
     fn next_element_seed<S: DeserializeSeed<'de>>(
         &mut self,
         seed: S,
-    ) -> Result<Option<S::Value>, Fault> {
+    ) -> Result<Option<S::Value>, UnlocatedDecodeError> {
         if self.left == 0 {
             return Ok(None);
         }
@@ -192,7 +222,7 @@ impl<'de> SeqAccess<'de> for Fields<'_, 'de> {
 }
 
 /// The elements of a sequence or the entries of a map. Their number comes from the untrusted input.
-struct Elements<'a, 'de> {
+struct LengthPrefixedAccess<'a, 'de> {
     reader: &'a mut Reader<'de>,
     left: usize,
     /// How many of the `left` elements are covered by the size hint.
@@ -201,32 +231,34 @@ struct Elements<'a, 'de> {
     entry_start: usize,
 }
 
-impl<'de> Elements<'_, 'de> {
+impl<'de> LengthPrefixedAccess<'_, 'de> {
     /// Reads the length of a sequence or map, and lets `visit` decode its elements. Fails if
     /// `visit` leaves any element unread.
     #[inline]
     fn read<T>(
         reader: &mut Reader<'de>,
-        visit: impl FnOnce(&mut Elements<'_, 'de>) -> Result<T, Fault>,
-    ) -> Result<T, Fault> {
+        visit: impl FnOnce(&mut LengthPrefixedAccess<'_, 'de>) -> Result<T, UnlocatedDecodeError>,
+    ) -> Result<T, UnlocatedDecodeError> {
         let len = reader.sequence_len()?;
         reader.nested(|reader| {
             let promised = reader.reserve_elements(len);
-            let mut elements = Elements { reader, left: len, promised, entry_start: 0 };
+            let mut elements = LengthPrefixedAccess { reader, left: len, promised, entry_start: 0 };
             let value = visit(&mut elements)?;
             let (left, promised) = (elements.left, elements.promised);
             reader.release_elements(promised);
             if left == 0 {
                 Ok(value)
             } else {
-                Err(Fault::invalid(format!("the type left {left} element(s) unread")))
+                Err(UnlocatedDecodeError::invalid(format!(
+                    "the type left {left} element(s) unread"
+                )))
             }
         })
     }
 
     /// Subtracts one from the number of elements left. Returns false if none was left.
     #[inline]
-    fn take(&mut self) -> bool {
+    fn count_off_element(&mut self) -> bool {
         if self.left == 0 {
             return false;
         }
@@ -241,20 +273,24 @@ impl<'de> Elements<'_, 'de> {
     /// Counts the last element against the limit on zero-sized elements if it consumed no input.
     /// `before` is the number of bytes that were unread before that element.
     #[inline]
-    fn count_if_zero_sized(&mut self, before: usize) -> Result<(), Fault> {
-        if self.reader.remaining() == before { self.reader.count_empty() } else { Ok(()) }
+    fn count_if_zero_sized(&mut self, before: usize) -> Result<(), UnlocatedDecodeError> {
+        if self.reader.remaining() == before {
+            self.reader.count_zero_sized_element()
+        } else {
+            Ok(())
+        }
     }
 }
 
-impl<'de> SeqAccess<'de> for &mut Elements<'_, 'de> {
-    type Error = Fault;
+impl<'de> SeqAccess<'de> for &mut LengthPrefixedAccess<'_, 'de> {
+    type Error = UnlocatedDecodeError;
 
     #[inline]
     fn next_element_seed<S: DeserializeSeed<'de>>(
         &mut self,
         seed: S,
-    ) -> Result<Option<S::Value>, Fault> {
-        if !self.take() {
+    ) -> Result<Option<S::Value>, UnlocatedDecodeError> {
+        if !self.count_off_element() {
             return Ok(None);
         }
         let before = self.reader.remaining();
@@ -269,15 +305,15 @@ impl<'de> SeqAccess<'de> for &mut Elements<'_, 'de> {
     }
 }
 
-impl<'de> MapAccess<'de> for &mut Elements<'_, 'de> {
-    type Error = Fault;
+impl<'de> MapAccess<'de> for &mut LengthPrefixedAccess<'_, 'de> {
+    type Error = UnlocatedDecodeError;
 
     #[inline]
     fn next_key_seed<S: DeserializeSeed<'de>>(
         &mut self,
         seed: S,
-    ) -> Result<Option<S::Value>, Fault> {
-        if !self.take() {
+    ) -> Result<Option<S::Value>, UnlocatedDecodeError> {
+        if !self.count_off_element() {
             return Ok(None);
         }
         self.entry_start = self.reader.remaining();
@@ -285,7 +321,10 @@ impl<'de> MapAccess<'de> for &mut Elements<'_, 'de> {
     }
 
     #[inline]
-    fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, Fault> {
+    fn next_value_seed<S: DeserializeSeed<'de>>(
+        &mut self,
+        seed: S,
+    ) -> Result<S::Value, UnlocatedDecodeError> {
         let value = seed.deserialize(&mut *self.reader)?;
         self.count_if_zero_sized(self.entry_start)?;
         Ok(value)
@@ -303,31 +342,42 @@ struct Variant<'a, 'de> {
 }
 
 impl<'de> EnumAccess<'de> for Variant<'_, 'de> {
-    type Error = Fault;
+    type Error = UnlocatedDecodeError;
     type Variant = Self;
 
     #[inline]
-    fn variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<(S::Value, Self), Fault> {
-        let index: U32Deserializer<Fault> = self.reader.item::<u32>()?.into_deserializer();
+    fn variant_seed<S: DeserializeSeed<'de>>(
+        self,
+        seed: S,
+    ) -> Result<(S::Value, Self), UnlocatedDecodeError> {
+        let index: U32Deserializer<UnlocatedDecodeError> =
+            self.reader.decode_primitive::<u32>()?.into_deserializer();
         Ok((seed.deserialize(index)?, self))
     }
 }
 
 impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
-    type Error = Fault;
+    type Error = UnlocatedDecodeError;
 
     #[inline]
-    fn unit_variant(self) -> Result<(), Fault> {
+    fn unit_variant(self) -> Result<(), UnlocatedDecodeError> {
         Ok(())
     }
 
     #[inline]
-    fn newtype_variant_seed<S: DeserializeSeed<'de>>(self, seed: S) -> Result<S::Value, Fault> {
+    fn newtype_variant_seed<S: DeserializeSeed<'de>>(
+        self,
+        seed: S,
+    ) -> Result<S::Value, UnlocatedDecodeError> {
         seed.deserialize(self.reader)
     }
 
     #[inline]
-    fn tuple_variant<V: Visitor<'de>>(self, len: usize, visitor: V) -> Result<V::Value, Fault> {
+    fn tuple_variant<V: Visitor<'de>>(
+        self,
+        len: usize,
+        visitor: V,
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.reader.deserialize_tuple(len, visitor)
     }
 
@@ -336,7 +386,7 @@ impl<'de> VariantAccess<'de> for Variant<'_, 'de> {
         self,
         fields: &'static [&'static str],
         visitor: V,
-    ) -> Result<V::Value, Fault> {
+    ) -> Result<V::Value, UnlocatedDecodeError> {
         self.reader.deserialize_tuple(fields.len(), visitor)
     }
 }

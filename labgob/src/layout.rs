@@ -15,7 +15,7 @@ use serde::de::{
 };
 
 /// The names of a struct's fields, or of an enum's variants.
-type Names = &'static [&'static str];
+type FieldOrVariantNames = &'static [&'static str];
 
 /// Lists the parts of `T` in the order in which they are encoded, one per line. Use it in tests: if
 /// the result changes, the format has changed.
@@ -33,9 +33,9 @@ type Names = &'static [&'static str];
 /// # Panics
 /// Panics if the type is recursive, or rejects zeros or empty strings.
 pub fn layout<T: DeserializeOwned>() -> String {
-    let mut whole = Part::default();
-    while !whole.is_known() {
-        let read = T::deserialize(Question { part: &mut whole, inside: None });
+    let mut whole = LayoutNode::default();
+    while !whole.is_fully_recorded() {
+        let read = T::deserialize(LayoutRecorder { part: &mut whole, inside: None });
         read.unwrap_or_else(|error| panic!("{} has no layout: {error}", type_name::<T>()));
     }
     let mut lines = String::new();
@@ -45,18 +45,18 @@ pub fn layout<T: DeserializeOwned>() -> String {
 
 /// One part of a type, with the parts that it contains.
 #[derive(Default, PartialEq)]
-struct Part {
+struct LayoutNode {
     name: &'static str,
     /// The kind of this part, such as `list` or `option`. Empty until the type's `Deserialize`
     /// implementation has requested this part.
     what: String,
-    parts: Vec<Part>,
+    parts: Vec<LayoutNode>,
 }
 
-impl Part {
+impl LayoutNode {
     /// Returns whether the kinds of this part and of all parts inside it have been recorded.
-    fn is_known(&self) -> bool {
-        !self.what.is_empty() && self.parts.iter().all(Part::is_known)
+    fn is_fully_recorded(&self) -> bool {
+        !self.what.is_empty() && self.parts.iter().all(LayoutNode::is_fully_recorded)
     }
 
     fn write(&self, depth: usize, lines: &mut String) {
@@ -72,29 +72,29 @@ impl Part {
 
 /// A deserializer that records, in `part`, which kind of data a type's `Deserialize` implementation
 /// requests.
-struct Question<'a> {
-    part: &'a mut Part,
-    inside: Option<&'a Inside<'a>>,
+struct LayoutRecorder<'a> {
+    part: &'a mut LayoutNode,
+    inside: Option<&'a EnclosingType<'a>>,
 }
 
 /// One of the types that enclose the current part, used to detect recursion.
-struct Inside<'a> {
-    names: Names,
-    outer: Option<&'a Inside<'a>>,
+struct EnclosingType<'a> {
+    names: FieldOrVariantNames,
+    outer: Option<&'a EnclosingType<'a>>,
 }
 
-impl Question<'_> {
+impl LayoutRecorder<'_> {
     /// Records the kind of this part, and how many parts it contains.
     fn record(&mut self, what: &str, count: usize) {
         if self.part.what.is_empty() {
             self.part.what = what.into();
-            self.part.parts.resize_with(count, Part::default);
+            self.part.parts.resize_with(count, LayoutNode::default);
         }
     }
 
     /// Like `record`, for a part with named fields or variants. The name of the type itself is not
     /// recorded, because it does not affect the layout.
-    fn record_named(&mut self, what: &str, names: Names) -> Result<(), Error> {
+    fn record_named(&mut self, what: &str, names: FieldOrVariantNames) -> Result<(), Error> {
         let mut types = std::iter::successors(self.inside, |inside| inside.outer);
         if !names.is_empty() && types.any(|inside| std::ptr::eq(inside.names, names)) {
             return Err(Error::custom("it contains itself"));
@@ -105,9 +105,9 @@ impl Question<'_> {
     }
 }
 
-impl<'a> Question<'a> {
-    fn parts(self) -> Parts<'a> {
-        Parts { left: self.part.parts.iter_mut(), inside: self.inside }
+impl<'a> LayoutRecorder<'a> {
+    fn into_child_access(self) -> ChildNodeAccess<'a> {
+        ChildNodeAccess { left: self.part.parts.iter_mut(), inside: self.inside }
     }
 }
 
@@ -121,7 +121,7 @@ macro_rules! plain {
     };
 }
 
-impl<'de> Deserializer<'de> for Question<'_> {
+impl<'de> Deserializer<'de> for LayoutRecorder<'_> {
     type Error = Error;
 
     plain! {
@@ -180,17 +180,17 @@ impl<'de> Deserializer<'de> for Question<'_> {
 
     fn deserialize_option<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
         self.record("option", 1);
-        visitor.visit_some(Question { part: &mut self.part.parts[0], inside: self.inside })
+        visitor.visit_some(LayoutRecorder { part: &mut self.part.parts[0], inside: self.inside })
     }
 
     fn deserialize_seq<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
         self.record("list", 1);
-        visitor.visit_seq(self.parts())
+        visitor.visit_seq(self.into_child_access())
     }
 
     fn deserialize_map<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, Error> {
         self.record("map", 2);
-        visitor.visit_map(self.parts())
+        visitor.visit_map(self.into_child_access())
     }
 
     fn deserialize_tuple<V: Visitor<'de>>(
@@ -199,7 +199,7 @@ impl<'de> Deserializer<'de> for Question<'_> {
         visitor: V,
     ) -> Result<V::Value, Error> {
         self.record(&format!("{len} parts"), len);
-        visitor.visit_seq(self.parts())
+        visitor.visit_seq(self.into_child_access())
     }
 
     fn deserialize_tuple_struct<V: Visitor<'de>>(
@@ -214,37 +214,39 @@ impl<'de> Deserializer<'de> for Question<'_> {
     fn deserialize_struct<V: Visitor<'de>>(
         mut self,
         _: &str,
-        names: Names,
+        names: FieldOrVariantNames,
         visitor: V,
     ) -> Result<V::Value, Error> {
         self.record_named("fields", names)?;
-        let inside = Inside { names, outer: self.inside };
-        visitor.visit_seq(Parts { left: self.part.parts.iter_mut(), inside: Some(&inside) })
+        let inside = EnclosingType { names, outer: self.inside };
+        visitor
+            .visit_seq(ChildNodeAccess { left: self.part.parts.iter_mut(), inside: Some(&inside) })
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
         mut self,
         _: &str,
-        names: Names,
+        names: FieldOrVariantNames,
         visitor: V,
     ) -> Result<V::Value, Error> {
         self.record_named("one of", names)?;
-        let inside = Inside { names, outer: self.inside };
-        let number = self.part.parts.iter().position(|part| !part.is_known()).unwrap_or_default();
+        let inside = EnclosingType { names, outer: self.inside };
+        let number =
+            self.part.parts.iter().position(|part| !part.is_fully_recorded()).unwrap_or_default();
         visitor.visit_enum(Variant {
             number,
-            question: Question { part: &mut self.part.parts[number], inside: Some(&inside) },
+            question: LayoutRecorder { part: &mut self.part.parts[number], inside: Some(&inside) },
         })
     }
 }
 
 /// Yields the parts of one value in order.
-struct Parts<'a> {
-    left: std::slice::IterMut<'a, Part>,
-    inside: Option<&'a Inside<'a>>,
+struct ChildNodeAccess<'a> {
+    left: std::slice::IterMut<'a, LayoutNode>,
+    inside: Option<&'a EnclosingType<'a>>,
 }
 
-impl<'de> SeqAccess<'de> for Parts<'_> {
+impl<'de> SeqAccess<'de> for ChildNodeAccess<'_> {
     type Error = Error;
 
     fn next_element_seed<T: DeserializeSeed<'de>>(
@@ -252,11 +254,11 @@ impl<'de> SeqAccess<'de> for Parts<'_> {
         seed: T,
     ) -> Result<Option<T::Value>, Error> {
         let inside = self.inside;
-        self.left.next().map(|part| seed.deserialize(Question { part, inside })).transpose()
+        self.left.next().map(|part| seed.deserialize(LayoutRecorder { part, inside })).transpose()
     }
 }
 
-impl<'de> MapAccess<'de> for Parts<'_> {
+impl<'de> MapAccess<'de> for ChildNodeAccess<'_> {
     type Error = Error;
 
     fn next_key_seed<K: DeserializeSeed<'de>>(
@@ -275,23 +277,23 @@ impl<'de> MapAccess<'de> for Parts<'_> {
 /// One variant of an enum.
 struct Variant<'a> {
     number: usize,
-    question: Question<'a>,
+    question: LayoutRecorder<'a>,
 }
 
 impl<'a, 'de> EnumAccess<'de> for Variant<'a> {
     type Error = Error;
-    type Variant = Question<'a>;
+    type Variant = LayoutRecorder<'a>;
 
     fn variant_seed<V: DeserializeSeed<'de>>(
         self,
         seed: V,
-    ) -> Result<(V::Value, Question<'a>), Error> {
+    ) -> Result<(V::Value, LayoutRecorder<'a>), Error> {
         let number: U32Deserializer<Error> = (self.number as u32).into_deserializer();
         Ok((seed.deserialize(number)?, self.question))
     }
 }
 
-impl<'de> VariantAccess<'de> for Question<'_> {
+impl<'de> VariantAccess<'de> for LayoutRecorder<'_> {
     type Error = Error;
 
     fn unit_variant(mut self) -> Result<(), Error> {
@@ -307,7 +309,11 @@ impl<'de> VariantAccess<'de> for Question<'_> {
         self.deserialize_tuple(len, visitor)
     }
 
-    fn struct_variant<V: Visitor<'de>>(self, names: Names, visitor: V) -> Result<V::Value, Error> {
+    fn struct_variant<V: Visitor<'de>>(
+        self,
+        names: FieldOrVariantNames,
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         self.deserialize_struct("", names, visitor)
     }
 }

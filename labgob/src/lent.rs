@@ -25,11 +25,11 @@ thread_local! {
 }
 
 /// The size of each buffer that encoded values share.
-const ROOM_BYTES: usize = 16 << 10;
+const SHARED_BUFFER_BYTES: usize = 16 << 10;
 
 /// The payloads of a message that is shorter than this many bytes are copied, because sharing a
 /// buffer also has a cost.
-const SHARED_FROM: usize = 1024;
+const SHARED_MESSAGE_BYTES_MIN: usize = 1024;
 
 /// Decodes one `T` that takes up all of `message`, like [`decode`](crate::decode). Unless the
 /// message is short, the fields marked `#[serde(with = "labgob::lent")]` share its buffer.
@@ -44,7 +44,7 @@ pub fn decode<T: DeserializeOwned>(message: Vec<u8>) -> Result<T, DecodeError> {
             MESSAGE.set(self.0.take());
         }
     }
-    if message.len() < SHARED_FROM {
+    if message.len() < SHARED_MESSAGE_BYTES_MIN {
         return crate::decode(&message);
     }
     let message = Bytes::from(message);
@@ -63,13 +63,13 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Bytes, EncodeError> {
 }
 
 /// Copies `bytes` to the end of the shared buffer.
-pub(crate) fn copy(bytes: &[u8]) -> Bytes {
-    if bytes.len() > ROOM_BYTES {
+pub(crate) fn copy_to_shared_buffer(bytes: &[u8]) -> Bytes {
+    if bytes.len() > SHARED_BUFFER_BYTES {
         return Bytes::copy_from_slice(bytes);
     }
     ROOM.with_borrow_mut(|room| {
         if room.capacity() < bytes.len() {
-            *room = BytesMut::with_capacity(ROOM_BYTES);
+            *room = BytesMut::with_capacity(SHARED_BUFFER_BYTES);
         }
         room.extend_from_slice(bytes);
         room.split().freeze()
@@ -91,13 +91,13 @@ pub fn serialize<S: Serializer>(payload: &Bytes, serializer: S) -> Result<S::Ok,
 /// # Errors
 /// Returns the deserializer's errors.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Bytes, D::Error> {
-    deserializer.deserialize_byte_buf(Payload)
+    deserializer.deserialize_byte_buf(PayloadVisitor)
 }
 
 /// The serde visitor that deserializes a payload.
-struct Payload;
+struct PayloadVisitor;
 
-impl<'de> Visitor<'de> for Payload {
+impl<'de> Visitor<'de> for PayloadVisitor {
     type Value = Bytes;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

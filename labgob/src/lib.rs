@@ -181,5 +181,5 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
 /// The same as for [`encode`].
 #[inline]
 pub fn encoded_len<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeError> {
-    writer::count(value)
+    writer::count_encoded_bytes(value)
 }

@@ -8,7 +8,7 @@ use bincode::de::read::Reader as BincodeReader;
 use bincode::de::{Decode, DecoderImpl};
 use bincode::error::DecodeError as BincodeError;
 
-use crate::fault::Fault;
+use crate::fault::UnlocatedDecodeError;
 use crate::{DEPTH_MAX, EMPTY_ELEMENTS_MAX};
 
 /// A cursor over the bytes of one value, with the remaining budgets for decoding it.
@@ -50,44 +50,47 @@ impl<'de> Reader<'de> {
 
     /// Decodes one integer, float, boolean or character.
     #[inline]
-    pub(crate) fn item<T: Decode<()>>(&mut self) -> Result<T, Fault> {
+    pub(crate) fn decode_primitive<T: Decode<()>>(&mut self) -> Result<T, UnlocatedDecodeError> {
         self.item_rest = self.rest.len();
         let config: Configuration = config::standard();
-        T::decode(&mut DecoderImpl::new(Cursor(&mut self.rest), config, ())).map_err(Fault::from)
+        T::decode(&mut DecoderImpl::new(Cursor(&mut self.rest), config, ()))
+            .map_err(UnlocatedDecodeError::from)
     }
 
     /// Reads one raw byte. This is a fast path, because a `Vec<u8>` is decoded byte by byte.
     #[inline]
-    pub(crate) fn byte(&mut self) -> Result<u8, Fault> {
+    pub(crate) fn byte(&mut self) -> Result<u8, UnlocatedDecodeError> {
         self.item_rest = self.rest.len();
-        let (&byte, rest) = self.rest.split_first().ok_or_else(|| Fault::truncated(1))?;
+        let (&byte, rest) =
+            self.rest.split_first().ok_or_else(|| UnlocatedDecodeError::truncated(1))?;
         self.rest = rest;
         Ok(byte)
     }
 
     /// Reads a length-prefixed byte string. It is borrowed from the input, so a false length
     /// allocates nothing.
-    pub(crate) fn bytes(&mut self) -> Result<&'de [u8], Fault> {
-        let claimed = self.item::<u64>()?;
+    pub(crate) fn bytes(&mut self) -> Result<&'de [u8], UnlocatedDecodeError> {
+        let claimed = self.decode_primitive::<u64>()?;
         let split = usize::try_from(claimed).ok().and_then(|len| self.rest.split_at_checked(len));
-        let (bytes, rest) = split.ok_or_else(|| Fault::length(claimed, self.rest.len()))?;
+        let (bytes, rest) = split
+            .ok_or_else(|| UnlocatedDecodeError::length_exceeds_input(claimed, self.rest.len()))?;
         self.rest = rest;
         Ok(bytes)
     }
 
-    pub(crate) fn str(&mut self) -> Result<&'de str, Fault> {
+    pub(crate) fn str(&mut self) -> Result<&'de str, UnlocatedDecodeError> {
         let bytes = self.bytes()?;
         std::str::from_utf8(bytes)
-            .map_err(|error| Fault::invalid(format!("text is not UTF-8: {error}")))
+            .map_err(|error| UnlocatedDecodeError::invalid(format!("text is not UTF-8: {error}")))
     }
 
     /// Reads the length prefix of a sequence or map, and checks that it is plausible. Every element
     /// takes at least one byte, except for a limited number of zero-sized ones.
-    pub(crate) fn sequence_len(&mut self) -> Result<usize, Fault> {
-        let claimed = self.item::<u64>()?;
+    pub(crate) fn sequence_len(&mut self) -> Result<usize, UnlocatedDecodeError> {
+        let claimed = self.decode_primitive::<u64>()?;
         match usize::try_from(claimed) {
             Ok(len) if len <= self.rest.len().max(EMPTY_ELEMENTS_MAX) => Ok(len),
-            _ => Err(Fault::length(claimed, self.rest.len())),
+            _ => Err(UnlocatedDecodeError::length_exceeds_input(claimed, self.rest.len())),
         }
     }
 
@@ -110,8 +113,11 @@ impl<'de> Reader<'de> {
 
     /// Counts a zero-sized element against its limit.
     #[inline]
-    pub(crate) fn count_empty(&mut self) -> Result<(), Fault> {
-        self.empties_left = self.empties_left.checked_sub(1).ok_or_else(Fault::too_many_empty)?;
+    pub(crate) fn count_zero_sized_element(&mut self) -> Result<(), UnlocatedDecodeError> {
+        self.empties_left = self
+            .empties_left
+            .checked_sub(1)
+            .ok_or_else(UnlocatedDecodeError::too_many_zero_sized_elements)?;
         Ok(())
     }
 
@@ -119,11 +125,11 @@ impl<'de> Reader<'de> {
     #[inline]
     pub(crate) fn nested<T>(
         &mut self,
-        body: impl FnOnce(&mut Self) -> Result<T, Fault>,
-    ) -> Result<T, Fault> {
+        body: impl FnOnce(&mut Self) -> Result<T, UnlocatedDecodeError>,
+    ) -> Result<T, UnlocatedDecodeError> {
         let Some(depth_left) = self.depth_left.checked_sub(1) else {
             self.item_rest = self.rest.len();
-            return Err(Fault::too_deep());
+            return Err(UnlocatedDecodeError::too_deep());
         };
         self.depth_left = depth_left;
         let value = body(self)?;

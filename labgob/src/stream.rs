@@ -6,13 +6,13 @@ use std::any::type_name;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::fault::Fault;
+use crate::fault::UnlocatedDecodeError;
 use crate::reader::Reader;
 use crate::tag::TAG_BYTES;
 use crate::{DecodeError, ENCODED_BYTES_MAX, EncodeError, Tag, writer};
 
 /// The initial capacity of the buffer. Most messages in the labs fit, so the buffer rarely grows.
-pub(crate) const CAPACITY_FIRST: usize = 128;
+pub(crate) const INITIAL_BUFFER_CAPACITY: usize = 128;
 
 /// Writes several values into one byte stream, each with its own tag.
 ///
@@ -45,7 +45,7 @@ impl Encoder {
     #[inline]
     pub fn put<T: Serialize + ?Sized>(mut self, value: &T) -> Result<Self, EncodeError> {
         if self.bytes.is_empty() {
-            self.bytes.reserve(CAPACITY_FIRST);
+            self.bytes.reserve(INITIAL_BUFFER_CAPACITY);
         }
         let bytes_max = ENCODED_BYTES_MAX - self.bytes.len();
         writer::append(Tag::of::<T>(), value, &mut self.bytes, bytes_max)?;
@@ -102,7 +102,7 @@ impl<'a> Decoder<'a> {
     /// The same as for [`Decoder::get`].
     #[inline]
     pub fn get_tagged<T: DeserializeOwned>(&mut self, tag: Tag) -> Result<T, DecodeError> {
-        let body = self.after_tag(tag, type_name::<T>())?;
+        let body = self.check_and_skip_tag(tag, type_name::<T>())?;
         let mut reader = Reader::new(body);
         match T::deserialize(&mut reader) {
             Ok(value) => {
@@ -110,12 +110,16 @@ impl<'a> Decoder<'a> {
                 self.type_name_last = type_name::<T>();
                 Ok(value)
             }
-            Err(fault) => Err(self.locate(fault, &reader, type_name::<T>())),
+            Err(fault) => Err(self.with_type_and_position(fault, &reader, type_name::<T>())),
         }
     }
 
     /// Checks the input's size and the next tag, and returns the bytes after the tag.
-    fn after_tag(&self, expected: Tag, type_name: &'static str) -> Result<&'a [u8], DecodeError> {
+    fn check_and_skip_tag(
+        &self,
+        expected: Tag,
+        type_name: &'static str,
+    ) -> Result<&'a [u8], DecodeError> {
         let (bytes, offset) = (self.bytes.len(), self.offset);
         if bytes > ENCODED_BYTES_MAX {
             return Err(DecodeError::TooLarge { type_name, bytes, bytes_max: ENCODED_BYTES_MAX });
@@ -133,8 +137,13 @@ impl<'a> Decoder<'a> {
 
     /// Converts `fault` into the public error, adding the type's name and the reader's position.
     #[cold]
-    fn locate(&self, fault: Fault, reader: &Reader<'_>, type_name: &'static str) -> DecodeError {
-        fault.locate(type_name, self.bytes.len() - reader.remaining_at_item())
+    fn with_type_and_position(
+        &self,
+        fault: UnlocatedDecodeError,
+        reader: &Reader<'_>,
+        type_name: &'static str,
+    ) -> DecodeError {
+        fault.with_type_and_position(type_name, self.bytes.len() - reader.remaining_at_item())
     }
 
     /// Returns the number of unread bytes.

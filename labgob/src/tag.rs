@@ -18,16 +18,16 @@ use crate::{DecodeError, Decoder, ENCODED_BYTES_MAX, EncodeError, lent, writer};
 pub(crate) const TAG_BYTES: usize = 4;
 
 /// The start of the compiler's name for any `Vec<T>`.
-const VEC: &[u8] = b"alloc::vec::Vec<";
+const VEC_TYPE_NAME_PREFIX: &[u8] = b"alloc::vec::Vec<";
 /// The compiler's name for `String`.
-const STRING: &[u8] = b"alloc::string::String";
+const STRING_TYPE_NAME: &[u8] = b"alloc::string::String";
 
 /// Two arbitrary odd constants: the fractional parts of pi and of the golden ratio.
-const SEED: u64 = 0x243F_6A88_85A3_08D3;
-const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
+const HASH_SEED: u64 = 0x243F_6A88_85A3_08D3;
+const HASH_MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;
 
 /// Makes the tag of a sequence of `T` differ from the tag of `T`.
-const SEQUENCE: u64 = 0x1319_8A2E_0370_7344;
+const SEQUENCE_HASH_SEED: u64 = 0x1319_8A2E_0370_7344;
 
 /// A scratch buffer that has grown beyond this size is freed instead of being reused.
 const BUFFER_BYTES_MAX: usize = 64 << 10;
@@ -80,7 +80,7 @@ impl Tag {
     /// Returns the bytes that precede each value with this tag. They are a hash of the name.
     #[inline]
     pub fn bytes(self) -> [u8; TAG_BYTES] {
-        known(self.0).to_le_bytes()
+        cached_tag_of_name(self.0).to_le_bytes()
     }
 
     /// Overwrites the tag of an encoded value with `self`. Use it for a value from another program,
@@ -131,7 +131,8 @@ impl Tag {
     pub fn encode_lent<T: Serialize + ?Sized>(self, value: &T) -> Result<Bytes, EncodeError> {
         let mut buffer = BUFFER.take();
         buffer.clear();
-        let taken = self.encode_into(value, &mut buffer).map(|()| lent::copy(&buffer));
+        let taken =
+            self.encode_into(value, &mut buffer).map(|()| lent::copy_to_shared_buffer(&buffer));
         if buffer.capacity() <= BUFFER_BYTES_MAX {
             BUFFER.set(buffer);
         }
@@ -159,14 +160,14 @@ thread_local! {
 
 /// Returns the tag for a name, using the cache. The same few types are encoded again and again, and
 /// a lookup costs a tenth as much as hashing the name.
-fn known(name: &'static str) -> u32 {
+fn cached_tag_of_name(name: &'static str) -> u32 {
     KNOWN.with(|known| {
         let place = &known[(name.as_ptr() as usize / 16 + name.len()) % known.len()];
         let (known_name, tag) = place.get();
         if std::ptr::eq(known_name, name) {
             return tag;
         }
-        let tag = of_name(name);
+        let tag = compute_tag_of_name(name);
         place.set((name, tag));
         tag
     })
@@ -175,21 +176,23 @@ fn known(name: &'static str) -> u32 {
 /// Computes the tag for a name. This is not generic, so it is compiled once instead of in every
 /// crate that encodes something. It works on bytes rather than characters, so that it is fast even
 /// in unoptimised builds.
-fn of_name(name: &str) -> u32 {
+fn compute_tag_of_name(name: &str) -> u32 {
     let name = strip_references(name.as_bytes());
     match name {
-        b"str" => hash(SEED, STRING),
+        b"str" => hash(HASH_SEED, STRING_TYPE_NAME),
         [b'[' | b'a', ..] => match element_of_sequence(name) {
-            Some(element) => hash(SEED ^ SEQUENCE, element),
-            None => hash(SEED, name),
+            Some(element) => hash(HASH_SEED ^ SEQUENCE_HASH_SEED, element),
+            None => hash(HASH_SEED, name),
         },
-        [b'(', ..] if name.contains(&b'&') => hash(SEED, owned(name).as_bytes()),
-        _ => hash(SEED, name),
+        [b'(', ..] if name.contains(&b'&') => {
+            hash(HASH_SEED, tuple_name_without_references(name).as_bytes())
+        }
+        _ => hash(HASH_SEED, name),
     }
 }
 
 /// Returns the name of a tuple type with its references removed.
-fn owned(tuple: &[u8]) -> String {
+fn tuple_name_without_references(tuple: &[u8]) -> String {
     let name = String::from_utf8_lossy(tuple).replace("&mut ", "&");
     ["&str,", "&str)"]
         .into_iter()
@@ -209,27 +212,27 @@ fn strip_references(mut name: &[u8]) -> &[u8] {
 fn element_of_sequence(name: &[u8]) -> Option<&[u8]> {
     match name {
         [b'[', element @ .., b']'] => Some(element),
-        _ => name.strip_prefix(VEC)?.strip_suffix(b">"),
+        _ => name.strip_prefix(VEC_TYPE_NAME_PREFIX)?.strip_suffix(b">"),
     }
 }
 
 /// A multiply-and-fold hash that processes eight bytes at a time. Names are about fifty bytes long,
 /// so hashing one byte by byte would cost more than encoding a small message.
 fn hash(seed: u64, mut bytes: &[u8]) -> u32 {
-    let mut state = seed ^ (bytes.len() as u64).wrapping_mul(MULTIPLIER);
+    let mut state = seed ^ (bytes.len() as u64).wrapping_mul(HASH_MULTIPLIER);
     while let Some((word, rest)) = bytes.split_first_chunk::<8>() {
-        state = fold(state ^ u64::from_le_bytes(*word));
+        state = mix_bits(state ^ u64::from_le_bytes(*word));
         bytes = rest;
     }
     let tail = bytes.iter().fold(0, |tail, &byte| tail << 8 | u64::from(byte));
-    state = fold(state ^ tail);
+    state = mix_bits(state ^ tail);
     (state ^ (state >> 32)) as u32
 }
 
 /// Mixes the bits of `word`, by multiplying it and folding the high half into the low half.
 #[inline]
-fn fold(word: u64) -> u64 {
-    let product = word.wrapping_mul(MULTIPLIER);
+fn mix_bits(word: u64) -> u64 {
+    let product = word.wrapping_mul(HASH_MULTIPLIER);
     product ^ (product >> 32)
 }
 
@@ -237,42 +240,42 @@ fn fold(word: u64) -> u64 {
 mod tests {
     use super::*;
 
-    fn of<T: ?Sized>() -> [u8; TAG_BYTES] {
+    fn tag_bytes_of<T: ?Sized>() -> [u8; TAG_BYTES] {
         Tag::of::<T>().bytes()
     }
 
     #[test]
     fn borrowed_and_owned_forms_share_a_tag() {
-        assert_eq!(of::<str>(), of::<String>());
-        assert_eq!(of::<&&str>(), of::<String>());
-        assert_eq!(of::<&mut u64>(), of::<u64>());
-        assert_eq!(of::<[u16]>(), of::<Vec<u16>>());
-        assert_eq!(of::<&[u16]>(), of::<Vec<u16>>());
-        assert_eq!(of::<[[u8; 4]]>(), of::<Vec<[u8; 4]>>());
-        assert_eq!(of::<(&Vec<u8>, &mut u64)>(), of::<(Vec<u8>, u64)>());
-        assert_eq!(of::<(u8, &str, &&str)>(), of::<(u8, String, String)>());
+        assert_eq!(tag_bytes_of::<str>(), tag_bytes_of::<String>());
+        assert_eq!(tag_bytes_of::<&&str>(), tag_bytes_of::<String>());
+        assert_eq!(tag_bytes_of::<&mut u64>(), tag_bytes_of::<u64>());
+        assert_eq!(tag_bytes_of::<[u16]>(), tag_bytes_of::<Vec<u16>>());
+        assert_eq!(tag_bytes_of::<&[u16]>(), tag_bytes_of::<Vec<u16>>());
+        assert_eq!(tag_bytes_of::<[[u8; 4]]>(), tag_bytes_of::<Vec<[u8; 4]>>());
+        assert_eq!(tag_bytes_of::<(&Vec<u8>, &mut u64)>(), tag_bytes_of::<(Vec<u8>, u64)>());
+        assert_eq!(tag_bytes_of::<(u8, &str, &&str)>(), tag_bytes_of::<(u8, String, String)>());
     }
 
     /// Types with similar names or shapes must still get different tags.
     #[test]
     fn distinct_types_have_distinct_tags() {
         let tags = [
-            of::<u8>(),
-            of::<u16>(),
-            of::<i16>(),
-            of::<String>(),
-            of::<Vec<String>>(),
-            of::<Vec<Vec<String>>>(),
-            of::<[u8; 3]>(),
-            of::<[u8; 4]>(),
-            of::<Vec<u8>>(),
-            of::<Vec<[u8; 4]>>(),
-            of::<[[u8; 4]; 4]>(),
-            of::<Option<u8>>(),
-            of::<Box<u8>>(),
-            of::<(u8, u16)>(),
-            of::<(u16, u8)>(),
-            of::<()>(),
+            tag_bytes_of::<u8>(),
+            tag_bytes_of::<u16>(),
+            tag_bytes_of::<i16>(),
+            tag_bytes_of::<String>(),
+            tag_bytes_of::<Vec<String>>(),
+            tag_bytes_of::<Vec<Vec<String>>>(),
+            tag_bytes_of::<[u8; 3]>(),
+            tag_bytes_of::<[u8; 4]>(),
+            tag_bytes_of::<Vec<u8>>(),
+            tag_bytes_of::<Vec<[u8; 4]>>(),
+            tag_bytes_of::<[[u8; 4]; 4]>(),
+            tag_bytes_of::<Option<u8>>(),
+            tag_bytes_of::<Box<u8>>(),
+            tag_bytes_of::<(u8, u16)>(),
+            tag_bytes_of::<(u16, u8)>(),
+            tag_bytes_of::<()>(),
         ];
         let distinct: std::collections::BTreeSet<_> = tags.iter().collect();
         assert_eq!(distinct.len(), tags.len());
@@ -283,14 +286,14 @@ mod tests {
     fn the_cache_returns_the_right_tag() {
         for number in 1000..2000 {
             let name = format!("type {number}").leak();
-            assert_eq!(known(name), of_name(name));
+            assert_eq!(cached_tag_of_name(name), compute_tag_of_name(name));
         }
     }
 
     /// The hash function must never change. Only the names depend on the compiler.
     #[test]
     fn the_hash_is_fixed() {
-        assert_eq!(of_name("raft::rpc::RequestVoteArgs"), 1_147_532_130);
-        assert_eq!(of_name("u64"), 2_742_272_952);
+        assert_eq!(compute_tag_of_name("raft::rpc::RequestVoteArgs"), 1_147_532_130);
+        assert_eq!(compute_tag_of_name("u64"), 2_742_272_952);
     }
 }

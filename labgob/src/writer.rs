@@ -19,7 +19,7 @@ pub(crate) fn append<T: Serialize + ?Sized>(
     bytes_max: usize,
 ) -> Result<(), EncodeError> {
     let start = out.len();
-    let mut writer = Appending { len_max: start.saturating_add(bytes_max), out };
+    let mut writer = LimitedVecWriter { len_max: start.saturating_add(bytes_max), out };
     let result = write(tag, value, &mut writer);
     if result.is_err() {
         writer.out.truncate(start);
@@ -28,8 +28,8 @@ pub(crate) fn append<T: Serialize + ?Sized>(
 }
 
 /// Returns the encoded size of the tag and the value.
-pub(crate) fn count<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeError> {
-    let mut writer = Counting { bytes: 0 };
+pub(crate) fn count_encoded_bytes<T: Serialize + ?Sized>(value: &T) -> Result<usize, EncodeError> {
+    let mut writer = ByteCountingWriter { bytes: 0 };
     write(Tag::of::<T>(), value, &mut writer)?;
     Ok(writer.bytes)
 }
@@ -43,12 +43,12 @@ fn write<T: Serialize + ?Sized>(
     writer
         .write(&tag.bytes())
         .and_then(|()| bincode::serde::encode_into_writer(value, writer, config::standard()))
-        .map_err(|error| translate(error, type_name::<T>()))
+        .map_err(|error| convert_bincode_error(error, type_name::<T>()))
 }
 
 /// Converts a bincode error into this crate's error.
 #[cold]
-fn translate(error: BincodeError, type_name: &'static str) -> EncodeError {
+fn convert_bincode_error(error: BincodeError, type_name: &'static str) -> EncodeError {
     let reason = match error {
         BincodeError::UnexpectedEnd => {
             return EncodeError::TooLarge { type_name, bytes_max: ENCODED_BYTES_MAX };
@@ -63,15 +63,15 @@ fn translate(error: BincodeError, type_name: &'static str) -> EncodeError {
 }
 
 /// A payload of at least this size is assumed to make up most of its message.
-const LONG_BYTES: usize = 64 << 10;
+const LARGE_PAYLOAD_BYTES: usize = 64 << 10;
 
 /// A writer that appends to `out`, and fails if `out` would grow beyond `len_max` bytes.
-struct Appending<'a> {
+struct LimitedVecWriter<'a> {
     out: &'a mut Vec<u8>,
     len_max: usize,
 }
 
-impl Writer for Appending<'_> {
+impl Writer for LimitedVecWriter<'_> {
     /// Checks the limit before it copies, so an oversized value never allocates an oversized
     /// buffer.
     #[inline]
@@ -79,10 +79,10 @@ impl Writer for Appending<'_> {
         if bytes.len() > self.len_max - self.out.len() {
             return Err(BincodeError::UnexpectedEnd);
         }
-        if bytes.len() >= LONG_BYTES {
+        if bytes.len() >= LARGE_PAYLOAD_BYTES {
             // Reserve a little extra, or the short fields that follow would force a reallocation
             // that copies the whole payload.
-            self.out.reserve(bytes.len() + LONG_BYTES / 16);
+            self.out.reserve(bytes.len() + LARGE_PAYLOAD_BYTES / 16);
         }
         self.out.extend_from_slice(bytes);
         Ok(())
@@ -90,11 +90,11 @@ impl Writer for Appending<'_> {
 }
 
 /// A writer that only counts the bytes.
-struct Counting {
+struct ByteCountingWriter {
     bytes: usize,
 }
 
-impl Writer for Counting {
+impl Writer for ByteCountingWriter {
     #[inline]
     fn write(&mut self, bytes: &[u8]) -> Result<(), BincodeError> {
         if bytes.len() > ENCODED_BYTES_MAX - self.bytes {

@@ -23,10 +23,10 @@ thread_local! {
 }
 
 /// An allocator that tracks the current and the peak number of allocated bytes.
-struct Counting;
+struct CountingAllocator;
 
 /// Adds `bytes`, which is negative for freed memory, to this thread's total, and updates the peak.
-fn count(bytes: isize) {
+fn record_allocation(bytes: isize) {
     let live = LIVE.get() + bytes;
     LIVE.set(live);
     PEAK.set(PEAK.get().max(live));
@@ -34,30 +34,30 @@ fn count(bytes: isize) {
 
 // SAFETY: every call is forwarded unchanged to the system allocator, and counting does not
 // allocate.
-unsafe impl GlobalAlloc for Counting {
+unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        count(layout.size() as isize);
+        record_allocation(layout.size() as isize);
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        count(-(layout.size() as isize));
+        record_allocation(-(layout.size() as isize));
         unsafe { System.dealloc(pointer, layout) }
     }
 
     unsafe fn realloc(&self, pointer: *mut u8, layout: Layout, size: usize) -> *mut u8 {
         // The old and the new block may exist at the same time.
-        count(size as isize);
-        count(-(layout.size() as isize));
+        record_allocation(size as isize);
+        record_allocation(-(layout.size() as isize));
         unsafe { System.realloc(pointer, layout, size) }
     }
 }
 
 #[global_allocator]
-static ALLOCATOR: Counting = Counting;
+static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Decodes `bytes` as `T`, and returns the peak allocation and whether decoding succeeded.
-fn peak<T: DeserializeOwned>(bytes: &[u8]) -> (usize, bool) {
+fn peak_allocation_of_decoding<T: DeserializeOwned>(bytes: &[u8]) -> (usize, bool) {
     let before = LIVE.get();
     PEAK.set(before);
     let decoded = decode::<T>(bytes).is_ok();
@@ -65,18 +65,21 @@ fn peak<T: DeserializeOwned>(bytes: &[u8]) -> (usize, bool) {
 }
 
 /// A fixed allowance for error messages and the initial capacity of a `Vec`.
-const CONSTANT: usize = 4096;
+const FIXED_ALLOWANCE_BYTES: usize = 4096;
 
 /// The allowed overhead factor. A vector that doubles holds its old and new blocks at once, and a
 /// hash table also leaves an eighth of its slots empty.
-const SLACK: usize = 4;
+const OVERHEAD_FACTOR_MAX: usize = 4;
 
 /// Decodes `body` as `T`, and checks the peak allocation. `element` is the largest in-memory size
 /// that one byte of input can represent.
-fn check<T: Serialize + DeserializeOwned + Default>(element: usize, body: &[u8]) {
+fn assert_allocation_is_bounded<T: Serialize + DeserializeOwned + Default>(
+    element: usize,
+    body: &[u8],
+) {
     let bytes = [&encode(&T::default()).unwrap()[..4], body].concat();
-    let (peak, _) = peak::<T>(&bytes);
-    let allowed = SLACK * element * bytes.len() + CONSTANT;
+    let (peak, _) = peak_allocation_of_decoding::<T>(&bytes);
+    let allowed = OVERHEAD_FACTOR_MAX * element * bytes.len() + FIXED_ALLOWANCE_BYTES;
     let name = std::any::type_name::<T>();
     assert!(
         peak <= allowed,
@@ -86,26 +89,27 @@ fn check<T: Serialize + DeserializeOwned + Default>(element: usize, body: &[u8])
 }
 
 /// Decodes `body` as each of many types, and checks the peak allocation every time.
-fn check_all(body: &[u8]) {
-    check::<String>(1, body);
-    check::<bytes::Bytes>(1, body);
-    check::<Vec<u8>>(1, body);
-    check::<Vec<u64>>(8, body);
-    check::<Vec<[u64; 32]>>(256, body);
-    check::<Vec<Option<[u64; 32]>>>(264, body);
-    check::<Vec<Vec<Vec<String>>>>(24, body);
-    check::<HashMap<u64, String>>(33, body);
-    check::<BTreeMap<u64, Vec<u64>>>(400, body); // a node has room for eleven entries
-    check::<(String, Vec<HashMap<u32, Vec<u8>>>)>(48, body);
-    check::<Scalars>(1, body);
-    check::<Tree>(size_of::<Tree>(), body);
-    check::<Append>(size_of::<zoo::Entry>(), body);
-    check::<Snapshot>(400, body);
+fn assert_allocation_is_bounded_for_all_types(body: &[u8]) {
+    assert_allocation_is_bounded::<String>(1, body);
+    assert_allocation_is_bounded::<bytes::Bytes>(1, body);
+    assert_allocation_is_bounded::<Vec<u8>>(1, body);
+    assert_allocation_is_bounded::<Vec<u64>>(8, body);
+    assert_allocation_is_bounded::<Vec<[u64; 32]>>(256, body);
+    assert_allocation_is_bounded::<Vec<Option<[u64; 32]>>>(264, body);
+    assert_allocation_is_bounded::<Vec<Vec<Vec<String>>>>(24, body);
+    assert_allocation_is_bounded::<HashMap<u64, String>>(33, body);
+    // A node has room for eleven entries.
+    assert_allocation_is_bounded::<BTreeMap<u64, Vec<u64>>>(400, body);
+    assert_allocation_is_bounded::<(String, Vec<HashMap<u32, Vec<u8>>>)>(48, body);
+    assert_allocation_is_bounded::<Scalars>(1, body);
+    assert_allocation_is_bounded::<Tree>(size_of::<Tree>(), body);
+    assert_allocation_is_bounded::<Append>(size_of::<zoo::Entry>(), body);
+    assert_allocation_is_bounded::<Snapshot>(400, body);
 }
 
 /// Returns length prefixes from small to huge. Those near `EMPTY_ELEMENTS_MAX` are the largest that
 /// are not refused immediately.
-fn claims() -> Vec<Vec<u8>> {
+fn length_prefixes() -> Vec<Vec<u8>> {
     let claimed =
         [3, 250, 4095, EMPTY_ELEMENTS_MAX as u64, 4097, 1 << 20, 1 << 32, 1 << 62, u64::MAX];
     claimed.iter().map(|claim| encode(claim).unwrap().split_off(4)).collect()
@@ -113,11 +117,15 @@ fn claims() -> Vec<Vec<u8>> {
 
 #[test]
 fn a_false_length_causes_no_large_allocation() {
-    for claim in claims() {
+    for claim in length_prefixes() {
         for filler in [0, 1, 2, 250] {
             for len in [0, 1, 10, 100, 5000] {
-                check_all(&[&claim[..], &vec![filler; len]].concat());
-                check_all(&[&[1, 1], &claim[..], &vec![filler; len]].concat());
+                assert_allocation_is_bounded_for_all_types(
+                    &[&claim[..], &vec![filler; len]].concat(),
+                );
+                assert_allocation_is_bounded_for_all_types(
+                    &[&[1, 1], &claim[..], &vec![filler; len]].concat(),
+                );
             }
         }
     }
@@ -127,32 +135,34 @@ fn a_false_length_causes_no_large_allocation() {
 /// all levels together must still be bounded.
 #[test]
 fn nested_false_lengths_cause_no_large_allocation() {
-    for claim in claims() {
+    for claim in length_prefixes() {
         let level = [&[0], &claim[..]].concat();
-        check_all(&level.repeat(60));
-        check_all(&claim.repeat(60));
+        assert_allocation_is_bounded_for_all_types(&level.repeat(60));
+        assert_allocation_is_bounded_for_all_types(&claim.repeat(60));
     }
     // Each of these nested lengths is plausible by itself, but their sum is not.
-    check_all(&[0, 120].repeat(125));
+    assert_allocation_is_bounded_for_all_types(&[0, 120].repeat(125));
 }
 
 /// Measures valid input, to show that the allocator really counts.
 #[test]
 fn valid_input_is_allocated_in_full() {
     let text = "x".repeat(100_000);
-    let (peak_text, decoded) = peak::<String>(&encode(&text).unwrap());
+    let (peak_text, decoded) = peak_allocation_of_decoding::<String>(&encode(&text).unwrap());
     assert!(
         decoded && (100_000..100_100).contains(&peak_text),
         "expected only the text to be allocated, but the peak was {peak_text} bytes"
     );
     let numbers = vec![7_u64; 100_000];
-    let (peak_numbers, decoded) = peak::<Vec<u64>>(&encode(&numbers).unwrap());
+    let (peak_numbers, decoded) =
+        peak_allocation_of_decoding::<Vec<u64>>(&encode(&numbers).unwrap());
     assert!(
         decoded && (800_000..800_100).contains(&peak_numbers),
         "expected one allocation, but the peak was {peak_numbers} bytes"
     );
     let lists = vec![vec![7_u64; 100]; 1000];
-    let (peak_lists, decoded) = peak::<Vec<Vec<u64>>>(&encode(&lists).unwrap());
+    let (peak_lists, decoded) =
+        peak_allocation_of_decoding::<Vec<Vec<u64>>>(&encode(&lists).unwrap());
     let needed = 1000 * (size_of::<Vec<u64>>() + 100 * size_of::<u64>());
     assert!(
         decoded && (needed..needed + 100).contains(&peak_lists),
@@ -169,11 +179,12 @@ fn empty_elements_are_bounded() {
         #[serde(skip)]
         large: [u64; 8],
     }
-    let allowed = SLACK * EMPTY_ELEMENTS_MAX * size_of::<Skipped>() + CONSTANT;
-    for claim in claims() {
+    let allowed =
+        OVERHEAD_FACTOR_MAX * EMPTY_ELEMENTS_MAX * size_of::<Skipped>() + FIXED_ALLOWANCE_BYTES;
+    for claim in length_prefixes() {
         let body = [&[120], &claim.repeat(120)[..]].concat();
         let bytes = [&encode(&Vec::<Vec<Skipped>>::new()).unwrap()[..4], &body].concat();
-        let (peak, _) = peak::<Vec<Vec<Skipped>>>(&bytes);
+        let (peak, _) = peak_allocation_of_decoding::<Vec<Vec<Skipped>>>(&bytes);
         assert!(peak <= allowed, "{peak} bytes allocated, {allowed} allowed");
     }
 }

@@ -38,48 +38,51 @@ struct Chain {
 }
 
 /// Returns an encoded example of a `Vote`.
-fn vote() -> Vec<u8> {
+fn encoded_vote() -> Vec<u8> {
     encode(&Vote { term: 1000, name: "server".to_owned(), granted: true }).unwrap()
 }
 
 /// Returns `T`'s tag followed by `body`.
-fn tagged<T: Serialize>(any: &T, body: &[u8]) -> Vec<u8> {
+fn with_tag_of<T: Serialize>(any: &T, body: &[u8]) -> Vec<u8> {
     [&encode(any).unwrap()[..4], body].concat()
 }
 
 /// Decodes `bytes` as `T`, which must fail, and returns the error's message.
-fn message<T: DeserializeOwned + std::fmt::Debug>(bytes: &[u8]) -> String {
+fn decode_error_message<T: DeserializeOwned + std::fmt::Debug>(bytes: &[u8]) -> String {
     decode::<T>(bytes).unwrap_err().to_string()
 }
 
 /// The varint encoding of 2^60.
-const HUGE: [u8; 9] = [253, 0, 0, 0, 0, 0, 0, 0, 0x10];
+const HUGE_LENGTH_PREFIX: [u8; 9] = [253, 0, 0, 0, 0, 0, 0, 0, 0x10];
 
 #[test]
 fn truncated_input() {
-    let bytes = vote();
+    let bytes = encoded_vote();
     assert_eq!(
-        message::<Vote>(&bytes[..6]),
+        decode_error_message::<Vote>(&bytes[..6]),
         "decoding errors::Vote at byte 4: input ends, 1 more byte(s) needed"
     );
     assert_eq!(
-        message::<Vote>(&bytes[..bytes.len() - 1]),
+        decode_error_message::<Vote>(&bytes[..bytes.len() - 1]),
         "decoding errors::Vote at byte 14: input ends, 1 more byte(s) needed"
     );
     assert_eq!(
-        message::<Vote>(&bytes[..3]),
+        decode_error_message::<Vote>(&bytes[..3]),
         "decoding errors::Vote at byte 0: input ends, 1 more byte(s) needed"
     );
-    assert_eq!(message::<()>(&[]), "decoding () at byte 0: input ends, 4 more byte(s) needed");
     assert_eq!(
-        message::<f64>(&tagged(&0.0, &[0; 3])),
+        decode_error_message::<()>(&[]),
+        "decoding () at byte 0: input ends, 4 more byte(s) needed"
+    );
+    assert_eq!(
+        decode_error_message::<f64>(&with_tag_of(&0.0, &[0; 3])),
         "decoding f64 at byte 4: input ends, 5 more byte(s) needed"
     );
 }
 
 #[test]
 fn every_truncation_is_refused() {
-    let bytes = vote();
+    let bytes = encoded_vote();
     for len in 0..bytes.len() {
         assert!(decode::<Vote>(&bytes[..len]).is_err(), "{len} bytes");
     }
@@ -87,41 +90,49 @@ fn every_truncation_is_refused() {
 
 #[test]
 fn trailing_bytes() {
-    let mut bytes = vote();
+    let mut bytes = encoded_vote();
     bytes.extend([0, 0]);
-    assert_eq!(message::<Vote>(&bytes), "2 byte(s) left over at byte 15, after errors::Vote");
+    assert_eq!(
+        decode_error_message::<Vote>(&bytes),
+        "2 byte(s) left over at byte 15, after decoding errors::Vote"
+    );
 
     let bytes = Encoder::new().put(&1_u8).unwrap().put(&2_u8).unwrap().finish();
     let mut decoder = Decoder::new(&bytes);
     assert_eq!(
         decoder.clone().finish().unwrap_err().to_string(),
-        "10 byte(s) left over at byte 0, after nothing"
+        "10 byte(s) left over at byte 0, after decoding nothing"
     );
     assert_eq!(decoder.get::<u8>(), Ok(1));
     assert_eq!(
         decoder.finish().unwrap_err().to_string(),
-        "5 byte(s) left over at byte 5, after u8"
+        "5 byte(s) left over at byte 5, after decoding u8"
     );
 }
 
 #[test]
 fn oversized_lengths() {
-    let text = tagged(&String::new(), &[200, b'a', b'b']);
+    let text = with_tag_of(&String::new(), &[200, b'a', b'b']);
     assert_eq!(
-        message::<String>(&text),
-        "decoding alloc::string::String at byte 4: length 200 claimed, 2 byte(s) left"
+        decode_error_message::<String>(&text),
+        "decoding alloc::string::String at byte 4: the length prefix is 200, but only 2 byte(s) are left"
     );
-    let text = tagged(&(0_u8, bytes::Bytes::new()), &[&[7], &HUGE[..], &[1, 2, 3]].concat());
+    let text = with_tag_of(
+        &(0_u8, bytes::Bytes::new()),
+        &[&[7], &HUGE_LENGTH_PREFIX[..], &[1, 2, 3]].concat(),
+    );
     assert_eq!(
-        message::<(u8, bytes::Bytes)>(&text),
-        "decoding (u8, bytes::bytes::Bytes) at byte 5: length 1152921504606846976 claimed, 3 byte(s) left"
+        decode_error_message::<(u8, bytes::Bytes)>(&text),
+        "decoding (u8, bytes::bytes::Bytes) at byte 5: the length prefix is 1152921504606846976, \
+         but only 3 byte(s) are left"
     );
-    let numbers = tagged(&Vec::<u64>::new(), &HUGE);
+    let numbers = with_tag_of(&Vec::<u64>::new(), &HUGE_LENGTH_PREFIX);
     assert_eq!(
-        message::<Vec<u64>>(&numbers),
-        "decoding alloc::vec::Vec<u64> at byte 4: length 1152921504606846976 claimed, 0 byte(s) left"
+        decode_error_message::<Vec<u64>>(&numbers),
+        "decoding alloc::vec::Vec<u64> at byte 4: the length prefix is 1152921504606846976, \
+         but only 0 byte(s) are left"
     );
-    let map = tagged(&BTreeMap::<u8, u8>::new(), &[&HUGE[..], &[1, 1]].concat());
+    let map = with_tag_of(&BTreeMap::<u8, u8>::new(), &[&HUGE_LENGTH_PREFIX[..], &[1, 1]].concat());
     assert!(matches!(
         decode::<BTreeMap<u8, u8>>(&map),
         Err(DecodeError::LengthTooLarge { remaining: 2, .. })
@@ -131,7 +142,7 @@ fn oversized_lengths() {
 /// The input's length does not limit zero-sized elements, so there is a separate limit.
 #[test]
 fn zero_sized_elements_are_limited() {
-    let units = tagged(&vec![()], &HUGE);
+    let units = with_tag_of(&vec![()], &HUGE_LENGTH_PREFIX);
     assert!(matches!(decode::<Vec<()>>(&units), Err(DecodeError::LengthTooLarge { .. })));
 
     let most = encode(&vec![(); EMPTY_ELEMENTS_MAX]).unwrap();
@@ -142,17 +153,17 @@ fn zero_sized_elements_are_limited() {
     let one = encode(&vec![(); EMPTY_ELEMENTS_MAX]).unwrap().split_off(4);
     let many = [&[252, 0x40, 0x42, 0x0F, 0][..], &one.repeat(1_000_000)].concat();
     assert_eq!(
-        message::<Vec<Vec<()>>>(&tagged(&vec![vec![()]], &many)),
+        decode_error_message::<Vec<Vec<()>>>(&with_tag_of(&vec![vec![()]], &many)),
         "decoding alloc::vec::Vec<alloc::vec::Vec<()>> at byte 12: \
          more than 4096 elements that take no bytes"
     );
-    let map = tagged(&BTreeMap::from([((), ())]), &[251, 0xFF, 0xFF]);
+    let map = with_tag_of(&BTreeMap::from([((), ())]), &[251, 0xFF, 0xFF]);
     assert!(decode::<BTreeMap<(), ()>>(&map).is_err());
 }
 
 #[test]
 fn decoding_as_another_type_fails() {
-    let error = decode::<Lease>(&vote()).unwrap_err();
+    let error = decode::<Lease>(&encoded_vote()).unwrap_err();
     let DecodeError::WrongType { offset: 0, found, expected, .. } = error else {
         panic!("{error:?}")
     };
@@ -180,7 +191,7 @@ fn a_failed_decode_does_not_consume_the_value() {
     ));
     assert_eq!(decoder.finish(), Ok(()));
 
-    let bytes = tagged(&(0_u8, true), &[0, 7]);
+    let bytes = with_tag_of(&(0_u8, true), &[0, 7]);
     let mut decoder = Decoder::new(&bytes);
     let error = decoder.get::<(u8, bool)>().unwrap_err();
     assert_eq!(decoder.remaining(), bytes.len(), "a partly decoded value must not be consumed");
@@ -190,32 +201,32 @@ fn a_failed_decode_does_not_consume_the_value() {
 #[test]
 fn invalid_bytes() {
     assert_eq!(
-        message::<(u8, bool)>(&tagged(&(0_u8, true), &[0, 7])),
+        decode_error_message::<(u8, bool)>(&with_tag_of(&(0_u8, true), &[0, 7])),
         "decoding (u8, bool) at byte 5: 7 is neither false (0) nor true (1)"
     );
     assert_eq!(
-        message::<Option<u8>>(&tagged(&Some(0_u8), &[9])),
+        decode_error_message::<Option<u8>>(&with_tag_of(&Some(0_u8), &[9])),
         "decoding core::option::Option<u8> at byte 4: 9 is neither None (0) nor Some (1)"
     );
     assert_eq!(
-        message::<Role>(&tagged(&Role::Leader, &[2])),
+        decode_error_message::<Role>(&with_tag_of(&Role::Leader, &[2])),
         "decoding errors::Role at byte 4: invalid value: integer `2`, expected variant index 0 <= i < 2"
     );
     assert_eq!(
-        message::<String>(&tagged(&"", &[2, b'a', 0xFF])),
+        decode_error_message::<String>(&with_tag_of(&"", &[2, b'a', 0xFF])),
         "decoding alloc::string::String at byte 4: \
          text is not UTF-8: invalid utf-8 sequence of 1 bytes from index 1"
     );
     assert_eq!(
-        message::<u16>(&tagged(&0_u16, &HUGE)),
+        decode_error_message::<u16>(&with_tag_of(&0_u16, &HUGE_LENGTH_PREFIX)),
         "decoding u16 at byte 4: expected a U16 integer, but found a U64"
     );
     assert_eq!(
-        message::<char>(&tagged(&' ', &[0xFF, 0, 0, 0])),
+        decode_error_message::<char>(&with_tag_of(&' ', &[0xFF, 0, 0, 0])),
         "decoding char at byte 4: [ff, 00, 00, 00] does not start with a valid UTF-8 character"
     );
     assert_eq!(
-        message::<std::num::NonZeroU8>(&tagged(&std::num::NonZeroU8::MIN, &[0])),
+        decode_error_message::<std::num::NonZeroU8>(&with_tag_of(&std::num::NonZeroU8::MIN, &[0])),
         "decoding core::num::nonzero::NonZero<u8> at byte 4: invalid value: integer `0`, expected a nonzero u8"
     );
 }
@@ -224,10 +235,10 @@ fn invalid_bytes() {
 #[test]
 fn nesting_is_bounded() {
     let end = Chain { next: None };
-    let chain = |levels| tagged(&end, &[vec![1; levels], vec![0]].concat());
+    let chain = |levels| with_tag_of(&end, &[vec![1; levels], vec![0]].concat());
     assert!(decode::<Chain>(&chain(DEPTH_MAX)).is_ok());
     assert_eq!(
-        message::<Chain>(&chain(DEPTH_MAX + 1)),
+        decode_error_message::<Chain>(&chain(DEPTH_MAX + 1)),
         "decoding errors::Chain at byte 133: nested deeper than 128 levels"
     );
     // Sibling elements do not count towards the depth.
@@ -247,7 +258,7 @@ fn types_that_need_a_self_describing_format() {
     }
     let bytes = encode(&Untagged::Number(1)).unwrap();
     assert_eq!(
-        message::<Untagged>(&bytes),
+        decode_error_message::<Untagged>(&bytes),
         "decoding errors::types_that_need_a_self_describing_format::Untagged at byte 4: \
          the type needs a self-describing format, for example for `untagged` or `flatten`"
     );
@@ -272,7 +283,10 @@ fn values_over_the_limit() {
 
     let mut out = b"before".to_vec();
     let error = encode_into(&Blob(ENCODED_BYTES_MAX - 8), &mut out).unwrap_err();
-    assert_eq!(error.to_string(), "encoding errors::Blob: needs more than 1073741824 bytes");
+    assert_eq!(
+        error.to_string(),
+        "encoding errors::Blob: the value exceeds the limit of 1073741824 bytes"
+    );
     assert_eq!(out, b"before", "a failed encoding must leave the buffer unchanged");
 
     let encoder = Encoder::new().put(&0_u8).unwrap();
@@ -284,7 +298,7 @@ fn values_over_the_limit() {
 
     let input = vec![0; ENCODED_BYTES_MAX + 1];
     assert_eq!(
-        message::<u8>(&input),
+        decode_error_message::<u8>(&input),
         "decoding u8: input of 1073741825 bytes exceeds the limit of 1073741824"
     );
 }

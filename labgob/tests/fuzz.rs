@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zoo::{Append, Bits, Command, Entry, Scalars, Snapshot, Tree};
 
-const INPUTS: usize = 1_000_000;
+const INPUT_COUNT: usize = 1_000_000;
 const SEED: u64 = 0x6824_6824_6824_6824;
 
 /// A xorshift generator, whose output never changes with a platform or a library version.
@@ -40,7 +40,7 @@ impl Random {
 }
 
 /// A type to decode the inputs as.
-struct Target {
+struct FuzzTarget {
     tag: [u8; 4],
     /// A valid value without its tag.
     body: Vec<u8>,
@@ -53,14 +53,16 @@ enum Outcome {
 }
 
 /// Creates the target for the type `T`, with `value` as its valid example.
-fn target<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) -> Target {
+fn fuzz_target<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) -> FuzzTarget {
     let bytes = encode(value).unwrap();
     let (tag, body) = bytes.split_first_chunk().unwrap();
-    Target { tag: *tag, body: body.to_vec(), attempt: attempt::<T> }
+    FuzzTarget { tag: *tag, body: body.to_vec(), attempt: try_decode_and_round_trip::<T> }
 }
 
 /// Tries to decode `bytes` as `T`. If that succeeds, checks that the value survives a round trip.
-fn attempt<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) -> Outcome {
+fn try_decode_and_round_trip<T: Serialize + DeserializeOwned + PartialEq + Debug>(
+    bytes: &[u8],
+) -> Outcome {
     match decode::<T>(bytes) {
         Ok(value) => {
             let again = decode::<T>(&encode(&value).unwrap());
@@ -71,34 +73,34 @@ fn attempt<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) ->
     }
 }
 
-fn targets() -> Vec<Target> {
+fn fuzz_targets() -> Vec<FuzzTarget> {
     let put = Command::Put("key".into(), vec![0xAB; 40].into());
     let entry = |index, command| Entry { term: 7, index, command };
     let log =
         vec![entry(1, put), entry(300, Command::Move { shard: 9, gid: -100 }), Entry::default()];
     let leaf = Tree { value: 1000, ..Tree::default() };
     vec![
-        target(&Scalars {
+        fuzz_target(&Scalars {
             letter: 'ö',
             huge: (u128::MAX, i128::MIN),
             float: Bits(0.5),
             ..Scalars::default()
         }),
-        target(&Append { term: 70_000, leader: 2, entries: log, hint: Some(Some(8)) }),
-        target(&Snapshot {
+        fuzz_target(&Append { term: 70_000, leader: 2, entries: log, hint: Some(Some(8)) }),
+        fuzz_target(&Snapshot {
             values: [("a".to_owned(), vec![1, 2, 3]), ("bc".to_owned(), vec![])].into(),
             sessions: [(u64::MAX, (1, Some("reply".to_owned())))].into(),
             groups: [vec![1, -1], vec![], vec![i32::MAX]],
             nothing: vec![(); 3],
         }),
-        target(&Tree {
+        fuzz_target(&Tree {
             value: 1,
             children: vec![leaf.clone(), leaf.clone()],
             next: Some(Box::new(leaf)),
         }),
-        target(&"some text, with ümläuts".to_owned()),
-        target(&vec![1_u64, 1 << 10, 1 << 20, 1 << 40]),
-        target(&(vec![vec![(), ()]], Some(bytes::Bytes::from_static(b"raw")), 'x')),
+        fuzz_target(&"some text, with ümläuts".to_owned()),
+        fuzz_target(&vec![1_u64, 1 << 10, 1 << 20, 1 << 40]),
+        fuzz_target(&(vec![vec![(), ()]], Some(bytes::Bytes::from_static(b"raw")), 'x')),
     ]
 }
 
@@ -132,7 +134,7 @@ fn damage(bytes: &mut Vec<u8>, random: &mut Random) {
 }
 
 /// Returns an input without a tag: random bytes, or a valid encoding with up to three corruptions.
-fn input(targets: &[Target], random: &mut Random) -> Vec<u8> {
+fn random_input(targets: &[FuzzTarget], random: &mut Random) -> Vec<u8> {
     if random.below(8) == 0 {
         return random.bytes(64);
     }
@@ -145,7 +147,7 @@ fn input(targets: &[Target], random: &mut Random) -> Vec<u8> {
 
 /// Counts the outcomes, to verify that the inputs reach all of them.
 #[derive(Debug, Default)]
-struct Tally {
+struct OutcomeCounts {
     decoded: usize,
     wrong_type: usize,
     truncated: usize,
@@ -155,7 +157,7 @@ struct Tally {
     others: usize,
 }
 
-impl Tally {
+impl OutcomeCounts {
     fn count(&mut self, outcome: Outcome, len: usize) {
         let (counter, offset) = match outcome {
             Outcome::Decoded => (&mut self.decoded, 0),
@@ -178,11 +180,11 @@ impl Tally {
 
 #[test]
 fn a_million_random_inputs_cause_no_panic() {
-    let targets = targets();
+    let targets = fuzz_targets();
     let mut random = Random(SEED);
-    let mut tally = Tally::default();
-    for _ in 0..INPUTS {
-        let body = input(&targets, &mut random);
+    let mut tally = OutcomeCounts::default();
+    for _ in 0..INPUT_COUNT {
+        let body = random_input(&targets, &mut random);
         for _ in 0..2 {
             let target = &targets[random.below(targets.len())];
             // Use the right tag most of the time, or no input would get past the first four bytes.
@@ -192,10 +194,10 @@ fn a_million_random_inputs_cause_no_panic() {
         }
     }
     println!("{tally:?}");
-    let Tally { decoded, wrong_type, truncated, length, invalid, trailing, .. } = tally;
+    let OutcomeCounts { decoded, wrong_type, truncated, length, invalid, trailing, .. } = tally;
     for count in [decoded, wrong_type, truncated, length, invalid, trailing] {
         assert!(
-            count > INPUTS / 100,
+            count > INPUT_COUNT / 100,
             "each outcome must occur often, but the counts are {tally:?}"
         );
     }

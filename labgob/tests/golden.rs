@@ -7,7 +7,7 @@ use labgob::{Decoder, decode, encode, encode_into_as, encoded_len};
 use serde::{Deserialize, Serialize};
 
 /// Returns the encoding of `value` without its tag.
-fn body<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
+fn encode_without_tag<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
     encode(value).unwrap().split_off(4)
 }
 
@@ -15,34 +15,38 @@ fn body<T: Serialize + ?Sized>(value: &T) -> Vec<u8> {
 /// in little-endian order.
 #[test]
 fn unsigned_integers() {
-    assert_eq!(body(&0_u64), [0]);
-    assert_eq!(body(&250_u64), [250]);
-    assert_eq!(body(&251_u64), [251, 251, 0]);
-    assert_eq!(body(&0x1_0000_u32), [252, 0, 0, 1, 0]);
-    assert_eq!(body(&u64::MAX), [253, 255, 255, 255, 255, 255, 255, 255, 255]);
-    assert_eq!(body(&u128::MAX)[..3], [254, 255, 255]);
-    assert_eq!(body(&255_u8), [255], "a u8 always takes one byte");
-    assert_eq!(body(&7_usize), body(&7_u16), "the encoding must not depend on the integer's width");
+    assert_eq!(encode_without_tag(&0_u64), [0]);
+    assert_eq!(encode_without_tag(&250_u64), [250]);
+    assert_eq!(encode_without_tag(&251_u64), [251, 251, 0]);
+    assert_eq!(encode_without_tag(&0x1_0000_u32), [252, 0, 0, 1, 0]);
+    assert_eq!(encode_without_tag(&u64::MAX), [253, 255, 255, 255, 255, 255, 255, 255, 255]);
+    assert_eq!(encode_without_tag(&u128::MAX)[..3], [254, 255, 255]);
+    assert_eq!(encode_without_tag(&255_u8), [255], "a u8 always takes one byte");
+    assert_eq!(
+        encode_without_tag(&7_usize),
+        encode_without_tag(&7_u16),
+        "the encoding must not depend on the integer's width"
+    );
 }
 
 /// Zigzag encoding maps 0, -1, 1, -2 to 0, 1, 2, 3, so that small negative numbers stay short.
 #[test]
 fn signed_integers() {
-    assert_eq!(body(&0_i64), [0]);
-    assert_eq!(body(&-1_i64), [1]);
-    assert_eq!(body(&1_i32), [2]);
-    assert_eq!(body(&-126_i16), [251, 251, 0]);
-    assert_eq!(body(&-1_i8), [255]);
+    assert_eq!(encode_without_tag(&0_i64), [0]);
+    assert_eq!(encode_without_tag(&-1_i64), [1]);
+    assert_eq!(encode_without_tag(&1_i32), [2]);
+    assert_eq!(encode_without_tag(&-126_i16), [251, 251, 0]);
+    assert_eq!(encode_without_tag(&-1_i8), [255]);
 }
 
 #[test]
 fn other_primitive_values() {
-    assert_eq!(body(&(false, true)), [0, 1]);
-    assert_eq!(body(&1.5_f64), [0, 0, 0, 0, 0, 0, 0xF8, 0x3F]);
-    assert_eq!(body(&'ö'), [0xC3, 0xB6]);
-    assert_eq!(body(&()), []);
-    assert_eq!(body("abc"), [3, b'a', b'b', b'c']);
-    assert_eq!(body(&bytes::Bytes::from_static(&[9, 8])), [2, 9, 8]);
+    assert_eq!(encode_without_tag(&(false, true)), [0, 1]);
+    assert_eq!(encode_without_tag(&1.5_f64), [0, 0, 0, 0, 0, 0, 0xF8, 0x3F]);
+    assert_eq!(encode_without_tag(&'ö'), [0xC3, 0xB6]);
+    assert_eq!(encode_without_tag(&()), []);
+    assert_eq!(encode_without_tag("abc"), [3, b'a', b'b', b'c']);
+    assert_eq!(encode_without_tag(&bytes::Bytes::from_static(&[9, 8])), [2, 9, 8]);
 }
 
 #[derive(Debug, PartialEq, Serialize, Deserialize)]
@@ -81,7 +85,7 @@ fn a_struct_is_encoded_as_only_its_fields() {
         &[6, 7],    // an array has no length
     ]
     .concat();
-    assert_eq!(body(&state), golden);
+    assert_eq!(encode_without_tag(&state), golden);
 
     let bytes = encode(&state).unwrap();
     assert_eq!(encoded_len(&state), Ok(4 + golden.len()), "four bytes of tag");

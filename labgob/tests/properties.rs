@@ -13,14 +13,15 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zoo::{Append, Bits, Command, Entry, Scalars, Snapshot, Tree};
 
-fn bits() -> impl Strategy<Value = Bits> {
+fn any_float_bits() -> impl Strategy<Value = Bits> {
     any::<u64>().prop_map(|bits| Bits(f64::from_bits(bits)))
 }
 
 fn scalars() -> impl Strategy<Value = Scalars> {
     let integers =
         (any::<(u8, i8)>(), any::<(u16, i16)>(), any::<(u32, i32)>(), any::<(u64, i64)>());
-    let others = (any::<bool>(), any::<(u128, i128)>(), any::<usize>(), any::<char>(), bits());
+    let others =
+        (any::<bool>(), any::<(u128, i128)>(), any::<usize>(), any::<char>(), any_float_bits());
     (integers, others).prop_map(
         |((tiny, small, medium, large), (yes, huge, size, letter, float))| Scalars {
             yes,
@@ -46,7 +47,7 @@ fn command() -> impl Strategy<Value = Command> {
     ]
 }
 
-fn append() -> impl Strategy<Value = Append> {
+fn any_append_message() -> impl Strategy<Value = Append> {
     let entry = (any::<u64>(), any::<u64>(), command());
     let entry = entry.prop_map(|(term, index, command)| Entry { term, index, command });
     (any::<u64>(), any::<usize>(), vec(entry, 0..20), option::of(option::of(any::<u32>())))
@@ -75,7 +76,7 @@ fn tree() -> impl Strategy<Value = Tree> {
 }
 
 /// Checks the properties that must hold for every value.
-fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
+fn assert_encoding_properties<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
     let bytes = encode(value).unwrap();
     assert_eq!(
         encoded_len(value),
@@ -103,27 +104,27 @@ fn check<T: Serialize + DeserializeOwned + PartialEq + Debug>(value: &T) {
 proptest! {
     #[test]
     fn scalars_round_trip(value in scalars()) {
-        check(&value);
+        assert_encoding_properties(&value);
     }
 
     #[test]
-    fn messages_round_trip(value in append()) {
-        check(&value);
+    fn messages_round_trip(value in any_append_message()) {
+        assert_encoding_properties(&value);
     }
 
     #[test]
     fn states_round_trip(value in snapshot()) {
-        check(&value);
+        assert_encoding_properties(&value);
     }
 
     #[test]
     fn recursive_values_round_trip(value in tree()) {
-        check(&value);
+        assert_encoding_properties(&value);
     }
 
     #[test]
     fn streams_are_read_completely_and_in_order(
-        a in scalars(), b in append(), text in any::<String>(), c in snapshot(), d in tree(),
+        a in scalars(), b in any_append_message(), text in any::<String>(), c in snapshot(), d in tree(),
     ) {
         let encoder = Encoder::new().put(&a).unwrap().put(&b).unwrap().put(text.as_str()).unwrap();
         let bytes = encoder.put(&c).unwrap().put(&()).unwrap().put(&d).unwrap().finish();

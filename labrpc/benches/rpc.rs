@@ -32,7 +32,7 @@ impl Echo for EchoServer {
     }
 }
 
-fn virtual_clock() -> Runtime {
+fn runtime_with_virtual_clock() -> Runtime {
     Builder::new_current_thread()
         .enable_time()
         .start_paused(true)
@@ -52,7 +52,7 @@ fn client() -> Client {
 }
 
 /// Makes `count` calls, one after another.
-async fn calls(client: Client, count: u64) {
+async fn make_sequential_calls(client: Client, count: u64) {
     let payload = Bytes::from_static(&PAYLOAD);
     for _ in 0..count {
         let reply = client.echo(context::current(), payload.clone()).await;
@@ -61,28 +61,29 @@ async fn calls(client: Client, count: u64) {
 }
 
 /// Returns the real time that `count` calls take when they are divided among `clients` clients.
-async fn time(count: u64, clients: u64) -> Duration {
+async fn time_calls(count: u64, clients: u64) -> Duration {
     let client = client();
     let start = Instant::now();
     let share = |i| count / clients + u64::from(i < count % clients);
-    let tasks: Vec<_> =
-        (0..clients).map(|i| tokio::spawn(calls(client.clone(), share(i)))).collect();
+    let tasks: Vec<_> = (0..clients)
+        .map(|i| tokio::spawn(make_sequential_calls(client.clone(), share(i))))
+        .collect();
     for task in tasks {
         task.await.expect("no client panics");
     }
     start.elapsed()
 }
 
-fn rpc(c: &mut Criterion) {
-    let runtime = virtual_clock();
+fn benchmark_rpc(c: &mut Criterion) {
+    let runtime = runtime_with_virtual_clock();
     let mut group = c.benchmark_group("one RPC, 100 bytes");
     for (name, clients) in [("sequential", 1), ("64 concurrent", 64)] {
         group.bench_function(name, |b| {
-            b.iter_custom(|count| runtime.block_on(time(count, clients)));
+            b.iter_custom(|count| runtime.block_on(time_calls(count, clients)));
         });
     }
     group.finish();
 }
 
-criterion_group!(benches, rpc);
+criterion_group!(benches, benchmark_rpc);
 criterion_main!(benches);

@@ -40,7 +40,7 @@ impl Call {
         name: Arc<str>,
     ) -> Watched<BoxFuture<'static, Vec<u8>>> {
         let bytes = mem::take(&mut self.bytes);
-        let is_observed = self.listener.is_some() || crate::observer::is_recorded();
+        let is_observed = self.listener.is_some() || crate::observer::is_tracing_enabled();
         let shown = is_observed.then(|| {
             let (shown, reply) = oneshot::channel();
             self.reply = Some(reply);

@@ -24,10 +24,10 @@ use tracing::trace;
 use crate::{
     call::Call,
     constants::LIVENESS_INTERVAL,
-    faults::{Leg, Modes, Passage},
-    observer::{Message, is_recorded},
+    faults::{DeliveryDecision, FaultModes, MessageDirection},
+    observer::{Message, is_tracing_enabled},
     server::Server,
-    state::{Kept, Shared, State},
+    state::{KeptRequest, Shared, State},
     tasks,
 };
 
@@ -53,9 +53,9 @@ pub(crate) fn send(
         let mut call =
             Call { id, name: None, end, service, context, bytes, sent_at, listener, reply: None };
         record_sent(&state, &call, method, contents);
-        state.note_pace(&call, method);
+        state.check_request_rate(&call, method);
         call.name = state.request_name(&call, method);
-        let hop = state.hop(&call.name, Leg::Request);
+        let hop = state.link_latency(&call.name, MessageDirection::Request);
         (call, hop)
     };
     if let (Some(listener), Some(contents)) = (&call.listener, contents) {
@@ -75,16 +75,16 @@ fn deliver(
     hop: Duration,
 ) -> impl Future<Output = Reply> + Send {
     async move {
-        travel(hop).await;
-        let held = shared.state().hold(call.end, Leg::Request);
-        if is_lost(held).await {
-            return no_reply(call.id, "request lost");
+        wait_for_link_latency(hop).await;
+        let held = shared.state().release_signal_if_held(call.end, MessageDirection::Request);
+        if is_lost_while_held(held).await {
+            return record_missing_reply(call.id, "request lost");
         }
-        let Route { slot, name, server, modes, passage } = match take(&shared, &call) {
+        let Route { slot, name, server, modes, passage } = match accept_and_route(&shared, &call) {
             Ok(route) => route,
             Err((delay, why)) => {
-                pause(delay).await;
-                return no_reply(call.id, why);
+                sleep_or_yield(delay).await;
+                return record_missing_reply(call.id, why);
             }
         };
         if let Some(delay) = passage.copy {
@@ -97,11 +97,11 @@ fn deliver(
             ));
         }
         if let Some(delay) = passage.delay {
-            pause(delay).await;
+            sleep_or_yield(delay).await;
         }
         if passage.lost {
-            let late = shared.state().late_request(&call.name, &modes);
-            let reply = no_reply(call.id, "request lost");
+            let late = shared.state().decide_late_arrival(&call.name, &modes);
+            let reply = record_missing_reply(call.id, "request lost");
             if late.is_some() {
                 Handle::current().spawn(deliver_unanswered(shared, call, slot, Some(server), late));
             }
@@ -112,24 +112,24 @@ fn deliver(
         // destination's name.
         let server =
             if modes.faults.is_none() { Some(server) } else { shared.state().server_at(slot).1 };
-        let Some(server) = server else { return no_reply(call.id, "undeliverable") };
+        let Some(server) = server else { return record_missing_reply(call.id, "undeliverable") };
         record_arrived(&shared, &call, "deliver");
         let mut handler = call.dispatch(&server, name.clone());
         let is_dead = || shared.state().is_dead(call.end, slot, &server);
         let reply = tokio::select! {
             biased;
             reply = &mut handler => reply,
-            () = found_dead(&shared, is_dead) => {
+            () = wait_until_end_or_server_is_dead(&shared, is_dead) => {
                 // Let the handler run to completion, and drop its result.
                 tasks::on_behalf_of(name, || tokio::spawn(handler));
-                return no_reply(call.id, "died in its handler");
+                return record_missing_reply(call.id, "died in its handler");
             }
         };
         // Without this check, a crashed server could acknowledge data that it saved to storage
         // which has already been replaced.
         if is_dead() {
             call.listener.iter().for_each(|listener| listener.discards(call.id));
-            return no_reply(call.id, "died before its reply");
+            return record_missing_reply(call.id, "died before its reply");
         }
         deliver_reply(&shared, &mut call, &modes, reply).await
     }
@@ -141,8 +141,8 @@ struct Route {
     /// The name of the server.
     name: Arc<str>,
     server: Arc<Server>,
-    modes: Modes,
-    passage: Passage,
+    modes: FaultModes,
+    passage: DeliveryDecision,
 }
 
 /// Reads all the network state that affects this call, once and under one lock.
@@ -150,7 +150,7 @@ struct Route {
 /// Returns `Err` with a delay and a reason if the request cannot be delivered. The call fails only
 /// after that delay, because otherwise a caller that retries would loop forever without time
 /// advancing.
-fn take(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)> {
+fn accept_and_route(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)> {
     let mut state = shared.state();
     let modes = state.modes;
     let Some((slot, name, server)) = state.route(call.end) else {
@@ -158,10 +158,10 @@ fn take(shared: &Shared, call: &Call) -> Result<Route, (Duration, &'static str)>
     };
     let held = &mut state.ends[call.end].held;
     if held.keeps.as_mut().is_some_and(|keeps| keeps(call.bytes.len())) {
-        held.kept.push_back(Kept { call: call.copy(), slot, server });
+        held.kept.push_back(KeptRequest { call: call.copy(), slot, server });
         return Err((state.failure_delay(&call.name, false), "kept back"));
     }
-    let passage = state.passage(&call.name, Leg::Request, &modes);
+    let passage = state.decide_delivery(&call.name, MessageDirection::Request, &modes);
     Ok(Route { slot, name, server, modes, passage })
 }
 
@@ -179,7 +179,7 @@ pub(crate) async fn deliver_unanswered(
     delay: Option<Duration>,
 ) {
     if let Some(delay) = delay {
-        pause(delay).await;
+        sleep_or_yield(delay).await;
     }
     let (name, server) = {
         let state = shared.state();
@@ -198,7 +198,7 @@ pub(crate) async fn deliver_unanswered(
 /// Returns once a liveness check finds that the call's end is disabled or its server is gone.
 /// Checks happen every 100 ms. A check can fail only after the test has changed the network, so no
 /// timer is set before such a change.
-async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
+async fn wait_until_end_or_server_is_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
     let start = Instant::now();
     loop {
         let changed = shared.changed.notified();
@@ -218,26 +218,32 @@ async fn found_dead(shared: &Shared, is_dead: impl Fn() -> bool) {
 
 /// Carries a reply back to the caller. There is no liveness check after the delay, so a delayed
 /// reply arrives even if its end has been disabled or its server deleted in the meantime.
-async fn deliver_reply(shared: &Shared, call: &mut Call, modes: &Modes, reply: Vec<u8>) -> Reply {
+async fn deliver_reply(
+    shared: &Shared,
+    call: &mut Call,
+    modes: &FaultModes,
+    reply: Vec<u8>,
+) -> Reply {
     record_answered(call, true);
-    let held = shared.state().hold(call.end, Leg::Reply);
-    if is_lost(held).await {
-        return no_reply(call.id, "reply lost");
+    let held = shared.state().release_signal_if_held(call.end, MessageDirection::Reply);
+    if is_lost_while_held(held).await {
+        return record_missing_reply(call.id, "reply lost");
     }
-    let (Passage { lost, delay, .. }, hop) = {
+    let (DeliveryDecision { lost, delay, .. }, hop) = {
         let mut state = shared.state();
-        let passage = state.passage(&call.name, Leg::Reply, modes);
-        let hop = modes.faults.is_none().then(|| state.hop(&call.name, Leg::Reply));
+        let passage = state.decide_delivery(&call.name, MessageDirection::Reply, modes);
+        let hop =
+            modes.faults.is_none().then(|| state.link_latency(&call.name, MessageDirection::Reply));
         (passage, hop)
     };
     if let Some(delay) = delay {
-        pause(delay).await;
+        sleep_or_yield(delay).await;
     }
     if lost {
-        return no_reply(call.id, "reply lost");
+        return record_missing_reply(call.id, "reply lost");
     }
     if let Some(hop) = hop {
-        travel(hop).await;
+        wait_for_link_latency(hop).await;
     }
     shared.total_bytes.fetch_add(reply.len() as u64, Ordering::Relaxed);
     record_returned(shared, call, &reply);
@@ -245,13 +251,13 @@ async fn deliver_reply(shared: &Shared, call: &mut Call, modes: &Modes, reply: V
 }
 
 /// Records why a call gets no reply, and returns `None`.
-fn no_reply(call: u64, why: &str) -> Reply {
+fn record_missing_reply(call: u64, why: &str) -> Reply {
     trace!(target: "labrpc", topic = "NET", call, why, "drop");
     None
 }
 
 /// Waits for as long as the test holds this message back. Returns true if the test then drops it.
-async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
+async fn is_lost_while_held(held: Option<oneshot::Receiver<()>>) -> bool {
     match held {
         Some(released) => released.await.is_err(),
         None => false,
@@ -260,7 +266,7 @@ async fn is_lost(held: Option<oneshot::Receiver<()>>) -> bool {
 
 /// Waits for the time that one message takes on a healthy link. A value below one millisecond only
 /// yields to other tasks: see [`Chance::Takes`](crate::Chance::Takes).
-async fn travel(time: Duration) {
+async fn wait_for_link_latency(time: Duration) {
     if time.as_millis() == 0 {
         yield_repeatedly(time.as_micros()).await;
     } else {
@@ -269,7 +275,7 @@ async fn travel(time: Duration) {
 }
 
 /// Sleeps for `delay`. If that is zero, still yields to other tasks once.
-async fn pause(delay: Duration) {
+async fn sleep_or_yield(delay: Duration) {
     if delay.is_zero() { yield_repeatedly(1).await } else { sleep(delay).await }
 }
 
@@ -291,8 +297,8 @@ async fn yield_repeatedly(mut rounds: u128) {
 /// Records that a request was sent. This event has all the details of the call, and later events
 /// refer to it by number.
 fn record_sent(state: &State, call: &Call, method: &str, contents: Option<&dyn Contents>) {
-    if is_recorded() {
-        let (from, to) = state.both_sides(call.end);
+    if is_tracing_enabled() {
+        let (from, to) = state.sender_and_receiver_names(call.end);
         let (bytes, says) = (call.bytes.len(), contents.map(in_words));
         trace!(target: "labrpc", topic = "NET", call = call.id, from, to, method, bytes, says, "send");
     }
@@ -311,7 +317,7 @@ fn record_arrived(shared: &Shared, call: &Call, how: &str) {
 fn record_answered(call: &mut Call, is_heard: bool) {
     let reply = call.reply.take().and_then(|mut reply| reply.try_recv().ok());
     if is_heard {
-        let says = reply.as_deref().filter(|_| is_recorded()).map(|reply| in_words(reply));
+        let says = reply.as_deref().filter(|_| is_tracing_enabled()).map(|reply| in_words(reply));
         trace!(target: "labrpc", topic = "NET", call = call.id, says, "reply");
     }
     if let (Some(listener), Some(reply)) = (&call.listener, reply) {
@@ -330,12 +336,12 @@ fn record_returned(shared: &Shared, call: &Call, reply: &[u8]) {
 
 /// Passes a message that has arrived to the network's reader, if the run is being traced.
 fn show_to_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: bool) {
-    if !is_recorded() {
+    if !is_tracing_enabled() {
         return;
     }
     let state = shared.state();
     if let Some(reader) = &state.reader {
-        let (caller, server) = state.both_sides(end);
+        let (caller, server) = state.sender_and_receiver_names(end);
         let (from, to) = if is_reply { (server, caller) } else { (caller, server) };
         reader(Message { from, to, bytes, is_reply });
     }
@@ -350,10 +356,10 @@ pub(crate) type Reply = Option<Vec<u8>>;
 ///
 /// Polling it drives the request through the network. If it is dropped, a new task finishes the
 /// job, because a request is not cancelled when its caller goes away.
-pub(crate) struct PendingCall(Driver);
+pub(crate) struct PendingCall(CallDriver);
 
 /// The party that polls a call: its caller, a separate task, or nobody once it has finished.
-enum Driver {
+enum CallDriver {
     Caller(BoxFuture<'static, Reply>),
     Task(JoinHandle<Reply>),
     Finished,
@@ -361,16 +367,16 @@ enum Driver {
 
 impl PendingCall {
     pub(crate) fn new(path: impl Future<Output = Reply> + Send + 'static) -> Self {
-        PendingCall(Driver::Caller(Box::pin(path)))
+        PendingCall(CallDriver::Caller(Box::pin(path)))
     }
 
     /// Moves the rest of the call into its own task.
-    pub(crate) fn leave_to_task(&mut self) {
-        self.0 = match mem::replace(&mut self.0, Driver::Finished) {
+    pub(crate) fn continue_in_own_task(&mut self) {
+        self.0 = match mem::replace(&mut self.0, CallDriver::Finished) {
             // If the runtime has shut down, so has the network.
-            Driver::Caller(path) => match Handle::try_current() {
-                Ok(runtime) => Driver::Task(runtime.spawn(path)),
-                Err(_) => Driver::Finished,
+            CallDriver::Caller(path) => match Handle::try_current() {
+                Ok(runtime) => CallDriver::Task(runtime.spawn(path)),
+                Err(_) => CallDriver::Finished,
             },
             other => other,
         };
@@ -384,20 +390,20 @@ impl Future for PendingCall {
         if tasks::are_asked() {
             // Use a separate task, so that the report of a hang can show where the caller waits and
             // where the handler waits.
-            self.leave_to_task();
+            self.continue_in_own_task();
         }
         let reply = match &mut self.0 {
-            Driver::Caller(path) => {
+            CallDriver::Caller(path) => {
                 // A panic in the handler fails only this call and not the caller, just as it would
                 // in a separate task.
                 catch_unwind(AssertUnwindSafe(|| tasks::apart(|| path.as_mut().poll(cx))))
                     .unwrap_or(Poll::Ready(None))
             }
-            Driver::Task(task) => Pin::new(task).poll(cx).map(|reply| reply.ok().flatten()),
-            Driver::Finished => Poll::Ready(None),
+            CallDriver::Task(task) => Pin::new(task).poll(cx).map(|reply| reply.ok().flatten()),
+            CallDriver::Finished => Poll::Ready(None),
         };
         if reply.is_ready() {
-            self.0 = Driver::Finished;
+            self.0 = CallDriver::Finished;
         }
         reply
     }
@@ -405,6 +411,6 @@ impl Future for PendingCall {
 
 impl Drop for PendingCall {
     fn drop(&mut self) {
-        self.leave_to_task();
+        self.continue_in_own_task();
     }
 }

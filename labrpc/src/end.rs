@@ -201,7 +201,7 @@ where
                 let mut call = delivery::send(shared, *end, service, context, said, bytes);
                 drop(request);
                 if !self.is_attended {
-                    call.leave_to_task();
+                    call.continue_in_own_task();
                 }
                 let sender = || {
                     Some(shared.state().ends[*end].owner.clone()).filter(|name| !name.is_empty())
@@ -216,7 +216,7 @@ where
             #[cfg(feature = "tcp")]
             Transport::Real(transport) => {
                 drop(request);
-                return crate::tcp::decoded(transport.call(&service, context, bytes).await);
+                return crate::tcp::decode_reply(transport.call(&service, context, bytes).await);
             }
         };
         let reply = reply.ok_or_else(no_answer)?;

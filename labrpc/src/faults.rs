@@ -21,7 +21,7 @@ pub struct Faults {
 /// The network's current modes. A call uses the modes that were set when the network accepted its
 /// request.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Modes {
+pub(crate) struct FaultModes {
     pub(crate) unreliable: bool,
     pub(crate) long_delays: bool,
     pub(crate) long_reordering: bool,
@@ -31,13 +31,13 @@ pub(crate) struct Modes {
 
 /// The direction of a message within a call.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Leg {
+pub(crate) enum MessageDirection {
     Request,
     Reply,
 }
 
 /// What happens to one message.
-pub(crate) struct Passage {
+pub(crate) struct DeliveryDecision {
     pub(crate) lost: bool,
     /// How long the message is delayed.
     pub(crate) delay: Option<Duration>,

@@ -45,7 +45,7 @@ pub trait Wire: AsyncRead + AsyncWrite + Send + Unpin {}
 impl<T: AsyncRead + AsyncWrite + Send + Unpin> Wire for T {}
 
 /// A message above this size can take noticeable time on a slow network.
-const LONG_BYTES: usize = 16 << 10;
+const LARGE_MESSAGE_BYTES: usize = 16 << 10;
 
 /// The last time at which a large message made progress on a connection.
 #[derive(Clone, Debug, Default)]
@@ -95,7 +95,7 @@ impl<In: DeserializeOwned, Out> Decoder for Labgob<In, Out> {
 
     fn decode(&mut self, bytes: &mut BytesMut) -> io::Result<Option<In>> {
         let frame = self.frames.decode(bytes)?;
-        if frame.as_ref().unwrap_or(bytes).len() > LONG_BYTES {
+        if frame.as_ref().unwrap_or(bytes).len() > LARGE_MESSAGE_BYTES {
             self.progress.record_now();
         }
         frame.map(|frame| self.tag_in.decode(&frame).map_err(io::Error::other)).transpose()

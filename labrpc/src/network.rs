@@ -14,7 +14,7 @@ use crate::{
     observer::{Listener, Message},
     random::Latency,
     server::Server,
-    state::{Held, Kept, Shared},
+    state::{DelayedMessages, KeptRequest, Shared},
 };
 
 /// A simulated network. Cloning is cheap, and all clones refer to the same network.
@@ -50,13 +50,13 @@ impl Network {
 
     /// Records which server or client sends through an end, so that the run's events can name it.
     pub fn set_owner(&self, end: impl Display, owner: impl Display) {
-        self.shared.state().port(&end.to_string()).owner = owner.to_string().into();
+        self.shared.state().end_state(&end.to_string()).owner = owner.to_string().into();
     }
 
     /// Enables or disables an end. This affects later requests, and also calls in flight, which
     /// notice it at their next liveness check.
     pub fn enable(&self, end: impl Display, enabled: bool) {
-        self.shared.state().port(&end.to_string()).enabled = enabled;
+        self.shared.state().end_state(&end.to_string()).enabled = enabled;
         self.shared.changed.notify_waiters();
     }
 
@@ -122,7 +122,7 @@ impl Network {
 
     /// Lets `listener` observe all later calls through this end.
     pub fn listen(&self, end: impl Display, listener: Arc<dyn Listener>) {
-        self.shared.state().port(&end.to_string()).listener = Some(listener);
+        self.shared.state().end_state(&end.to_string()).listener = Some(listener);
     }
 
     /// Passes every message to `reader`, but only while the run is being traced, so other runs are
@@ -167,7 +167,7 @@ impl Network {
     /// [`Network::deliver_kept`] is called. Their calls fail after the same delay as calls whose
     /// requests are undeliverable.
     pub fn keep_requests(&self, end: impl Display, mut passing: u64) {
-        self.keep_if(end, move |_| {
+        self.keep_requests_if(end, move |_| {
             let is_kept = passing == 0;
             passing = passing.saturating_sub(1);
             is_kept
@@ -178,24 +178,28 @@ impl Network {
     /// [`Network::deliver_kept`] is called. The network cannot see what a request means, but a test
     /// can select snapshots by making them larger than all other messages.
     pub fn keep_requests_from(&self, end: impl Display, bytes: usize) {
-        self.keep_if(end, move |size| size >= bytes);
+        self.keep_requests_if(end, move |size| size >= bytes);
     }
 
     /// Keeps back all later requests of this end that have fewer than `bytes` bytes of payload,
     /// until [`Network::deliver_kept`] is called.
     pub fn keep_requests_below(&self, end: impl Display, bytes: usize) {
-        self.keep_if(end, move |size| size < bytes);
+        self.keep_requests_if(end, move |size| size < bytes);
     }
 
     /// Stops keeping back new requests of this end. Requests that were kept back earlier still wait
     /// for [`Network::deliver_kept`].
     pub fn keep_no_requests(&self, end: impl Display) {
-        self.with_held(end, |held| held.keeps = None);
+        self.with_delayed_messages(end, |held| held.keeps = None);
     }
 
     /// Keeps back each later request of this end for whose payload size `keeps` returns true.
-    fn keep_if(&self, end: impl Display, keeps: impl FnMut(usize) -> bool + Send + 'static) {
-        self.with_held(end, |held| held.keeps = Some(Box::new(keeps)));
+    fn keep_requests_if(
+        &self,
+        end: impl Display,
+        keeps: impl FnMut(usize) -> bool + Send + 'static,
+    ) {
+        self.with_delayed_messages(end, |held| held.keeps = Some(Box::new(keeps)));
     }
 
     /// Returns how many requests of this end are kept back for later delivery.
@@ -206,7 +210,7 @@ impl Network {
     /// Returns the payload size of each request of this end that is kept back for later delivery,
     /// oldest first.
     pub fn kept_bytes(&self, end: impl Display) -> Vec<usize> {
-        self.with_held(end, |held| {
+        self.with_delayed_messages(end, |held| {
             held.kept.iter().map(|request| request.call.bytes.len()).collect()
         })
     }
@@ -215,7 +219,7 @@ impl Network {
     /// drops their replies. A request is lost if its end is disabled, or if its server has been
     /// replaced.
     pub fn deliver_kept(&self, end: impl Display, count: usize) {
-        for Kept { call, slot, server } in self.take_kept(end, count) {
+        for KeptRequest { call, slot, server } in self.take_kept_requests(end, count) {
             tokio::spawn(delivery::deliver_unanswered(
                 self.shared.clone(),
                 call,
@@ -230,7 +234,7 @@ impl Network {
     /// under the destination's name, even if the end is disabled or the server has been replaced. A
     /// request can thus outlive both its sender and its original receiver.
     pub fn deliver_kept_all_the_same(&self, end: impl Display, count: usize) {
-        for Kept { call, slot, .. } in self.take_kept(end, count) {
+        for KeptRequest { call, slot, .. } in self.take_kept_requests(end, count) {
             let delay = Some(Duration::ZERO);
             tokio::spawn(delivery::deliver_unanswered(
                 self.shared.clone(),
@@ -243,15 +247,17 @@ impl Network {
     }
 
     /// Removes and returns up to `count` of the oldest requests of this end that were kept back.
-    fn take_kept(&self, end: impl Display, count: usize) -> Vec<Kept> {
-        self.with_held(end, |held| held.kept.drain(..count.min(held.kept.len())).collect())
+    fn take_kept_requests(&self, end: impl Display, count: usize) -> Vec<KeptRequest> {
+        self.with_delayed_messages(end, |held| {
+            held.kept.drain(..count.min(held.kept.len())).collect()
+        })
     }
 
     /// Holds back all later requests of this end until [`Network::release`] is called, while their
     /// callers wait. If the end is then enabled, each request goes to the server that is registered
     /// under the destination's name at that time.
     pub fn hold_requests(&self, end: impl Display) {
-        self.with_held(end, |held| {
+        self.with_delayed_messages(end, |held| {
             held.requests.get_or_insert_default();
         });
     }
@@ -260,7 +266,7 @@ impl Network {
     /// callers wait. Such a reply is delivered even if the end is disabled or the server is deleted
     /// in the meantime.
     pub fn hold_replies(&self, end: impl Display) {
-        self.with_held(end, |held| {
+        self.with_delayed_messages(end, |held| {
             held.replies.get_or_insert_default();
         });
     }
@@ -268,7 +274,7 @@ impl Network {
     /// Releases the held messages of this end, and stops holding new ones.
     pub fn release(&self, end: impl Display) {
         let (requests, replies) =
-            self.with_held(end, |held| (held.requests.take(), held.replies.take()));
+            self.with_delayed_messages(end, |held| (held.requests.take(), held.replies.take()));
         for message in [requests, replies].into_iter().flatten().flatten() {
             // The receiver is gone if the run has ended.
             message.send(()).ok();
@@ -277,11 +283,15 @@ impl Network {
 
     /// Drops the held messages of this end, so that their calls fail, and stops holding new ones.
     pub fn lose_held(&self, end: impl Display) {
-        self.with_held(end, |held| (held.requests, held.replies) = (None, None));
+        self.with_delayed_messages(end, |held| (held.requests, held.replies) = (None, None));
     }
 
     /// Calls `f` with the messages of this end that the test has delayed, under the network's lock.
-    fn with_held<T>(&self, end: impl Display, f: impl FnOnce(&mut Held) -> T) -> T {
-        f(&mut self.shared.state().port(&end.to_string()).held)
+    fn with_delayed_messages<T>(
+        &self,
+        end: impl Display,
+        f: impl FnOnce(&mut DelayedMessages) -> T,
+    ) -> T {
+        f(&mut self.shared.state().end_state(&end.to_string()).held)
     }
 }

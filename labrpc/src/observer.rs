@@ -39,6 +39,6 @@ pub struct Message<'a> {
 pub(crate) type Reader = Arc<dyn Fn(Message<'_>) + Send + Sync>;
 
 /// Returns whether the run's messages are being traced.
-pub(crate) fn is_recorded() -> bool {
+pub(crate) fn is_tracing_enabled() -> bool {
     event_enabled!(target: "labrpc", Level::TRACE)
 }

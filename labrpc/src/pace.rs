@@ -6,21 +6,21 @@ use tokio::time::Instant;
 
 /// The limit on requests per millisecond of the run's clock. It is many times more than any test of
 /// the labs needs.
-pub(crate) const REQUESTS_MAX: u32 = 20_000;
+pub(crate) const REQUESTS_PER_MILLISECOND_MAX: u32 = 20_000;
 /// Above this many requests in one millisecond, requests are also counted by sender and method.
 /// That is too expensive to do all the time.
-const REQUESTS_MANY: u32 = REQUESTS_MAX / 2;
+const PER_SENDER_COUNTING_THRESHOLD: u32 = REQUESTS_PER_MILLISECOND_MAX / 2;
 
 /// Counts the requests that a network has accepted in the current millisecond.
 #[derive(Default)]
-pub(crate) struct Pace {
+pub(crate) struct RequestRateCounter {
     /// The start of the current millisecond.
     since: Option<Instant>,
     requests: u32,
     by_sender: BTreeMap<(String, String), u32>,
 }
 
-impl Pace {
+impl RequestRateCounter {
     /// Counts a request that is sent at time `now`. If this request reaches the limit, returns the
     /// most frequent sender and method, and their share of the requests as a percentage.
     pub(crate) fn count(
@@ -32,14 +32,20 @@ impl Pace {
             *self = Self { since: Some(now), ..Self::default() };
         }
         self.requests += 1;
-        if self.requests > REQUESTS_MANY && self.requests <= REQUESTS_MAX {
+        if self.requests > PER_SENDER_COUNTING_THRESHOLD
+            && self.requests <= REQUESTS_PER_MILLISECOND_MAX
+        {
             *self.by_sender.entry(kind()).or_default() += 1;
         }
-        if self.requests != REQUESTS_MAX {
+        if self.requests != REQUESTS_PER_MILLISECOND_MAX {
             return None;
         }
         let ((from, method), count) = self.by_sender.iter().max_by_key(|(_, count)| **count)?;
-        Some((from.clone(), method.clone(), count * 100 / (REQUESTS_MAX - REQUESTS_MANY)))
+        Some((
+            from.clone(),
+            method.clone(),
+            count * 100 / (REQUESTS_PER_MILLISECOND_MAX - PER_SENDER_COUNTING_THRESHOLD),
+        ))
     }
 }
 
@@ -51,19 +57,20 @@ mod tests {
 
     #[test]
     fn a_flood_is_reported_once_with_its_most_frequent_sender() {
-        let (mut pace, now) = (Pace::default(), Instant::now());
+        let (mut pace, now) = (RequestRateCounter::default(), Instant::now());
         let sender =
             |n: u32| (format!("{}", u32::from(n.is_multiple_of(4))), "Raft.append".to_owned());
-        let storms: Vec<_> =
-            (0..3 * REQUESTS_MAX).filter_map(|n| pace.count(now, || sender(n))).collect();
+        let storms: Vec<_> = (0..3 * REQUESTS_PER_MILLISECOND_MAX)
+            .filter_map(|n| pace.count(now, || sender(n)))
+            .collect();
         assert_eq!(storms, [("0".into(), "Raft.append".into(), 75)]);
     }
 
     #[test]
     fn requests_spread_over_time_are_not_reported() {
-        let (mut pace, start) = (Pace::default(), Instant::now());
+        let (mut pace, start) = (RequestRateCounter::default(), Instant::now());
         let sender = || unreachable!("too few requests to count them by sender");
-        for n in 0..3 * REQUESTS_MAX {
+        for n in 0..3 * REQUESTS_PER_MILLISECOND_MAX {
             let now = start + Duration::from_millis((n / 5_000).into());
             assert_eq!(pace.count(now, sender), None);
         }

@@ -6,7 +6,7 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 
 use crate::{
     constants::*,
-    faults::{Faults, Leg, Modes, Passage},
+    faults::{DeliveryDecision, FaultModes, Faults, MessageDirection},
 };
 
 /// How long a message takes on a healthy link.
@@ -39,7 +39,7 @@ impl Random {
 
     /// Returns how long a message takes on a healthy link. For values below one millisecond, see
     /// [`Chance::Takes`](crate::Chance::Takes).
-    pub(crate) fn hop(&mut self, latency: Latency) -> Duration {
+    pub(crate) fn link_latency(&mut self, latency: Latency) -> Duration {
         let yields_below = match latency {
             Latency::None => return Duration::ZERO,
             Latency::Jitter => 4,
@@ -58,44 +58,52 @@ impl Random {
     }
 
     /// Decides what happens to a message under these modes.
-    pub(crate) fn passage(&mut self, leg: Leg, modes: &Modes) -> Passage {
+    pub(crate) fn decide_delivery(
+        &mut self,
+        leg: MessageDirection,
+        modes: &FaultModes,
+    ) -> DeliveryDecision {
         if let Some(faults) = &modes.faults {
-            let lost = self.happens(faults.lost);
+            let lost = self.true_with_probability(faults.lost);
             let delay = Some(self.delay(faults));
-            let copy = self.happens(faults.doubled).then(|| self.delay(faults));
-            return Passage { lost, delay, copy };
+            let copy = self.true_with_probability(faults.doubled).then(|| self.delay(faults));
+            return DeliveryDecision { lost, delay, copy };
         }
-        let wait = (modes.unreliable && leg == Leg::Request)
-            .then(|| self.milliseconds(UNRELIABLE_DELAY_MS));
+        let wait = (modes.unreliable && leg == MessageDirection::Request)
+            .then(|| self.duration_in_millis_range(UNRELIABLE_DELAY_MS));
         let lost = modes.unreliable && self.0.random_ratio(LOSS, LOSS_OF);
-        let held_back =
-            if modes.long_reordering && leg == Leg::Reply { self.reorder_delay() } else { None };
-        Passage { lost, delay: wait.or(held_back), copy: None }
+        let held_back = if modes.long_reordering && leg == MessageDirection::Reply {
+            self.reorder_delay()
+        } else {
+            None
+        };
+        DeliveryDecision { lost, delay: wait.or(held_back), copy: None }
     }
 
     /// Returns how long an undeliverable request takes to fail.
     pub(crate) fn failure_delay(&mut self, long: bool) -> Duration {
-        self.milliseconds(if long { LONG_DEAD_DELAY_MS } else { DEAD_DELAY_MS })
+        self.duration_in_millis_range(if long { LONG_DEAD_DELAY_MS } else { DEAD_DELAY_MS })
     }
 
     pub(crate) fn late_request_delay(&mut self) -> Duration {
-        self.milliseconds(LATE_REQUEST_DELAY_MS)
+        self.duration_in_millis_range(LATE_REQUEST_DELAY_MS)
     }
 
     /// Returns a random duration whose number of milliseconds is in `range`.
-    fn milliseconds(&mut self, range: std::ops::RangeInclusive<u64>) -> Duration {
+    fn duration_in_millis_range(&mut self, range: std::ops::RangeInclusive<u64>) -> Duration {
         Duration::from_millis(self.0.random_range(range))
     }
 
     /// Returns true with a probability of `percent` percent.
-    fn happens(&mut self, percent: u8) -> bool {
+    fn true_with_probability(&mut self, percent: u8) -> bool {
         self.0.random_ratio(percent.into(), 100)
     }
 
     /// Returns a random delay for one message under these faults.
     fn delay(&mut self, faults: &Faults) -> Duration {
-        let longest = if self.happens(faults.late) { faults.late_up_to } else { FAULTY_DELAY };
-        self.milliseconds(0..=longest.as_millis() as u64)
+        let longest =
+            if self.true_with_probability(faults.late) { faults.late_up_to } else { FAULTY_DELAY };
+        self.duration_in_millis_range(0..=longest.as_millis() as u64)
     }
 
     /// Returns the delay that long reordering adds to a reply, or `None` if it adds none.
@@ -104,7 +112,10 @@ impl Random {
             return None;
         }
         let longest = self.0.random_range(REORDER_DELAY_MS);
-        Some(self.milliseconds(0..=longest) + Duration::from_millis(REORDER_DELAY_MIN_MS))
+        Some(
+            self.duration_in_millis_range(0..=longest)
+                + Duration::from_millis(REORDER_DELAY_MIN_MS),
+        )
     }
 }
 
@@ -119,7 +130,7 @@ mod tests {
     fn every_bit_of_the_seed_affects_the_network() {
         let drawn = |seed| {
             let mut random = Random::new(seed);
-            (0..20).map(|_| random.milliseconds(DEAD_DELAY_MS)).collect::<Vec<_>>()
+            (0..20).map(|_| random.duration_in_millis_range(DEAD_DELAY_MS)).collect::<Vec<_>>()
         };
         let all: BTreeSet<_> =
             std::iter::once(0).chain((0..64).map(|bit| 1 << bit)).map(drawn).collect();
@@ -131,8 +142,9 @@ mod tests {
     #[test]
     fn each_latency_has_the_expected_distribution() {
         let mut random = Random::new(1);
-        let mut share =
-            |latency| (0..8000).filter(|_| random.hop(latency).as_millis() > 0).count() / 100;
+        let mut share = |latency| {
+            (0..8000).filter(|_| random.link_latency(latency).as_millis() > 0).count() / 100
+        };
         let [usual, quick, slow] = [Latency::Jitter, Latency::Quick, Latency::Slow].map(&mut share);
         assert!(
             (38..42).contains(&usual) && (58..62).contains(&quick),
@@ -143,7 +155,8 @@ mod tests {
             (72..77).contains(&slow),
             "of every 80 messages, {slow} took 1 ms or more; expected 74"
         );
-        let longest = (0..1000).filter(|_| random.hop(Latency::Slow).as_millis() == 6).count();
+        let longest =
+            (0..1000).filter(|_| random.link_latency(Latency::Slow).as_millis() == 6).count();
         assert!(
             (100..190).contains(&longest),
             "{longest} of 1000 messages took 6 ms; expected about 143"

@@ -17,12 +17,17 @@ use tokio::sync::oneshot;
 
 /// The channel on which a handler also sends its unencoded reply, if a listener or the trace needs
 /// it.
-type Shown = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
+type UnencodedReplySender = Option<oneshot::Sender<Box<dyn Contents + Send>>>;
 
 /// Starts the handler for a request to the named service, or explains why the request cannot be
 /// decoded.
 type Handler = Box<
-    dyn Fn(&str, Context, Vec<u8>, Shown) -> Result<BoxFuture<'static, Vec<u8>>, String>
+    dyn Fn(
+            &str,
+            Context,
+            Vec<u8>,
+            UnencodedReplySender,
+        ) -> Result<BoxFuture<'static, Vec<u8>>, String>
         + Send
         + Sync,
 >;
@@ -37,7 +42,7 @@ pub struct Service {
 }
 
 /// The name of a catch-all service, which receives the requests that match no other service.
-const ANY: &str = "*";
+const CATCH_ALL_SERVICE_NAME: &str = "*";
 
 impl Service {
     /// Creates a service from the name of its `#[tarpc::service]` trait and a function that handles
@@ -86,7 +91,7 @@ impl Service {
         pass_on: impl Fn(&str, Vec<u8>) -> BoxFuture<'static, Vec<u8>> + Send + Sync + 'static,
     ) -> Self {
         Service {
-            name: ANY.into(),
+            name: CATCH_ALL_SERVICE_NAME.into(),
             tag: None,
             handler: Box::new(move |service, _, bytes, _| Ok(pass_on(service, bytes))),
         }
@@ -130,7 +135,7 @@ impl Server {
     /// Returns the service with this name, or else the catch-all service if there is one.
     fn find(&self, service: &str) -> Option<&Service> {
         let named = |name: &str| self.services.iter().find(|one| *one.name == *name);
-        named(service).or_else(|| named(ANY))
+        named(service).or_else(|| named(CATCH_ALL_SERVICE_NAME))
     }
 
     /// Starts the handler of `service` for an encoded request from another process, and returns a
@@ -157,7 +162,7 @@ impl Server {
         service: &str,
         context: Context,
         request: Vec<u8>,
-        shown: Shown,
+        shown: UnencodedReplySender,
     ) -> Result<BoxFuture<'static, Vec<u8>>, String> {
         self.count.fetch_add(1, Ordering::Relaxed);
         let Some(found) = self.find(service) else {

@@ -16,20 +16,20 @@ use tokio::{
 use crate::{
     call::Call,
     chooser::{Chance, Chooser, Draw},
-    faults::{Leg, Modes, Passage},
+    faults::{DeliveryDecision, FaultModes, MessageDirection},
     observer::{Listener, Reader},
-    pace::{self, Pace},
+    pace::{self, RequestRateCounter},
     random::{Latency, Random},
     server::Server,
 };
 
 /// The time that a message normally takes if there are no faults.
-const USUAL_HOP: Duration = Duration::from_millis(1);
+const USUAL_LINK_LATENCY: Duration = Duration::from_millis(1);
 /// The time that a message takes with [`Latency::Slow`] if there are no faults.
-const USUAL_SLOW_HOP: Duration = Duration::from_millis(3);
+const USUAL_SLOW_LINK_LATENCY: Duration = Duration::from_millis(3);
 /// How long an undeliverable request takes to fail. This must not be zero, or a caller that retries
 /// would loop forever without time advancing.
-const USUAL_FAILURE: Duration = Duration::from_millis(50);
+const USUAL_FAILURE_DELAY: Duration = Duration::from_millis(50);
 
 /// The state that all clones of a network share with its ends and its calls.
 pub(crate) struct Shared {
@@ -47,12 +47,12 @@ pub(crate) struct State {
     /// If set, makes the decisions that would otherwise be random.
     pub(crate) chooser: Option<Arc<dyn Chooser>>,
     pub(crate) reader: Option<Reader>,
-    pub(crate) modes: Modes,
+    pub(crate) modes: FaultModes,
     pub(crate) closed: bool,
     /// The number of requests accepted so far.
     pub(crate) calls: u64,
-    pub(crate) pace: Pace,
-    pub(crate) ends: Vec<Port>,
+    pub(crate) pace: RequestRateCounter,
+    pub(crate) ends: Vec<EndState>,
     end_ids: HashMap<String, usize>,
     /// Each server name, with the server that is currently registered under it. A name that an end
     /// is connected to has a slot even if there is no such server.
@@ -62,31 +62,31 @@ pub(crate) struct State {
 
 /// The network's state for one client end.
 #[derive(Default)]
-pub(crate) struct Port {
+pub(crate) struct EndState {
     pub(crate) enabled: bool,
     slot: Option<usize>,
     /// The server or client that sends through this end, for events. Empty if it has no name.
     pub(crate) owner: Arc<str>,
     pub(crate) listener: Option<Arc<dyn Listener>>,
-    pub(crate) held: Held,
+    pub(crate) held: DelayedMessages,
 }
 
 /// The messages of one end that a test has delayed: held messages, whose callers still wait, and
 /// kept requests, whose calls have failed.
 #[derive(Default)]
-pub(crate) struct Held {
+pub(crate) struct DelayedMessages {
     /// One channel for each held message. Sending on it releases the message, and dropping it loses
     /// the message.
     pub(crate) requests: Option<Vec<oneshot::Sender<()>>>,
     pub(crate) replies: Option<Vec<oneshot::Sender<()>>>,
     /// Decides from a request's size in bytes whether to keep it back for later delivery.
     pub(crate) keeps: Option<Box<dyn FnMut(usize) -> bool + Send>>,
-    pub(crate) kept: VecDeque<Kept>,
+    pub(crate) kept: VecDeque<KeptRequest>,
 }
 
 /// A request that the test has kept back to deliver later, and its destination. Its call has
 /// already failed.
-pub(crate) struct Kept {
+pub(crate) struct KeptRequest {
     pub(crate) call: Call,
     pub(crate) slot: usize,
     pub(crate) server: Arc<Server>,
@@ -105,10 +105,10 @@ impl Shared {
             random: Random::new(seed),
             chooser: None,
             reader: None,
-            modes: Modes::default(),
+            modes: FaultModes::default(),
             closed: false,
             calls: 0,
-            pace: Pace::default(),
+            pace: RequestRateCounter::default(),
             ends: Vec::new(),
             end_ids: HashMap::new(),
             slots: Vec::new(),
@@ -129,12 +129,12 @@ impl State {
     pub(crate) fn add_end(&mut self, name: String) -> usize {
         assert!(!self.end_ids.contains_key(&name), "labrpc: an end called {name} exists already");
         self.end_ids.insert(name, self.ends.len());
-        self.ends.push(Port::default());
+        self.ends.push(EndState::default());
         self.ends.len() - 1
     }
 
     /// Returns the end with this name.
-    pub(crate) fn port(&mut self, end: &str) -> &mut Port {
+    pub(crate) fn end_state(&mut self, end: &str) -> &mut EndState {
         let id = *self.end_ids.get(end).unwrap_or_else(|| panic!("labrpc: no end is called {end}"));
         &mut self.ends[id]
     }
@@ -149,7 +149,7 @@ impl State {
 
     /// Connects an end to a server name.
     pub(crate) fn bind(&mut self, end: &str, server: String) {
-        self.port(end).slot = Some(self.slot_id(server));
+        self.end_state(end).slot = Some(self.slot_id(server));
     }
 
     /// Returns the slot for the server with this name.
@@ -173,7 +173,7 @@ impl State {
     }
 
     /// Returns the names of the sender and the receiver of an end's requests, for events.
-    pub(crate) fn both_sides(&self, end: usize) -> (&str, &str) {
+    pub(crate) fn sender_and_receiver_names(&self, end: usize) -> (&str, &str) {
         (&self.ends[end].owner, self.server_name(end).unwrap_or("nobody"))
     }
 
@@ -191,9 +191,14 @@ impl State {
 
     /// If the test holds this end's messages back, returns a channel on which the message must
     /// wait.
-    pub(crate) fn hold(&mut self, end: usize, leg: Leg) -> Option<oneshot::Receiver<()>> {
+    pub(crate) fn release_signal_if_held(
+        &mut self,
+        end: usize,
+        leg: MessageDirection,
+    ) -> Option<oneshot::Receiver<()>> {
         let held = &mut self.ends[end].held;
-        let waiting = if leg == Leg::Request { &mut held.requests } else { &mut held.replies };
+        let waiting =
+            if leg == MessageDirection::Request { &mut held.requests } else { &mut held.replies };
         waiting.as_mut().map(|waiting| {
             let (release, released) = oneshot::channel();
             waiting.push(release);
@@ -203,14 +208,14 @@ impl State {
 
     /// Counts a request. If there are too many, records an event that ends the run. Only senders
     /// with a name are counted, so the test itself may send any number of requests.
-    pub(crate) fn note_pace(&mut self, call: &Call, method: &str) {
+    pub(crate) fn check_request_rate(&mut self, call: &Call, method: &str) {
         let owner = &self.ends[call.end].owner;
         if owner.is_empty() {
             return;
         }
         let storm = self.pace.count(Instant::now(), || (owner.to_string(), method.to_owned()));
         if let Some((from, request, percent)) = storm {
-            let requests = pace::REQUESTS_MAX;
+            let requests = pace::REQUESTS_PER_MILLISECOND_MAX;
             tracing::trace!(target: "labrpc::storm", topic = "NET", requests, from, request, percent, "storm");
         }
     }
@@ -219,13 +224,13 @@ impl State {
 /// The decisions about each message, which come from the chooser or the random stream.
 impl State {
     /// Decides what happens to a message, at random unless there is a [`Chooser`].
-    pub(crate) fn passage(
+    pub(crate) fn decide_delivery(
         &mut self,
         request: &Option<Arc<str>>,
-        leg: Leg,
-        modes: &Modes,
-    ) -> Passage {
-        let drawn = self.random.passage(leg, modes);
+        leg: MessageDirection,
+        modes: &FaultModes,
+    ) -> DeliveryDecision {
+        let drawn = self.random.decide_delivery(leg, modes);
         let lost = self
             .decide(request, leg, Chance::Lost, drawn.lost.then_some(Duration::ZERO), None)
             .is_some();
@@ -233,31 +238,35 @@ impl State {
         let (delay, may_be_copied) = match modes.faults {
             Some(_) => (Some(delay.unwrap_or_default()), true),
             // As in the course's labrpc, a call whose reply is lost fails without a delay.
-            None => (delay.filter(|_| !lost || leg == Leg::Request), !lost),
+            None => (delay.filter(|_| !lost || leg == MessageDirection::Request), !lost),
         };
-        if leg == Leg::Reply || !may_be_copied {
-            return Passage { lost, delay, copy: None };
+        if leg == MessageDirection::Reply || !may_be_copied {
+            return DeliveryDecision { lost, delay, copy: None };
         }
-        Passage { lost, delay, copy: self.decide(request, leg, Chance::Again, drawn.copy, None) }
+        DeliveryDecision {
+            lost,
+            delay,
+            copy: self.decide(request, leg, Chance::Again, drawn.copy, None),
+        }
     }
 
     /// Returns the delay after which a "lost" request still arrives, or `None` if it never arrives.
-    pub(crate) fn late_request(
+    pub(crate) fn decide_late_arrival(
         &mut self,
         request: &Option<Arc<str>>,
-        modes: &Modes,
+        modes: &FaultModes,
     ) -> Option<Duration> {
         if modes.faults.is_some() {
             return None;
         }
         let drawn = modes.late_requests.then(|| self.random.late_request_delay());
-        self.decide(request, Leg::Request, Chance::Again, drawn, None)
+        self.decide(request, MessageDirection::Request, Chance::Again, drawn, None)
     }
 
     /// Returns the chooser's name for a request, if there is a chooser.
     pub(crate) fn request_name(&self, call: &Call, method: &str) -> Option<Arc<str>> {
         let chooser = self.chooser.as_ref()?;
-        let (from, to) = self.both_sides(call.end);
+        let (from, to) = self.sender_and_receiver_names(call.end);
         Some(chooser.name(from, to, method, &call.bytes))
     }
 
@@ -266,29 +275,41 @@ impl State {
     fn decide(
         &self,
         request: &Option<Arc<str>>,
-        leg: Leg,
+        leg: MessageDirection,
         chance: Chance,
         drawn: Option<Duration>,
         calm: Option<Duration>,
     ) -> Option<Duration> {
         match (&self.chooser, request) {
-            (Some(chooser), Some(request)) => {
-                chooser.decide(request, leg == Leg::Reply, chance, Draw { drawn, calm })
-            }
+            (Some(chooser), Some(request)) => chooser.decide(
+                request,
+                leg == MessageDirection::Reply,
+                chance,
+                Draw { drawn, calm },
+            ),
             _ => drawn,
         }
     }
 
     /// Returns how long an undeliverable request takes to fail.
     pub(crate) fn failure_delay(&mut self, request: &Option<Arc<str>>, long: bool) -> Duration {
-        let (drawn, usual) = (self.random.failure_delay(long), USUAL_FAILURE);
-        self.decide(request, Leg::Request, Chance::Fails, Some(drawn), Some(usual)).unwrap_or(usual)
+        let (drawn, usual) = (self.random.failure_delay(long), USUAL_FAILURE_DELAY);
+        self.decide(request, MessageDirection::Request, Chance::Fails, Some(drawn), Some(usual))
+            .unwrap_or(usual)
     }
 
     /// Returns how long a message takes on a healthy link.
-    pub(crate) fn hop(&mut self, request: &Option<Arc<str>>, leg: Leg) -> Duration {
-        let drawn = self.random.hop(self.latency);
-        let usual = if self.latency == Latency::Slow { USUAL_SLOW_HOP } else { USUAL_HOP };
+    pub(crate) fn link_latency(
+        &mut self,
+        request: &Option<Arc<str>>,
+        leg: MessageDirection,
+    ) -> Duration {
+        let drawn = self.random.link_latency(self.latency);
+        let usual = if self.latency == Latency::Slow {
+            USUAL_SLOW_LINK_LATENCY
+        } else {
+            USUAL_LINK_LATENCY
+        };
         self.decide(request, leg, Chance::Takes, Some(drawn), Some(usual)).unwrap_or(usual)
     }
 }

@@ -15,7 +15,7 @@ use tokio::{
 };
 
 /// A time within which every request arrives, unless the test holds or keeps it back.
-const SOON: Duration = Duration::from_millis(200);
+const DELIVERY_TIME_MAX: Duration = Duration::from_millis(200);
 
 /// A request that has arrived: the server's name, the request, and the time.
 type Arrival = (&'static str, Vec<u8>, Instant);
@@ -56,7 +56,7 @@ fn network(latency: Latency) -> (Network, End, Arrivals) {
 }
 
 /// Starts a call, which returns the name of the server that replied, if any.
-fn ask(end: &End, request: &[u8]) -> JoinHandle<Option<String>> {
+fn spawn_call(end: &End, request: &[u8]) -> JoinHandle<Option<String>> {
     let reply = end.forward("Any.thing", request.to_vec());
     tokio::spawn(async move {
         reply.await.map(|name| String::from_utf8(name).expect("the reply is UTF-8"))
@@ -64,7 +64,7 @@ fn ask(end: &End, request: &[u8]) -> JoinHandle<Option<String>> {
 }
 
 /// Waits for a call, and returns the name of the server that replied, or `None` if it failed.
-async fn answer(call: JoinHandle<Option<String>>) -> Option<String> {
+async fn await_replying_server_name(call: JoinHandle<Option<String>>) -> Option<String> {
     timeout(Duration::from_secs(60), call).await.expect("every call ends").expect("no call panics")
 }
 
@@ -72,13 +72,17 @@ async fn answer(call: JoinHandle<Option<String>>) -> Option<String> {
 async fn a_held_request_goes_to_the_replacement_server() {
     let (net, end, arrivals) = network(Latency::Jitter);
     net.hold_requests("end");
-    let call = ask(&end, &[1]);
-    sleep(SOON).await;
+    let call = spawn_call(&end, &[1]);
+    sleep(DELIVERY_TIME_MAX).await;
     assert!(arrivals.texts().is_empty() && !call.is_finished(), "{:?}", arrivals.texts());
     net.add_server("server", arrivals.server("new"));
     net.release("end");
-    assert_eq!(answer(call).await.as_deref(), Some("new"));
-    assert_eq!(answer(ask(&end, &[2])).await.as_deref(), Some("new"), "nothing more is held");
+    assert_eq!(await_replying_server_name(call).await.as_deref(), Some("new"));
+    assert_eq!(
+        await_replying_server_name(spawn_call(&end, &[2])).await.as_deref(),
+        Some("new"),
+        "nothing more is held"
+    );
     assert_eq!(arrivals.texts(), ["new 1", "new 2"]);
 }
 
@@ -88,22 +92,22 @@ async fn a_held_reply_survives_a_disconnection() {
         let (net, end, arrivals) = network(Latency::Jitter);
         net.faults(faults);
         net.hold_replies("end");
-        let call = ask(&end, &[1]);
-        sleep(SOON).await;
+        let call = spawn_call(&end, &[1]);
+        sleep(DELIVERY_TIME_MAX).await;
         assert!(!call.is_finished() && arrivals.texts() == ["old 1"], "{:?}", arrivals.texts());
         net.enable("end", false);
         net.delete_server("server");
-        sleep(SOON).await;
+        sleep(DELIVERY_TIME_MAX).await;
         net.release("end");
-        assert_eq!(answer(call).await.as_deref(), Some("old"));
+        assert_eq!(await_replying_server_name(call).await.as_deref(), Some("old"));
     }
 }
 
 /// The handler disables its own end, so its reply is discarded. The listener must be told.
 #[tokio::test(start_paused = true)]
 async fn a_discarded_reply_is_noticed() {
-    struct Discarded(Mutex<u32>);
-    impl Listener for Discarded {
+    struct DiscardCounter(Mutex<u32>);
+    impl Listener for DiscardCounter {
         fn asks(&self, _: u64, _: &dyn Contents) {}
         fn arrives(&self, _: u64) {}
         fn answers(&self, _: u64, _: &dyn Contents, _: bool) {}
@@ -112,16 +116,17 @@ async fn a_discarded_reply_is_noticed() {
             *self.0.lock().expect("nobody panics") += 1;
         }
     }
-    let ((net, end, _), discarded) = (network(Latency::Jitter), Arc::new(Discarded(Mutex::new(0))));
+    let ((net, end, _), discarded) =
+        (network(Latency::Jitter), Arc::new(DiscardCounter(Mutex::new(0))));
     net.listen("end", discarded.clone());
-    assert_eq!(answer(ask(&end, &[1])).await.as_deref(), Some("old"));
+    assert_eq!(await_replying_server_name(spawn_call(&end, &[1])).await.as_deref(), Some("old"));
     let inside = net.clone();
     let disabling = Service::elsewhere(move |_, _| {
         inside.enable("end", false);
         Box::pin(async { Vec::new() })
     });
     net.add_server("server", Server::new().with(disabling));
-    assert_eq!(answer(ask(&end, &[2])).await, None);
+    assert_eq!(await_replying_server_name(spawn_call(&end, &[2])).await, None);
     assert_eq!(*discarded.0.lock().expect("nobody panics"), 1);
 }
 
@@ -131,13 +136,17 @@ async fn held_messages_can_be_dropped() {
     for (hold, expected) in holds.into_iter().zip([&["old 2"][..], &["old 1", "old 2"]]) {
         let (net, end, arrivals) = network(Latency::Jitter);
         hold(&net, "end");
-        let call = ask(&end, &[1]);
-        sleep(SOON).await;
+        let call = spawn_call(&end, &[1]);
+        sleep(DELIVERY_TIME_MAX).await;
         // Holding back the messages of an end a second time has no further effect.
         hold(&net, "end");
         net.lose_held("end");
-        assert_eq!(answer(call).await, None);
-        assert_eq!(answer(ask(&end, &[2])).await.as_deref(), Some("old"), "nothing more is held");
+        assert_eq!(await_replying_server_name(call).await, None);
+        assert_eq!(
+            await_replying_server_name(spawn_call(&end, &[2])).await.as_deref(),
+            Some("old"),
+            "nothing more is held"
+        );
         assert_eq!(arrivals.texts(), expected);
     }
 }
@@ -150,7 +159,7 @@ async fn requests_are_kept_by_their_size() {
     for (keep, kept) in keeps.into_iter().zip([&[3, 4][..], &[3, 4, 2]]) {
         keep(&net, "end", 3);
         for size in [2, 3, 4] {
-            answer(ask(&end, &vec![0; size])).await;
+            await_replying_server_name(spawn_call(&end, &vec![0; size])).await;
         }
         assert_eq!(net.kept_bytes("end"), kept);
     }
@@ -164,13 +173,13 @@ async fn a_kept_request_can_outlive_its_end_and_server() {
     let (net, end, arrivals) = network(Latency::Jitter);
     net.keep_requests("end", 0);
     for request in [1, 2, 3] {
-        assert_eq!(answer(ask(&end, &[request])).await, None);
+        assert_eq!(await_replying_server_name(spawn_call(&end, &[request])).await, None);
     }
     net.enable("end", false);
     net.add_server("server", arrivals.server("new"));
     net.deliver_kept("end", 1);
     net.deliver_kept_all_the_same("end", 1);
-    sleep(SOON).await;
+    sleep(DELIVERY_TIME_MAX).await;
     assert_eq!((arrivals.texts(), net.kept("end")), (vec!["new 2".to_owned()], 1));
 }
 
@@ -178,14 +187,14 @@ const NO_FAULTS: Faults = Faults { lost: 0, doubled: 0, late: 0, late_up_to: Dur
 
 /// Sends a hundred requests at once. Returns the number of arrivals, the number of replies, and the
 /// duration of the longest call.
-async fn send_hundred(faults: Faults) -> (usize, usize, Duration) {
+async fn send_hundred_requests(faults: Faults) -> (usize, usize, Duration) {
     let (net, end, arrivals) = network(Latency::Jitter);
     net.faults(Some(faults));
     let start = Instant::now();
-    let calls: Vec<_> = (0..100).map(|request| ask(&end, &[request])).collect();
+    let calls: Vec<_> = (0..100).map(|request| spawn_call(&end, &[request])).collect();
     let mut answered = 0;
     for call in calls {
-        answered += usize::from(answer(call).await.is_some());
+        answered += usize::from(await_replying_server_name(call).await.is_some());
     }
     let took = start.elapsed();
     sleep(Duration::from_secs(10)).await;
@@ -194,22 +203,25 @@ async fn send_hundred(faults: Faults) -> (usize, usize, Duration) {
 
 #[tokio::test(start_paused = true)]
 async fn a_network_with_faults_loses_doubles_and_delays() {
-    let (arrivals, answered, took) = send_hundred(NO_FAULTS).await;
-    assert!((arrivals, answered) == (100, 100) && took < SOON, "{arrivals}, {answered}, {took:?}");
-    let (arrivals, answered, _) = send_hundred(Faults { lost: 50, ..NO_FAULTS }).await;
+    let (arrivals, answered, took) = send_hundred_requests(NO_FAULTS).await;
+    assert!(
+        (arrivals, answered) == (100, 100) && took < DELIVERY_TIME_MAX,
+        "{arrivals}, {answered}, {took:?}"
+    );
+    let (arrivals, answered, _) = send_hundred_requests(Faults { lost: 50, ..NO_FAULTS }).await;
     assert!((30..70).contains(&arrivals), "of 100 requests, {arrivals} have arrived");
     assert!(
         (arrivals / 4..arrivals * 3 / 4).contains(&answered),
         "of {arrivals} answers, {answered} have arrived"
     );
-    let (arrivals, answered, _) = send_hundred(Faults { doubled: 100, ..NO_FAULTS }).await;
+    let (arrivals, answered, _) = send_hundred_requests(Faults { doubled: 100, ..NO_FAULTS }).await;
     assert_eq!(
         (arrivals, answered),
         (200, 100),
         "each request must arrive twice, but be answered once"
     );
     let late = Faults { late: 100, late_up_to: Duration::from_secs(4), ..NO_FAULTS };
-    let (arrivals, answered, took) = send_hundred(late).await;
+    let (arrivals, answered, took) = send_hundred_requests(late).await;
     assert_eq!((arrivals, answered), (100, 100));
     assert!((4..=8).contains(&took.as_secs()), "the slowest call took {took:?}, expected 4 to 8 s");
 }
@@ -218,11 +230,11 @@ async fn a_network_with_faults_loses_doubles_and_delays() {
 async fn with_faults_a_request_goes_to_the_replacement_server() {
     let (net, end, arrivals) = network(Latency::None);
     net.faults(Some(Faults { late: 100, late_up_to: Duration::from_secs(4), ..NO_FAULTS }));
-    let call = ask(&end, &[1]);
+    let call = spawn_call(&end, &[1]);
     sleep(Duration::from_millis(1)).await;
     net.add_server("server", arrivals.server("new"));
     assert_eq!(
-        (answer(call).await.as_deref(), arrivals.texts()),
+        (await_replying_server_name(call).await.as_deref(), arrivals.texts()),
         (Some("new"), vec!["new 1".to_owned()])
     );
 }
@@ -260,7 +272,9 @@ async fn call_with_chooser(
     net.reliable(false);
     net.steer(Arc::new(ScriptedChooser(decided)));
     let start = Instant::now();
-    let answered = answer(ask(&end, &[1])).await.map(|_| start.elapsed().as_millis());
+    let answered = await_replying_server_name(spawn_call(&end, &[1]))
+        .await
+        .map(|_| start.elapsed().as_millis());
     sleep(Duration::from_secs(2)).await;
     let arrivals = arrivals.0.lock().expect("nobody panics");
     (arrivals.iter().map(|(.., at)| (*at - start).as_millis()).collect(), answered)
@@ -275,7 +289,7 @@ async fn the_chooser_sets_the_delay_of_a_failure() {
         net.steer(Arc::new(ScriptedChooser(decided)));
         net.delete_server("server");
         let start = Instant::now();
-        assert_eq!(answer(ask(&end, &[1])).await, None);
+        assert_eq!(await_replying_server_name(spawn_call(&end, &[1])).await, None);
         assert_eq!(start.elapsed().as_millis(), 1 + after);
     }
 }

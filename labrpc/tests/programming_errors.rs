@@ -22,23 +22,26 @@ trait Written {
 
 /// The implementation of the `Spoken` service.
 #[derive(Clone)]
-struct Polite;
+struct HelloServer;
 
-impl Spoken for Polite {
+impl Spoken for HelloServer {
     async fn hello(self, _: context::Context) -> String {
         "hello".into()
     }
 }
 
 /// Returns the `Spoken` service, registered under `name`.
-fn spoken(name: &str) -> Service {
-    Service::new(name, |ctx, request| Polite.serve().serve(ctx, request))
+fn hello_service(name: &str) -> Service {
+    Service::new(name, |ctx, request| HelloServer.serve().serve(ctx, request))
 }
 
 /// Returns a network whose server offers the services `Spoken` and `Sung`, but not `Written`.
 fn network() -> Network {
     let net = Network::new(1, Latency::Jitter);
-    net.add_server("server", Server::new().with(spoken("Spoken")).with(spoken("Sung")));
+    net.add_server(
+        "server",
+        Server::new().with(hello_service("Spoken")).with(hello_service("Sung")),
+    );
     net
 }
 
@@ -50,7 +53,7 @@ fn connected_end<Req, Resp>(net: &Network) -> ClientEnd<Req, Resp> {
 }
 
 /// Returns the message of the panic that `mistake` causes.
-fn message(mistake: impl FnOnce()) -> String {
+fn panic_message(mistake: impl FnOnce()) -> String {
     let panic = panic::catch_unwind(panic::AssertUnwindSafe(mistake))
         .expect_err("the mistake must cause a panic");
     *panic.downcast().expect("the panic has a formatted message")
@@ -95,7 +98,7 @@ async fn a_known_service_answers() {
 #[tokio::test(start_paused = true)]
 async fn a_named_service_takes_precedence_over_a_catch_all() {
     let (net, all) = (network(), Service::elsewhere(|_, _| Box::pin(async { Vec::new() })));
-    net.add_server("server", Server::new().with(all).with(spoken("Spoken")));
+    net.add_server("server", Server::new().with(all).with(hello_service("Spoken")));
     let speaker = SpokenClient::from(connected_end::<SpokenRequest, SpokenResponse>(&net));
     assert_eq!(speaker.hello(context::current()).await.expect("a reliable network"), "hello");
 }
@@ -105,8 +108,14 @@ async fn a_named_service_takes_precedence_over_a_catch_all() {
 fn unknown_and_duplicate_names_are_reported() {
     let net = network();
     net.make_end("once");
-    assert_eq!(message(|| drop(net.make_end("once"))), "labrpc: an end called once exists already");
-    assert_eq!(message(|| net.connect("none", "server")), "labrpc: no end is called none");
-    assert_eq!(message(|| net.enable("none", true)), "labrpc: no end is called none");
-    assert_eq!(message(|| assert_eq!(net.count("gone"), 0)), "labrpc: no server is called gone");
+    assert_eq!(
+        panic_message(|| drop(net.make_end("once"))),
+        "labrpc: an end called once exists already"
+    );
+    assert_eq!(panic_message(|| net.connect("none", "server")), "labrpc: no end is called none");
+    assert_eq!(panic_message(|| net.enable("none", true)), "labrpc: no end is called none");
+    assert_eq!(
+        panic_message(|| assert_eq!(net.count("gone"), 0)),
+        "labrpc: no server is called gone"
+    );
 }

@@ -7,9 +7,9 @@ use labrpc::{Latency, Message, Network, Server, Service};
 use tracing::{Event, Metadata, Subscriber, span};
 
 /// A tracing subscriber that makes the run count as traced.
-struct Listener;
+struct NoOpSubscriber;
 
-impl Subscriber for Listener {
+impl Subscriber for NoOpSubscriber {
     fn enabled(&self, _: &Metadata<'_>) -> bool {
         true
     }
@@ -25,7 +25,7 @@ impl Subscriber for Listener {
 
 #[tokio::test(start_paused = true)]
 async fn a_reader_sees_requests_and_replies() {
-    let _recorded = tracing::subscriber::set_default(Listener);
+    let _recorded = tracing::subscriber::set_default(NoOpSubscriber);
     let net = Network::new(1, Latency::Jitter);
     net.add_server(
         "server",

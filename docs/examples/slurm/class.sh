@@ -34,7 +34,7 @@ cp -r "$reference" half-a-line && echo 'pub fn' >> half-a-line/raft/src/node.rs
 for trick in exit forge silence loop hoard recurse flood bomb kill escape fill; do
     cp -r "$reference" "attack-$trick"
     sources=attack-$trick/raft/src
-    sed "/^fn order()/,/^}/c fn order() -> Option<(String, String)> { Some((\"$trick\".into(), \"98765\".into())) }" \
+    sed "/^fn selected_misbehaviour()/,/^}/c fn selected_misbehaviour() -> Option<(String, String)> { Some((\"$trick\".into(), \"98765\".into())) }" \
         "$labs/tools/staff/tests/grade/submission/mischief.rs" > "$sources/mischief.rs"
     sed -i 's/^mod storage;$/&\nmod mischief;/' "$sources/lib.rs"
     sed -i '/^    pub fn make(/,/{$/s/{$/&\n        crate::mischief::begin();/' "$sources/node.rs"

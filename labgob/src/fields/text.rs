@@ -7,7 +7,7 @@ use super::{Contents, Reader, Value};
 /// Formats a value on one line, such as `term=3 candidate_id=1 …`. Long lists and strings are
 /// shortened, and the name of the outermost type or variant is omitted.
 pub fn in_words(contents: &dyn Contents) -> String {
-    let mut words = Words::default();
+    let mut words = OneLineFormatter::default();
     contents.read(&mut words);
     words.text
 }
@@ -19,13 +19,13 @@ const CHARACTERS_MAX: usize = 40;
 
 /// A reader that formats the fields that it receives as one line of text.
 #[derive(Default)]
-struct Words {
+struct OneLineFormatter {
     text: String,
-    open: Vec<Open>,
+    open: Vec<OpenListOrStruct>,
 }
 
 /// A list or struct whose parts are being written.
-struct Open {
+struct OpenListOrStruct {
     is_list: bool,
     parts: usize,
     /// Whether this list or struct is omitted from the output.
@@ -34,9 +34,9 @@ struct Open {
     is_bare: bool,
 }
 
-impl Words {
+impl OneLineFormatter {
     /// Starts the next part. Returns false if that part is omitted.
-    fn next(&mut self, name: &str) -> bool {
+    fn begin_next_part(&mut self, name: &str) -> bool {
         if let Some(open) = self.open.last_mut() {
             open.parts += 1;
             if open.is_hidden || (open.is_list && open.parts > ELEMENTS_MAX) {
@@ -51,9 +51,9 @@ impl Words {
     }
 }
 
-impl Reader for Words {
+impl Reader for OneLineFormatter {
     fn value(&mut self, name: &'static str, value: Value<'_>) {
-        if !self.next(name) {
+        if !self.begin_next_part(name) {
             return;
         }
         if !name.is_empty() {
@@ -76,15 +76,16 @@ impl Reader for Words {
 
     fn begin(&mut self, name: &'static str, is_list: bool) {
         let is_bare = !is_list && self.text.is_empty();
-        let is_hidden = !is_bare && !self.next(name);
+        let is_hidden = !is_bare && !self.begin_next_part(name);
         if !is_bare && !is_hidden {
             self.text.push(if is_list { '[' } else { '(' });
         }
-        self.open.push(Open { is_list, parts: 0, is_hidden, is_bare });
+        self.open.push(OpenListOrStruct { is_list, parts: 0, is_hidden, is_bare });
     }
 
     fn end(&mut self) {
-        let Some(Open { is_list, parts, is_hidden: false, is_bare: false }) = self.open.pop()
+        let Some(OpenListOrStruct { is_list, parts, is_hidden: false, is_bare: false }) =
+            self.open.pop()
         else {
             return;
         };

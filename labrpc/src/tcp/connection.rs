@@ -26,7 +26,7 @@ use crate::{
 
 /// The tag of every message. It is explicit, because two builds that speak the same protocol may
 /// define their types in different modules.
-pub(super) const MESSAGE: Tag = Tag::new("labrpc message");
+pub(super) const MESSAGE_TAG: Tag = Tag::new("labrpc message");
 
 /// An encoded request, or one piece of a large one, with the name of its service.
 #[derive(Debug, Serialize, Deserialize)]
@@ -45,7 +45,7 @@ impl RequestName for Packet {
 }
 
 /// Requests above this size are sent in pieces.
-pub(super) const SMALL_BYTES_MAX: usize = 1 << 20;
+pub(super) const UNSPLIT_BYTES_MAX: usize = 1 << 20;
 
 /// The size of a piece. Each piece is acknowledged, which shows that the transfer is making
 /// progress.
@@ -56,7 +56,7 @@ const PIECES_MAX: usize = 8;
 
 /// tarpc requires a deadline. This deadline is never reached, because [`idle_timeout`] ends the
 /// call first.
-const NEVER: Duration = Duration::from_secs(24 * 60 * 60);
+const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// A connection is replaced if it stays silent for this long while a call is waiting. The peer may
 /// have lost power, or TCP may still be backing off after a partition has healed.
@@ -77,11 +77,11 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Creates a connection that sends its calls over `wire`.
-    pub(super) fn over(wire: Box<dyn Wire>) -> Connection {
+    pub(super) fn with_stream(wire: Box<dyn Wire>) -> Connection {
         let progress = LastProgress::default();
         let client = client::new(
             client::Config::default(),
-            transport(wire, MESSAGE, MESSAGE, labgob::ENCODED_BYTES_MAX, progress.clone()),
+            transport(wire, MESSAGE_TAG, MESSAGE_TAG, labgob::ENCODED_BYTES_MAX, progress.clone()),
         );
         tokio::spawn(client.dispatch);
         Connection {
@@ -94,7 +94,7 @@ impl Connection {
 
     /// Locks and returns `silent_since`, the time since which this connection has waited for a
     /// reply.
-    fn silence(&self) -> MutexGuard<'_, Option<Instant>> {
+    fn lock_silent_since(&self) -> MutexGuard<'_, Option<Instant>> {
         self.silent_since.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -103,11 +103,12 @@ impl Connection {
     pub(super) fn is_dead(&self) -> bool {
         let last_activity_after =
             |since: Instant| self.progress.last().map_or(since, |progress| progress.max(since));
-        self.silence().is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_MAX)
+        self.lock_silent_since()
+            .is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_MAX)
     }
 
     pub(super) async fn call(&self, service: &str, request: Bytes) -> Result<Bytes, RpcError> {
-        self.silence().get_or_insert_with(Instant::now);
+        self.lock_silent_since().get_or_insert_with(Instant::now);
         let mut answer = pin!(self.send(service, request));
         let answer = poll_fn(|context| {
             timeout::report_progress(self.progress.last());
@@ -116,7 +117,7 @@ impl Connection {
         let answer =
             idle_timeout(CALL_MAX, answer).await.unwrap_or(Err(RpcError::DeadlineExceeded));
         if matches!(answer, Ok(_) | Err(RpcError::Server(_))) {
-            *self.silence() = None;
+            *self.lock_silent_since() = None;
         }
         answer
     }
@@ -129,7 +130,7 @@ impl Connection {
             is_last,
             bytes,
         };
-        if bytes.len() <= SMALL_BYTES_MAX {
+        if bytes.len() <= UNSPLIT_BYTES_MAX {
             return self.send_packet(packet(0, bytes, true)).await;
         }
         let mut large_request_lock = Some(self.large_request_lock.lock().await);
@@ -155,7 +156,7 @@ impl Connection {
 
     async fn send_packet(&self, packet: Packet) -> Result<Bytes, RpcError> {
         let mut context = tarpc::context::current();
-        context.deadline = (Instant::now() + NEVER).into_std();
+        context.deadline = (Instant::now() + UNREACHABLE_TIMEOUT).into_std();
         self.channel.call(context, packet).await
     }
 
@@ -182,12 +183,12 @@ mod tests {
     impl Connection {
         /// Makes the connection look as if it had been silent for a long time.
         pub(in crate::tcp) fn fall_silent(&self) {
-            *self.silence() = Instant::now().checked_sub(2 * SILENCE_MAX);
+            *self.lock_silent_since() = Instant::now().checked_sub(2 * SILENCE_MAX);
         }
     }
 
     /// Returns a server that echoes every request.
-    fn echo() -> Arc<Server> {
+    fn echo_server() -> Arc<Server> {
         Server::new().with(Service::elsewhere(|_, request| Box::pin(ready(request)))).into()
     }
 
@@ -199,7 +200,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn silence_lasts_from_the_first_call_without_an_answer() {
         let (ours, _theirs) = duplex(1 << 16);
-        let connection = Connection::over(Box::new(ours));
+        let connection = Connection::with_stream(Box::new(ours));
         for calls in 0..=2 {
             assert!(!connection.is_dead(), "given up after {calls} s");
             assert_eq!(call(&connection).await, None);
@@ -212,7 +213,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_timed_out_call_counts_as_silence() {
         let (ours, _theirs) = duplex(1 << 16);
-        let connection = Connection::over(Box::new(ours));
+        let connection = Connection::with_stream(Box::new(ours));
         let answer = connection.call("Echo", "x".into()).await;
         assert!(matches!(answer, Err(RpcError::DeadlineExceeded)), "{answer:?}");
         assert!(connection.is_dead(), "the connection has been silent for 10 s");
@@ -222,8 +223,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_answer_ends_the_silence() {
         let (ours, theirs) = duplex(1 << 16);
-        let connection = Connection::over(Box::new(ours));
-        tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &echo()).await });
+        let connection = Connection::with_stream(Box::new(ours));
+        tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &echo_server()).await });
         assert_eq!(call(&connection).await, Some("x".into()));
         tokio::time::sleep(2 * SILENCE_MAX).await;
         assert!(!connection.is_dead(), "an idle connection is not dead");
@@ -245,7 +246,7 @@ mod tests {
         tokio::spawn(copy_slowly(near_in, far_out));
         tokio::spawn(copy_slowly(far_in, near_out));
         tokio::spawn(async move { serve_requests(Box::new(theirs), "us", &server).await });
-        Connection::over(Box::new(ours))
+        Connection::with_stream(Box::new(ours))
     }
 
     /// A request and a reply that each take longer than the timeouts must still succeed. If the
@@ -253,7 +254,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_slow_transfer_does_not_time_out() {
         let (start, request) = (Instant::now(), Bytes::from(vec![7; 12 << 20]));
-        let connection = slow_connection(echo());
+        let connection = slow_connection(echo_server());
         let answer = idle_timeout(SECOND / 2, connection.call("Echo", request.clone())).await;
         assert_eq!(answer.expect("the transfer makes progress").ok(), Some(request.clone()));
         assert!(start.elapsed() >= 24 * SECOND && !connection.is_dead(), "{:?}", start.elapsed());
@@ -268,7 +269,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn large_requests_are_not_mixed() {
         let (connection, requests) =
-            (slow_connection(echo()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
+            (slow_connection(echo_server()), [1, 2].map(|byte| Bytes::from(vec![byte; 3 << 20])));
         let [first, second] =
             requests.each_ref().map(|request| connection.call("Echo", request.clone()));
         let answers = tokio::join!(first, second);

@@ -15,7 +15,7 @@ use super::{GREETING_MAX, Party};
 use crate::frames::Wire;
 
 /// The start of the greeting, which is the same in all versions.
-const PREFIX: &str = "6.824-labrpc 1 ";
+const GREETING_PREFIX: &str = "6.824-labrpc 1 ";
 const NAME_BYTES_MAX: usize = 64;
 const LINE_BYTES_MAX: usize = 256;
 
@@ -40,7 +40,7 @@ impl fmt::Display for BadName {
 impl std::error::Error for BadName {}
 
 /// Returns `name` if it is allowed in a greeting, and an error otherwise.
-pub(super) fn checked(name: &str) -> Result<&str, BadName> {
+pub(super) fn validate_name(name: &str) -> Result<&str, BadName> {
     let is_name =
         (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|b| b.is_ascii_graphic());
     if is_name { Ok(name) } else { Err(BadName(name.into())) }
@@ -51,9 +51,9 @@ pub(super) fn checked(name: &str) -> Result<&str, BadName> {
 /// # Errors
 /// Returns `InvalidData` for a different program, version or cluster, `TimedOut` if the peer sends
 /// no greeting, and any I/O error of the connection.
-pub(super) async fn exchange(wire: &mut Box<dyn Wire>, us: &Party) -> io::Result<String> {
+pub(super) async fn exchange_greetings(wire: &mut Box<dyn Wire>, us: &Party) -> io::Result<String> {
     let both = async {
-        let line = format!("{PREFIX}{PROTOCOL} {} {}\n", us.cluster, us.name);
+        let line = format!("{GREETING_PREFIX}{PROTOCOL} {} {}\n", us.cluster, us.name);
         wire.write_all(line.as_bytes()).await?;
         wire.flush().await?;
         read_line(wire).await
@@ -72,8 +72,8 @@ async fn read_line(wire: &mut Box<dyn Wire>) -> io::Result<String> {
         }
         // Fail at the first wrong byte, because a client of another protocol may send a short
         // message without a newline and then wait.
-        let common = line.len().min(PREFIX.len());
-        if line[..common] != PREFIX.as_bytes()[..common] || line.len() > LINE_BYTES_MAX {
+        let common = line.len().min(GREETING_PREFIX.len());
+        if line[..common] != GREETING_PREFIX.as_bytes()[..common] || line.len() > LINE_BYTES_MAX {
             let message =
                 format!("{}: \"{}\"", describe_other_protocol(&line), line.escape_ascii());
             return Err(io::Error::new(ErrorKind::InvalidData, message));
@@ -99,7 +99,8 @@ fn describe_other_protocol(line: &[u8]) -> &'static str {
 /// Parses the peer's greeting, and returns its name if it is compatible with this process.
 fn parse_greeting(line: &str, us: &Party) -> io::Result<String> {
     let invalid = |problem: String| io::Error::new(ErrorKind::InvalidData, problem);
-    let words: Vec<&str> = line.strip_prefix(PREFIX).unwrap_or_default().split(' ').collect();
+    let words: Vec<&str> =
+        line.strip_prefix(GREETING_PREFIX).unwrap_or_default().split(' ').collect();
     let [protocols, cluster, name] = words[..] else {
         return Err(invalid("the peer's greeting is incomplete".into()));
     };
@@ -126,16 +127,18 @@ mod tests {
     fn only_the_same_protocol_and_cluster_are_understood() {
         let us = Party::new("lab", "1").expect("the names are valid");
         let parse = |line: &str| parse_greeting(line, &us).map_err(|error| error.to_string());
-        assert_eq!(parse(&format!("{PREFIX}{PROTOCOL} lab kv-2")), Ok("kv-2".into()));
-        assert_eq!(parse(&format!("{PREFIX}{PROTOCOL},99 lab kv-2")), Ok("kv-2".into()));
+        assert_eq!(parse(&format!("{GREETING_PREFIX}{PROTOCOL} lab kv-2")), Ok("kv-2".into()));
+        assert_eq!(parse(&format!("{GREETING_PREFIX}{PROTOCOL},99 lab kv-2")), Ok("kv-2".into()));
         for other in ["0.1.0", "99", "99,100"] {
-            let refusal = parse(&format!("{PREFIX}{other} lab kv-2")).unwrap_err();
+            let refusal = parse(&format!("{GREETING_PREFIX}{other} lab kv-2")).unwrap_err();
             assert!(refusal.starts_with(&format!("kv-2 speaks version {other} ")), "{refusal}");
         }
         assert!(
-            parse(&format!("{PREFIX}{PROTOCOL} other 2")).unwrap_err().contains("cluster other")
+            parse(&format!("{GREETING_PREFIX}{PROTOCOL} other 2"))
+                .unwrap_err()
+                .contains("cluster other")
         );
-        assert!(parse(PREFIX).unwrap_err().contains("incomplete"));
+        assert!(parse(GREETING_PREFIX).unwrap_err().contains("incomplete"));
     }
 
     /// An endless greeting must not use unbounded time or memory.
@@ -143,10 +146,11 @@ mod tests {
     async fn an_overlong_greeting_is_refused() {
         let us = Party::new("lab", "1").expect("the names are valid");
         let (mut theirs, ours) = tokio::io::duplex(1 << 16);
-        let line = PREFIX.to_owned() + &"x".repeat(LINE_BYTES_MAX);
+        let line = GREETING_PREFIX.to_owned() + &"x".repeat(LINE_BYTES_MAX);
         theirs.write_all(line.as_bytes()).await.expect("the buffer is large enough");
-        let refusal =
-            exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
+        let refusal = exchange_greetings(&mut (Box::new(ours) as Box<dyn Wire>), &us)
+            .await
+            .expect_err("no greeting");
         assert_eq!(refusal.kind(), ErrorKind::InvalidData, "{refusal}");
     }
 
@@ -156,13 +160,14 @@ mod tests {
         let us = Party::new("lab", "1").expect("the names are valid");
         let (mut theirs, ours) = tokio::io::duplex(1 << 16);
         tokio::spawn(async move {
-            for byte in PREFIX.bytes() {
+            for byte in GREETING_PREFIX.bytes() {
                 tokio::time::sleep(GREETING_MAX / 2).await;
                 theirs.write_all(&[byte]).await.expect("the other side is reading");
             }
         });
-        let refusal =
-            exchange(&mut (Box::new(ours) as Box<dyn Wire>), &us).await.expect_err("no greeting");
+        let refusal = exchange_greetings(&mut (Box::new(ours) as Box<dyn Wire>), &us)
+            .await
+            .expect_err("no greeting");
         assert_eq!(refusal.kind(), ErrorKind::TimedOut, "{refusal}");
     }
 
@@ -174,7 +179,8 @@ mod tests {
         let (theirs, ours) = tokio::io::duplex(1 << 16);
         let mut wires: [Box<dyn Wire>; 2] = [Box::new(theirs), Box::new(ours)];
         let [theirs, ours] = &mut wires;
-        let (theirs, ours) = tokio::join!(exchange(theirs, &us), exchange(ours, &us));
+        let (theirs, ours) =
+            tokio::join!(exchange_greetings(theirs, &us), exchange_greetings(ours, &us));
         assert_eq!([theirs, ours].map(|found| found.expect("a greeting")), [&*longest; 2]);
     }
 

@@ -12,7 +12,7 @@ use tokio::{sync::Mutex, time::Instant};
 
 use super::{
     BACK_OFF_MAX, Party,
-    connection::{Connection, SMALL_BYTES_MAX},
+    connection::{Connection, UNSPLIT_BYTES_MAX},
     greeting,
 };
 use crate::frames::Wire;
@@ -27,22 +27,22 @@ pub(crate) struct Link {
     address: Arc<str>,
     /// The name that the server must have, if it is known.
     name: Option<Arc<str>>,
-    small: Mutex<Lane>,
-    large: Mutex<Lane>,
+    small: Mutex<ConnectionSlot>,
+    large: Mutex<ConnectionSlot>,
 }
 
 /// One connection, or the earliest time for the next attempt to connect.
 #[derive(Default)]
-struct Lane {
+struct ConnectionSlot {
     connection: Option<Connection>,
     /// The number of failed attempts since the last successful one.
     failures: u32,
     not_before: Option<Instant>,
 }
 
-impl Lane {
+impl ConnectionSlot {
     /// Discards a broken connection, unless it has already been replaced.
-    fn forget(&mut self, broken: &Connection) {
+    fn discard_connection(&mut self, broken: &Connection) {
         self.connection.take_if(|connection| connection.is_same(broken));
     }
 }
@@ -66,15 +66,15 @@ impl Link {
 
     /// Sends a request once, and waits for the reply. Returns `None` if there is no reply.
     pub(crate) async fn call(&self, service: &str, bytes: Vec<u8>) -> Option<Vec<u8>> {
-        let lane = self.lane(bytes.len());
-        if let Some(connection) = self.connected(lane).await {
+        let lane = self.connection_slot_for(bytes.len());
+        if let Some(connection) = self.get_or_connect(lane).await {
             match connection.call(service, bytes.into()).await {
                 Ok(bytes) => return Some(bytes.into()),
                 Err(RpcError::Server(refusal)) => {
                     tracing::warn!("{} refuses {service}: {refusal}", self.server_name());
                 }
                 Err(RpcError::DeadlineExceeded) => return None,
-                Err(_) => lane.lock().await.forget(&connection),
+                Err(_) => lane.lock().await.discard_connection(&connection),
             }
         }
         tokio::time::sleep(BACK_OFF_MIN).await;
@@ -82,13 +82,13 @@ impl Link {
     }
 
     /// Large requests use a separate connection, so that a heartbeat never waits behind a snapshot.
-    fn lane(&self, request_bytes: usize) -> &Mutex<Lane> {
-        if request_bytes > SMALL_BYTES_MAX { &self.large } else { &self.small }
+    fn connection_slot_for(&self, request_bytes: usize) -> &Mutex<ConnectionSlot> {
+        if request_bytes > UNSPLIT_BYTES_MAX { &self.large } else { &self.small }
     }
 
     /// Returns the current connection, or opens a new one if the backoff delay has passed.
     /// Concurrent calls wait for the same attempt.
-    async fn connected(&self, lane: &Mutex<Lane>) -> Option<Connection> {
+    async fn get_or_connect(&self, lane: &Mutex<ConnectionSlot>) -> Option<Connection> {
         let mut lane = lane.lock().await;
         lane.connection.take_if(|connection| connection.is_dead());
         if lane.connection.is_some() {
@@ -102,7 +102,10 @@ impl Link {
                 if lane.failures > 0 {
                     tracing::info!("{} is reachable again", self.server_name());
                 }
-                *lane = Lane { connection: Some(Connection::over(wire)), ..Lane::default() };
+                *lane = ConnectionSlot {
+                    connection: Some(Connection::with_stream(wire)),
+                    ..ConnectionSlot::default()
+                };
             }
             Err(error) => {
                 if lane.failures == 0 {
@@ -112,7 +115,7 @@ impl Link {
                         self.address
                     );
                 }
-                *lane = Lane {
+                *lane = ConnectionSlot {
                     connection: None,
                     not_before: Some(Instant::now() + back_off(lane.failures)),
                     failures: lane.failures + 1,
@@ -124,7 +127,7 @@ impl Link {
 
     async fn connect(&self) -> io::Result<Box<dyn Wire>> {
         let mut wire = self.us.open_connection(&self.address).await?;
-        let found = greeting::exchange(&mut wire, &self.us).await?;
+        let found = greeting::exchange_greetings(&mut wire, &self.us).await?;
         match &self.name {
             Some(name) if found != **name => {
                 let problem = format!(
@@ -160,7 +163,7 @@ mod tests {
             Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere", None);
         let (start, failures) = (Instant::now(), 3);
         *link.small.lock().await =
-            Lane { connection: None, failures, not_before: Some(start + SECOND) };
+            ConnectionSlot { connection: None, failures, not_before: Some(start + SECOND) };
         assert_eq!(link.call("Echo", Vec::new()).await, None);
         assert_eq!(
             link.small.lock().await.failures,
@@ -179,7 +182,7 @@ mod tests {
         let link =
             Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere", None);
         for failures in 1..=8 {
-            assert!(link.connected(&link.small).await.is_none());
+            assert!(link.get_or_connect(&link.small).await.is_none());
             let lane = link.small.lock().await;
             assert_eq!(lane.failures, failures);
             let pause = lane
@@ -200,8 +203,8 @@ mod tests {
         let listener = party.listen("127.0.0.1:0").await.expect("any port");
         let link = Link::new(party, &listener.address().to_string(), None);
         tokio::spawn(listener.serve(crate::Server::new()));
-        *link.small.lock().await = Lane { failures: 5, ..Lane::default() };
-        assert!(link.connected(&link.small).await.is_some(), "it listens");
+        *link.small.lock().await = ConnectionSlot { failures: 5, ..ConnectionSlot::default() };
+        assert!(link.get_or_connect(&link.small).await.is_some(), "it listens");
         assert_eq!(link.small.lock().await.failures, 0);
     }
 
@@ -214,23 +217,27 @@ mod tests {
         drop(listener);
         let link =
             Link::new(Party::new("test", "us").expect("the names are valid"), &address, None);
-        let connection = Connection::over(Box::new(duplex(1).0));
+        let connection = Connection::with_stream(Box::new(duplex(1).0));
         link.small.lock().await.connection = Some(connection.clone());
-        assert!(link.connected(&link.small).await.is_some(), "a healthy connection must be reused");
+        assert!(
+            link.get_or_connect(&link.small).await.is_some(),
+            "a healthy connection must be reused"
+        );
         connection.fall_silent();
         assert!(
-            link.connected(&link.small).await.is_none(),
+            link.get_or_connect(&link.small).await.is_none(),
             "a connection that has been silent for too long must not be reused"
         );
     }
 
     #[tokio::test]
     async fn only_the_broken_connection_is_forgotten() {
-        let [old, new] = [(); 2].map(|()| Connection::over(Box::new(duplex(1).0)));
-        let mut lane = Lane { connection: Some(new.clone()), ..Lane::default() };
-        lane.forget(&old);
+        let [old, new] = [(); 2].map(|()| Connection::with_stream(Box::new(duplex(1).0)));
+        let mut lane =
+            ConnectionSlot { connection: Some(new.clone()), ..ConnectionSlot::default() };
+        lane.discard_connection(&old);
         assert!(lane.connection.is_some(), "the newer connection was discarded");
-        lane.forget(&new);
+        lane.discard_connection(&new);
         assert!(lane.connection.is_none());
     }
 
@@ -239,8 +246,8 @@ mod tests {
     fn large_requests_use_a_separate_connection() {
         let link =
             Link::new(Party::new("test", "us").expect("the names are valid"), "nowhere:1", None);
-        let lanes = [0, SMALL_BYTES_MAX, SMALL_BYTES_MAX + 1]
-            .map(|bytes| std::ptr::eq(link.lane(bytes), &link.large));
+        let lanes = [0, UNSPLIT_BYTES_MAX, UNSPLIT_BYTES_MAX + 1]
+            .map(|bytes| std::ptr::eq(link.connection_slot_for(bytes), &link.large));
         assert_eq!(lanes, [false, false, true]);
     }
 

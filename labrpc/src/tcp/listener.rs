@@ -20,7 +20,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::{
     Party,
-    connection::{MESSAGE, Packet},
+    connection::{MESSAGE_TAG, Packet},
     greeting,
 };
 use crate::{
@@ -30,7 +30,7 @@ use crate::{
 
 /// A connection that has not greeted yet is closed once this many newer ones have arrived.
 /// Otherwise idle connections could use up the server's file descriptors.
-const UNGREETED_MAX: usize = 128;
+const UNGREETED_CONNECTIONS_MAX: usize = 128;
 
 /// Waits for the next connection, and returns it with the client's address. Retries after errors,
 /// such as running out of file descriptors.
@@ -78,14 +78,14 @@ impl Listener {
     }
 }
 
-/// The most recent connections, at most [`UNGREETED_MAX`] of them.
+/// The most recent connections, at most [`UNGREETED_CONNECTIONS_MAX`] of them.
 #[derive(Default)]
 struct RecentConnections(VecDeque<DropGuard>);
 
 impl RecentConnections {
     /// Adds a connection. The returned token is cancelled once the connection is no longer recent.
     fn add(&mut self) -> CancellationToken {
-        if self.0.len() == UNGREETED_MAX {
+        if self.0.len() == UNGREETED_CONNECTIONS_MAX {
             self.0.pop_front();
         }
         let evicted = CancellationToken::new();
@@ -103,11 +103,13 @@ async fn serve_connection(
 ) -> io::Result<()> {
     let greeted = evicted.run_until_cancelled(async {
         let mut wire = us.accept(stream).await?;
-        let name = greeting::exchange(&mut wire, us).await?;
+        let name = greeting::exchange_greetings(&mut wire, us).await?;
         io::Result::Ok((wire, name))
     });
     let (wire, name) = greeted.await.unwrap_or_else(|| {
-        Err(io::Error::other("the peer sent no greeting, and many newer connections have arrived"))
+        Err(io::Error::other(
+            "the peer sent no greeting, and its connection was closed to make room for newer ones",
+        ))
     })?;
     tracing::debug!("{name} has connected");
     serve_requests(wire, &name, &server).await
@@ -121,13 +123,13 @@ pub(super) async fn serve_requests(
 ) -> io::Result<()> {
     let mut requests = BaseChannel::with_defaults(transport(
         wire,
-        MESSAGE,
-        MESSAGE,
+        MESSAGE_TAG,
+        MESSAGE_TAG,
         labgob::ENCODED_BYTES_MAX,
         LastProgress::default(),
     ))
     .requests();
-    let mut pieces = Pieces::default();
+    let mut pieces = PartialRequest::default();
     while let Some(request) = requests.next().await {
         let request = match request {
             // Most clients close the connection without a TLS shutdown, which TLS reports as an
@@ -136,7 +138,7 @@ pub(super) async fn serve_requests(
             request => request
                 .map_err(|error| io::Error::other(format!("{name}: {}", root_cause(&error))))?,
         };
-        let (server, earlier_bytes) = (server.clone(), pieces.take(&request.get().message));
+        let (server, earlier_bytes) = (server.clone(), pieces.add_packet(&request.get().message));
         tokio::spawn(request.execute(serve(move |context, packet| {
             handle_packet(server, context, packet, earlier_bytes)
         })));
@@ -146,13 +148,13 @@ pub(super) async fn serve_requests(
 
 /// The pieces of a large request that have arrived so far.
 #[derive(Default)]
-struct Pieces(Vec<u8>);
+struct PartialRequest(Vec<u8>);
 
-impl Pieces {
+impl PartialRequest {
     /// Adds a packet. For the last packet of a request, returns the bytes of all earlier ones, and
     /// for other packets an empty vector. Returns `None` if a piece is missing or the request is
     /// too large.
-    fn take(&mut self, packet: &Packet) -> Option<Vec<u8>> {
+    fn add_packet(&mut self, packet: &Packet) -> Option<Vec<u8>> {
         if packet.offset == 0 {
             self.0.clear();
         }
@@ -212,7 +214,7 @@ mod tests {
     #[test]
     fn the_oldest_connection_is_evicted_first() {
         let mut recent = RecentConnections::default();
-        let all: Vec<_> = (0..UNGREETED_MAX + 2).map(|_| recent.add()).collect();
+        let all: Vec<_> = (0..UNGREETED_CONNECTIONS_MAX + 2).map(|_| recent.add()).collect();
         let dropped: Vec<bool> = all.iter().map(CancellationToken::is_cancelled).collect();
         assert_eq!(dropped[..3], [true, true, false]);
         assert!(!dropped[2..].contains(&true), "the recent connections are kept");

@@ -142,8 +142,8 @@ impl Party {
     /// spaces.
     pub fn new(cluster: &str, name: &str) -> Result<Party, BadName> {
         Ok(Party {
-            cluster: greeting::checked(cluster)?.into(),
-            name: greeting::checked(name)?.into(),
+            cluster: greeting::validate_name(cluster)?.into(),
+            name: greeting::validate_name(name)?.into(),
             tls: None,
         })
     }
@@ -207,7 +207,7 @@ impl Party {
     pub async fn greet(&self, address: &str) -> io::Result<String> {
         let greeted = async {
             let mut wire = self.open_connection(address).await?;
-            greeting::exchange(&mut wire, self).await
+            greeting::exchange_greetings(&mut wire, self).await
         };
         greeted.await.map_err(|error| match error.get_ref() {
             Some(cause) if cause.is::<rustls::Error>() => {
@@ -237,7 +237,9 @@ async fn connect_tcp(address: &str) -> io::Result<TcpStream> {
 
 /// Decodes a reply. A reply that cannot be decoded comes from an incompatible program, and counts
 /// as lost.
-pub(crate) fn decoded<Resp: DeserializeOwned>(reply: Option<Vec<u8>>) -> Result<Resp, RpcError> {
+pub(crate) fn decode_reply<Resp: DeserializeOwned>(
+    reply: Option<Vec<u8>>,
+) -> Result<Resp, RpcError> {
     let mut reply = reply.ok_or_else(no_answer)?;
     Tag::of::<Resp>().replace(&mut reply);
     labgob::decode(&reply).map_err(|error| {

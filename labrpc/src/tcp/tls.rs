@@ -56,7 +56,8 @@ impl Tls {
         let roots = Arc::new(roots);
         let own = certificates(&folder.join(CERTIFICATE_FILE))?;
         let key = folder.join(KEY_FILE);
-        let key = PrivateKeyDer::from_pem_file(&key).map_err(|error| unreadable(&key, &error))?;
+        let key = PrivateKeyDer::from_pem_file(&key)
+            .map_err(|error| unreadable_file_error(&key, &error))?;
         #[expect(
             deprecated,
             reason = "the provider with post-quantum algorithms takes a minute to build"
@@ -89,24 +90,24 @@ impl Tls {
         address: &str,
         stream: impl Wire + 'static,
     ) -> io::Result<Box<dyn Wire>> {
-        let name = host(address).map_err(io::Error::other)?;
+        let name = certificate_host_name(address).map_err(io::Error::other)?;
         Ok(Box::new(timeout(GREETING_MAX, self.connector.connect(name, stream)).await??))
     }
 }
 
 /// Returns the host in `address` as certificates name it, without the brackets of an IPv6 address.
-fn host(address: &str) -> Result<ServerName<'static>, InvalidDnsNameError> {
+fn certificate_host_name(address: &str) -> Result<ServerName<'static>, InvalidDnsNameError> {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
     host.to_owned().try_into()
 }
 
 fn certificates(path: &PathBuf) -> io::Result<Vec<CertificateDer<'static>>> {
     let read = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    read.map_err(|error| unreadable(path, &error))
+    read.map_err(|error| unreadable_file_error(path, &error))
 }
 
 /// Returns the error for a file that cannot be read, with the file's path in the message.
-fn unreadable(path: &Path, error: &dyn std::fmt::Display) -> io::Error {
+fn unreadable_file_error(path: &Path, error: &dyn std::fmt::Display) -> io::Error {
     io::Error::other(format!("{}: {error}", path.display()))
 }
 
@@ -149,7 +150,7 @@ mod tests {
             ("10.0.0.7:7000", "10.0.0.7"),
             ("[fd00::7]:7000", "fd00::7"),
         ] {
-            assert_eq!(host(address).expect("a host").to_str(), expected);
+            assert_eq!(certificate_host_name(address).expect("a host").to_str(), expected);
         }
     }
 }

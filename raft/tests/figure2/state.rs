@@ -289,7 +289,7 @@ fn a_follower_of_unknown_log_is_probed_with_few_entries() {
 #[test]
 fn a_report_shows_where_the_log_begins_and_ends() {
     for (log, shown) in
-        [(&[][..], "log empty after 5 "), (&[2], "log 6..=6 "), (&[2, 2], "log 6..=7 ")]
+        [(&[][..], "log empty after index 5 "), (&[2], "log 6..=6 "), (&[2, 2], "log 6..=7 ")]
     {
         let status = follower_with_snapshot(2, (5, 1), log).status().to_string();
         assert!(status.contains(shown), "{status}");

@@ -23,7 +23,7 @@ thread_local! {
 }
 
 /// Returns the extra time to add to a timer that is due exactly now.
-fn extension(now: Instant) -> Duration {
+fn zero_length_timer_extension(now: Instant) -> Duration {
     let earlier = ZERO_LENGTH_TIMERS
         .get()
         .filter(|(instant, _)| *instant == now)
@@ -34,12 +34,16 @@ fn extension(now: Instant) -> Duration {
 
 /// Returns `duration`, extended if it is zero and too many such timers were set at this instant.
 fn adjusted_duration(duration: Duration) -> Duration {
-    if duration.is_zero() { extension(Instant::now()) } else { duration }
+    if duration.is_zero() { zero_length_timer_extension(Instant::now()) } else { duration }
 }
 
 /// Returns `deadline`, postponed if it is now and too many such timers were set at this instant.
 fn adjusted_deadline(deadline: Instant) -> Instant {
-    if deadline == Instant::now() { deadline + extension(deadline) } else { deadline }
+    if deadline == Instant::now() {
+        deadline + zero_length_timer_extension(deadline)
+    } else {
+        deadline
+    }
 }
 
 pin_project_lite::pin_project! {

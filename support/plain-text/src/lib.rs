@@ -98,14 +98,14 @@ pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
 /// Fails like [`decode`].
 pub fn decode_part(encoding: Encoding, bytes: &[u8]) -> Result<Cow<'_, str>, NotText> {
     match encoding {
-        Encoding::Utf8 => utf8(bytes).map(Cow::Borrowed),
-        Encoding::Utf16Le => utf16(bytes, u16::from_le_bytes).map(Cow::Owned),
-        Encoding::Utf16Be => utf16(bytes, u16::from_be_bytes).map(Cow::Owned),
+        Encoding::Utf8 => decode_utf8(bytes).map(Cow::Borrowed),
+        Encoding::Utf16Le => decode_utf16(bytes, u16::from_le_bytes).map(Cow::Owned),
+        Encoding::Utf16Be => decode_utf16(bytes, u16::from_be_bytes).map(Cow::Owned),
     }
 }
 
 /// Decodes `bytes` as UTF-8. Also fails if they look like UTF-16 without a byte order mark.
-fn utf8(bytes: &[u8]) -> Result<&str, NotText> {
+fn decode_utf8(bytes: &[u8]) -> Result<&str, NotText> {
     let is_wide =
         || bytes.iter().take(100).filter(|byte| **byte == 0).count() * 3 > bytes.len().min(100);
     let text = std::str::from_utf8(bytes).map_err(|error| {
@@ -123,7 +123,7 @@ fn utf8(bytes: &[u8]) -> Result<&str, NotText> {
 }
 
 /// Decodes `bytes` as UTF-16. `unit` converts two bytes to a code unit in the file's byte order.
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
+fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, NotText> {
     let (pairs, rest) = bytes.as_chunks::<2>();
     let mut text = String::with_capacity(pairs.len());
     let line = |text: &str| 1 + text.matches('\n').count();
@@ -161,10 +161,10 @@ pub fn read(path: &Path, bytes_max: u64) -> io::Result<String> {
 /// # Errors
 /// Fails like [`read`], except that the contents are validated only if they are marked as UTF-16.
 pub fn read_damaged(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
-    let mut bytes = bytes_from(open(path, bytes_max)?, bytes_max)?;
+    let mut bytes = read_limited_bytes(open(path, bytes_max)?, bytes_max)?;
     let (encoding, mark) = Encoding::of(&bytes);
     if encoding != Encoding::Utf8 {
-        return text(bytes).map(String::into_bytes);
+        return decode_file_text(bytes).map(String::into_bytes);
     }
     bytes.drain(..mark);
     if has_only_cr(&bytes) {
@@ -176,7 +176,7 @@ pub fn read_damaged(path: &Path, bytes_max: u64) -> io::Result<Vec<u8>> {
 fn open(path: &Path, bytes_max: u64) -> io::Result<File> {
     let file = File::open(path)?;
     let is_too_large = file.metadata()?.len() > bytes_max;
-    if is_too_large { Err(too_large(bytes_max)) } else { Ok(file) }
+    if is_too_large { Err(too_large_error(bytes_max)) } else { Ok(file) }
 }
 
 /// Reads text of at most `bytes_max` bytes from a source of unknown size, such as standard input.
@@ -184,14 +184,14 @@ fn open(path: &Path, bytes_max: u64) -> io::Result<File> {
 /// # Errors
 /// Fails like [`read`].
 pub fn read_from(source: impl Read, bytes_max: u64) -> io::Result<String> {
-    text(bytes_from(source, bytes_max)?)
+    decode_file_text(read_limited_bytes(source, bytes_max)?)
 }
 
 /// Reads `source` to its end, and fails if it has more than `bytes_max` bytes.
-fn bytes_from(source: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
+fn read_limited_bytes(source: impl Read, bytes_max: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(bytes_max.saturating_add(1)).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > bytes_max { Err(too_large(bytes_max)) } else { Ok(bytes) }
+    if bytes.len() as u64 > bytes_max { Err(too_large_error(bytes_max)) } else { Ok(bytes) }
 }
 
 /// Returns whether all lines end with CR alone, as some spreadsheets save them. Without conversion
@@ -201,7 +201,7 @@ fn has_only_cr(bytes: &[u8]) -> bool {
 }
 
 /// Decodes the bytes of a whole file. If all lines end with CR alone, converts the endings to LF.
-fn text(bytes: Vec<u8>) -> io::Result<String> {
+fn decode_file_text(bytes: Vec<u8>) -> io::Result<String> {
     match decode(&bytes).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))? {
         text if has_only_cr(text.as_bytes()) => Ok(text.replace('\r', "\n")),
         Cow::Owned(text) => Ok(text),
@@ -213,7 +213,7 @@ fn text(bytes: Vec<u8>) -> io::Result<String> {
     }
 }
 
-fn too_large(bytes_max: u64) -> io::Error {
+fn too_large_error(bytes_max: u64) -> io::Error {
     let limit = match bytes_max {
         0..1_000_000 => format!("{bytes_max} bytes"),
         _ => format!("{} MB", bytes_max / 1_000_000),
@@ -228,7 +228,7 @@ mod tests {
     const TEXT: &str = "eins, zwei\r\n世界 🦀\n";
 
     /// Encodes `text` as UTF-16 with a byte order mark. `bytes` selects the byte order.
-    fn wide(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
+    fn encode_utf16_with_mark(text: &str, bytes: fn(u16) -> [u8; 2]) -> Vec<u8> {
         "\u{FEFF}".encode_utf16().chain(text.encode_utf16()).flat_map(bytes).collect()
     }
 
@@ -238,8 +238,8 @@ mod tests {
         for bytes in [
             TEXT.as_bytes().to_vec(),
             marked,
-            wide(TEXT, u16::to_le_bytes),
-            wide(TEXT, u16::to_be_bytes),
+            encode_utf16_with_mark(TEXT, u16::to_le_bytes),
+            encode_utf16_with_mark(TEXT, u16::to_be_bytes),
         ] {
             assert_eq!(decode(&bytes).unwrap(), TEXT, "{bytes:?}");
             assert_eq!(read_from(&bytes[..], 100).unwrap(), TEXT);
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn a_part_is_decoded_like_the_whole_file() {
-        let bytes = &wide(TEXT, u16::to_le_bytes)[2..];
+        let bytes = &encode_utf16_with_mark(TEXT, u16::to_le_bytes)[2..];
         assert_eq!(decode_part(Encoding::Utf16Le, &bytes[12..]).unwrap(), TEXT[6..]);
         // In the middle of a file, these bytes are not a byte order mark.
         assert!(decode_part(Encoding::Utf8, b"\xFF\xFEa").is_err());
@@ -257,8 +257,8 @@ mod tests {
 
     #[test]
     fn invalid_text_is_refused_with_its_line_number() {
-        let unmarked = &wide("hello", u16::to_le_bytes)[2..];
-        let mut cut = wide("a\nb", u16::to_be_bytes);
+        let unmarked = &encode_utf16_with_mark("hello", u16::to_le_bytes)[2..];
+        let mut cut = encode_utf16_with_mark("a\nb", u16::to_be_bytes);
         cut.pop();
         for (bytes, line, part) in [
             (&b"a\ncaf\xe9"[..], 2, "0xE9 is not UTF-8"),
@@ -276,7 +276,7 @@ mod tests {
     #[test]
     fn a_lone_carriage_return_ends_a_line() {
         let old = "# a\rb\r";
-        for bytes in [old.as_bytes().to_vec(), wide(old, u16::to_le_bytes)] {
+        for bytes in [old.as_bytes().to_vec(), encode_utf16_with_mark(old, u16::to_le_bytes)] {
             assert_eq!(read_from(&bytes[..], 100).unwrap(), "# a\nb\n");
         }
         assert_eq!(read_from(&b"a\rb\r\n"[..], 100).unwrap(), "a\rb\r\n");
@@ -291,7 +291,7 @@ mod tests {
         };
         assert_eq!(read(b"\xEF\xBB\xBFa\ncaf\xe9\nb").unwrap(), b"a\ncaf\xe9\nb");
         assert_eq!(read(b"a\rcaf\xe9\rb").unwrap(), b"a\ncaf\xe9\nb");
-        assert_eq!(read(&wide(TEXT, u16::to_le_bytes)).unwrap(), TEXT.as_bytes());
+        assert_eq!(read(&encode_utf16_with_mark(TEXT, u16::to_le_bytes)).unwrap(), TEXT.as_bytes());
         assert!(read(&[b'x'; 101]).is_err());
         std::fs::remove_file(path).unwrap();
     }

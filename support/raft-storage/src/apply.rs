@@ -112,7 +112,7 @@ impl ApplySender {
         messages: impl IntoIterator<Item = ApplyMsg>,
     ) -> Result<(), Closed> {
         self.offer(messages)?;
-        let _withdraw = Withdraw(&self.shared);
+        let _withdraw = WithdrawOnDrop(&self.shared);
         self.taken().await
     }
 
@@ -181,9 +181,9 @@ impl ApplySender {
 }
 
 /// Withdraws the offer when its sender stops waiting. This has no effect after a completed send.
-struct Withdraw<'a>(&'a Shared);
+struct WithdrawOnDrop<'a>(&'a Shared);
 
-impl Drop for Withdraw<'_> {
+impl Drop for WithdrawOnDrop<'_> {
     fn drop(&mut self) {
         self.0.withdraw();
     }

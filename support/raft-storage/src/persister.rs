@@ -28,7 +28,7 @@ pub use crate::disk::{FORMAT, OpenError, Reason};
 /// the cost of a save does not grow with the log. Both forms count towards the reported sizes.
 #[derive(Clone, Debug, Default)]
 pub struct Persister {
-    pub(crate) stored: Arc<Mutex<Stored>>,
+    pub(crate) stored: Arc<Mutex<StoredData>>,
     /// The storage limit in bytes, if there is one.
     pub(crate) bytes_max: Option<usize>,
     /// The disk to which changes are also written, if there is one.
@@ -49,7 +49,7 @@ pub struct RaftState {
 
 /// The in-memory contents of a persister, which its clones share.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Stored {
+pub(crate) struct StoredData {
     pub(crate) state: RaftState,
     /// Sum of the lengths of all records.
     pub(crate) record_bytes: usize,
@@ -92,7 +92,7 @@ pub struct Change {
 }
 
 /// The extra bytes that a full store allows for commands that free space.
-const FREEING_BYTES_MAX: usize = 64 << 20;
+const RESERVE_FOR_DELETIONS: usize = 64 << 20;
 
 /// How many times a server has started in this process.
 static INCARNATIONS: AtomicU64 = AtomicU64::new(0);
@@ -132,7 +132,7 @@ impl Persister {
         if let Some(left) = self.after_power_failure() {
             return left;
         }
-        let stored = Stored { watcher: None, listener: None, ..self.lock().clone() };
+        let stored = StoredData { watcher: None, listener: None, ..self.lock().clone() };
         let copy = Persister { bytes_max: self.bytes_max, ..Persister::new() };
         *copy.lock() = stored;
         copy
@@ -175,7 +175,7 @@ impl Persister {
         let (Some(limit), Some(counted)) = (self.bytes_max, self.lock().counted) else {
             return self.has_room(bytes);
         };
-        counted.max(self.raft_state_size()) + bytes <= limit + FREEING_BYTES_MAX
+        counted.max(self.raft_state_size()) + bytes <= limit + RESERVE_FOR_DELETIONS
     }
 
     /// Registers `watcher`, which the saving task calls after each save. This lets a test crash the
@@ -319,19 +319,19 @@ impl Persister {
         stored.saves
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Stored> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, StoredData> {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Stored {
+impl StoredData {
     /// Returns the size of the Raft state in bytes: the head and all records.
     pub(crate) fn log_bytes(&self) -> usize {
         self.state.head.len() + self.record_bytes
     }
 
     pub(crate) fn apply(&mut self, change: &Change) {
-        self.keep(&change.keep);
+        self.retain_records(&change.keep);
         self.record_bytes += change.append.iter().map(Bytes::len).sum::<usize>();
         self.state.records.extend(change.append.iter().cloned());
         self.state.head = change.head.clone();
@@ -342,17 +342,17 @@ impl Stored {
 
     /// Drops all records whose numbers are outside `keep`. Panics if `keep` includes a record that
     /// is not stored.
-    fn keep(&mut self, keep: &Range<u64>) {
+    fn retain_records(&mut self, keep: &Range<u64>) {
         let end = self.state.first + self.state.records.len() as u64;
         assert!(
             keep.is_empty() || keep.end <= end,
-            "records {end}..{} are missing in storage",
+            "the change keeps records {end}..{}, but they are missing in storage",
             keep.end
         );
         let first = self.state.first;
         assert!(
             keep.is_empty() || keep.start >= first,
-            "records {}..{first} are missing in storage",
+            "the change keeps records {}..{first}, but they are missing in storage",
             keep.start
         );
         while self.state.first + (self.state.records.len() as u64) > keep.end

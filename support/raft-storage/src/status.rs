@@ -46,7 +46,7 @@ impl std::fmt::Display for Status {
         match *last_index {
             0 => write!(f, "log empty, ")?,
             last if last < *first_index => {
-                write!(f, "log empty after {last} (term {last_term}), ")?;
+                write!(f, "log empty after index {last} (last term {last_term}), ")?;
             }
             last => write!(f, "log {first_index}..={last} (last term {last_term}), ")?,
         }

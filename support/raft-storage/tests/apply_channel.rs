@@ -24,7 +24,7 @@ fn poll_once<F: Future>(future: &mut Pin<&mut F>) -> Option<F::Output> {
 }
 
 /// Returns the future's output if it completes on its first poll.
-fn at_once<F: Future>(future: F) -> Option<F::Output> {
+fn output_if_ready<F: Future>(future: F) -> Option<F::Output> {
     poll_once(&mut pin!(future))
 }
 
@@ -59,22 +59,22 @@ fn a_message_is_received_once() {
     assert_eq!(poll_once(&mut send), None);
     assert_eq!(poll_once(&mut recv), Some(Some(command(1))));
     assert_eq!(poll_once(&mut send), Some(Ok(())));
-    assert_eq!(at_once(receiver.recv()), None);
+    assert_eq!(output_if_ready(receiver.recv()), None);
 }
 
 /// `ready` reports a message without taking it, so the sender keeps waiting.
 #[test]
 fn ready_does_not_take_the_message() {
     let (sender, receiver) = apply_channel();
-    assert_eq!(at_once(receiver.ready()), None);
+    assert_eq!(output_if_ready(receiver.ready()), None);
     let mut send = pin!(sender.send(command(1)));
     assert_eq!(poll_once(&mut send), None);
     for _ in 0..3 {
-        assert_eq!(at_once(receiver.ready()), Some(true));
+        assert_eq!(output_if_ready(receiver.ready()), Some(true));
         assert_eq!(poll_once(&mut send), None);
     }
     assert_eq!(receiver.try_take(), Some(command(1)));
-    assert_eq!(at_once(receiver.ready()), None);
+    assert_eq!(output_if_ready(receiver.ready()), None);
 }
 
 /// `try_take` returns `None` immediately if there is no message.
@@ -125,10 +125,10 @@ fn several_messages_are_sent_when_all_are_taken() {
     let mut send = pin!(sender.send_all((1..=3).map(command)));
     for index in 1..=3 {
         assert_eq!(poll_once(&mut send), None);
-        assert_eq!(at_once(receiver.ready()), Some(true));
+        assert_eq!(output_if_ready(receiver.ready()), Some(true));
         assert_eq!(receiver.try_take(), Some(command(index)));
     }
-    assert_eq!(at_once(receiver.ready()), None);
+    assert_eq!(output_if_ready(receiver.ready()), None);
     assert_eq!(poll_once(&mut send), Some(Ok(())));
 }
 
@@ -138,9 +138,9 @@ fn the_channel_is_free_once_all_offered_messages_are_taken() {
     let (sender, receiver) = apply_channel();
     assert!(sender.is_free());
     assert_eq!(sender.offer((1..=2).map(command)), Ok(()));
-    assert_eq!((sender.is_free(), at_once(sender.taken())), (false, None));
+    assert_eq!((sender.is_free(), output_if_ready(sender.taken())), (false, None));
     assert_eq!((receiver.try_take(), receiver.try_take()), (Some(command(1)), Some(command(2))));
-    assert_eq!((sender.is_free(), at_once(sender.taken())), (true, Some(Ok(()))));
+    assert_eq!((sender.is_free(), output_if_ready(sender.taken())), (true, Some(Ok(()))));
     sender.close();
     assert_eq!(sender.offer([command(3)]), Err(Closed));
 }
@@ -149,7 +149,7 @@ fn the_channel_is_free_once_all_offered_messages_are_taken() {
 #[test]
 fn an_empty_batch_completes_immediately() {
     let (sender, receiver) = apply_channel();
-    assert_eq!(at_once(sender.send_all([])), Some(Ok(())));
+    assert_eq!(output_if_ready(sender.send_all([])), Some(Ok(())));
     assert_eq!(receiver.try_take(), None);
 }
 
@@ -161,7 +161,7 @@ fn closing_discards_all_that_is_left() {
     assert_eq!(poll_once(&mut send), None);
     assert_eq!(receiver.try_take(), Some(command(1)));
     sender.close();
-    assert_eq!((receiver.try_take(), at_once(receiver.recv())), (None, Some(None)));
+    assert_eq!((receiver.try_take(), output_if_ready(receiver.recv())), (None, Some(None)));
     assert_eq!(poll_once(&mut send), Some(Err(Closed)));
 }
 
@@ -173,8 +173,8 @@ fn closing_discards_the_pending_message() {
     assert_eq!(poll_once(&mut send), None);
     sender.close();
     assert_eq!(receiver.try_take(), None);
-    assert_eq!(at_once(receiver.ready()), Some(false));
-    assert_eq!(at_once(receiver.recv()), Some(None));
+    assert_eq!(output_if_ready(receiver.ready()), Some(false));
+    assert_eq!(output_if_ready(receiver.recv()), Some(None));
     assert_eq!(poll_once(&mut send), Some(Err(Closed)));
 }
 
@@ -183,7 +183,7 @@ fn closing_discards_the_pending_message() {
 fn a_closed_channel_refuses_messages() {
     let (sender, receiver) = apply_channel();
     sender.close();
-    assert_eq!(at_once(sender.send(command(1))), Some(Err(Closed)));
+    assert_eq!(output_if_ready(sender.send(command(1))), Some(Err(Closed)));
     assert_eq!(receiver.try_take(), None);
 }
 
@@ -198,7 +198,10 @@ fn closing_ends_the_receiver() {
         assert_eq!(poll_once(&mut recv), Some(None));
     }
     sender.close();
-    assert_eq!((at_once(receiver.recv()), at_once(receiver.ready())), (Some(None), Some(false)));
+    assert_eq!(
+        (output_if_ready(receiver.recv()), output_if_ready(receiver.ready())),
+        (Some(None), Some(false))
+    );
 }
 
 /// A sender that is dropped has closed the channel.
@@ -206,7 +209,7 @@ fn closing_ends_the_receiver() {
 fn dropping_the_sender_closes() {
     let (sender, receiver) = apply_channel();
     drop(sender);
-    assert_eq!(at_once(receiver.recv()), Some(None));
+    assert_eq!(output_if_ready(receiver.recv()), Some(None));
 }
 
 /// Sends messages until the channel is closed, and returns how many were taken.

@@ -18,7 +18,7 @@ fn change(head: &str, keep: std::ops::Range<u64>, append: &[&str]) -> Change {
 }
 
 /// The stored records as `number:record`, in one line.
-fn records(persister: &Persister) -> String {
+fn format_records(persister: &Persister) -> String {
     let state = persister.raft_state();
     let numbered = (state.first..).zip(&state.records);
     let shown: Vec<_> =
@@ -27,7 +27,7 @@ fn records(persister: &Persister) -> String {
 }
 
 /// Storage with records 1 to 4 and a snapshot.
-fn filled() -> Persister {
+fn persister_with_example_data() -> Persister {
     let persister = Persister::new();
     persister.save(Change {
         snapshot: Some(Bytes::from("snap")),
@@ -62,7 +62,7 @@ fn a_whole_state_is_saved_next_to_the_snapshot() {
 /// `save_state_and_snapshot` replaces both.
 #[test]
 fn state_and_snapshot_are_saved_together() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     persister.save_state_and_snapshot(b"state", b"s");
     assert_eq!(
         (&persister.read_raft_state()[..], &persister.read_snapshot()[..]),
@@ -74,9 +74,9 @@ fn state_and_snapshot_are_saved_together() {
 /// Saving the whole state deletes all records.
 #[test]
 fn a_whole_state_replaces_the_records() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     persister.save_raft_state(b"whole");
-    assert_eq!((records(&persister), persister.raft_state_size()), (String::new(), 5));
+    assert_eq!((format_records(&persister), persister.raft_state_size()), (String::new(), 5));
     assert_eq!(persister.raft_state().head, "whole");
     persister.save(change("head", 1..1, &["x"]));
     assert_eq!((&persister.read_raft_state()[..], persister.raft_state_size()), (&b"headx"[..], 5));
@@ -87,7 +87,7 @@ fn a_whole_state_replaces_the_records() {
 /// `read_raft_state` concatenates the head and the records, and the size is their total length.
 #[test]
 fn records_are_part_of_the_raft_state() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     assert_eq!(persister.read_raft_state(), b"headabbcccdddd");
     assert_eq!((persister.raft_state_size(), persister.snapshot_size()), (14, 4));
 }
@@ -95,20 +95,20 @@ fn records_are_part_of_the_raft_state() {
 /// The first change sets the number of the first record. New records follow the last one kept.
 #[test]
 fn records_are_appended_after_the_ones_that_are_kept() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     persister.save(change("h", 1..5, &["e"]));
-    assert_eq!(records(&persister), "1:a 2:bb 3:ccc 4:dddd 5:e");
+    assert_eq!(format_records(&persister), "1:a 2:bb 3:ccc 4:dddd 5:e");
     persister.save(change("h", 1..3, &["x", "y"]));
-    assert_eq!(records(&persister), "1:a 2:bb 3:x 4:y");
+    assert_eq!(format_records(&persister), "1:a 2:bb 3:x 4:y");
     assert_eq!(persister.raft_state_size(), 1 + 5);
 }
 
 /// A snapshot drops records at the front; the numbers of the others stay.
 #[test]
 fn records_are_dropped_at_the_front() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     persister.save(change("h", 3..5, &["e"]));
-    assert_eq!(records(&persister), "3:ccc 4:dddd 5:e");
+    assert_eq!(format_records(&persister), "3:ccc 4:dddd 5:e");
     assert_eq!(persister.raft_state_size(), 1 + 8);
 }
 
@@ -117,9 +117,9 @@ fn records_are_dropped_at_the_front() {
 #[test]
 fn numbering_can_jump_if_nothing_is_kept() {
     for from in [0, 2, 5, 90] {
-        let persister = filled();
+        let persister = persister_with_example_data();
         persister.save(change("h", from..from, &["x", "y"]));
-        assert_eq!(records(&persister), format!("{from}:x {}:y", from + 1));
+        assert_eq!(format_records(&persister), format!("{from}:x {}:y", from + 1));
         assert_eq!(persister.raft_state_size(), 3);
     }
 }
@@ -127,10 +127,10 @@ fn numbering_can_jump_if_nothing_is_kept() {
 /// A change without records changes the head only.
 #[test]
 fn the_head_is_replaced_each_time() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     persister.save(change("new head", 1..5, &[]));
     assert_eq!(
-        (records(&persister), persister.raft_state().head),
+        (format_records(&persister), persister.raft_state().head),
         ("1:a 2:bb 3:ccc 4:dddd".into(), "new head".into())
     );
 }
@@ -138,7 +138,7 @@ fn the_head_is_replaced_each_time() {
 /// A change without a snapshot leaves the old one; an empty snapshot replaces it.
 #[test]
 fn the_snapshot_stays_until_it_is_replaced() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     persister.save(change("h", 1..5, &["e"]));
     assert_eq!(persister.read_snapshot(), "snap");
     persister.save(Change { snapshot: Some(Bytes::new()), ..change("h", 1..5, &[]) });
@@ -168,13 +168,13 @@ fn appending_before_the_first_record_panics() {
 #[test]
 #[should_panic(expected = "missing in storage")]
 fn a_gap_after_the_last_record_panics() {
-    filled().save(change("h", 1..6, &["f"]));
+    persister_with_example_data().save(change("h", 1..6, &["f"]));
 }
 
 /// A change that panics must leave the head, the records and the snapshot unchanged.
 #[test]
 fn a_refused_change_changes_nothing() {
-    let persister = filled();
+    let persister = persister_with_example_data();
     let (state, snapshot) = (persister.raft_state(), persister.read_snapshot());
     let bad = Change { snapshot: Some(Bytes::from("bad")), ..change("bad", 2..9, &["bad"]) };
     let result = std::panic::catch_unwind(AssertUnwindSafe(|| persister.save(bad)));
@@ -188,7 +188,7 @@ fn a_refused_change_changes_nothing() {
 /// The old instance of a crashed server must not be able to write to the new instance's storage.
 #[test]
 fn a_copy_is_independent() {
-    let original = filled();
+    let original = persister_with_example_data();
     let copy = original.copy();
     assert_eq!(
         (copy.raft_state(), copy.read_snapshot()),
@@ -215,7 +215,7 @@ fn a_copy_keeps_the_limit_and_the_save_count() {
 /// `Persister::holding` is how storage is passed to a server in another process.
 #[test]
 fn storage_can_be_rebuilt_from_its_contents() {
-    let original = filled();
+    let original = persister_with_example_data();
     let state = original.raft_state();
     let found =
         Persister::holding(state.head, state.first, state.records.into(), original.read_snapshot());
@@ -302,9 +302,9 @@ impl Model {
         } else {
             first..end.max(first)
         };
-        let append = (0..rng.random_range(0..4)).map(|_| bytes(rng).into()).collect();
-        let snapshot = rng.random_ratio(1, 4).then(|| bytes(rng).into());
-        Change { head: bytes(rng).into(), keep, append, snapshot }
+        let append = (0..rng.random_range(0..4)).map(|_| random_bytes(rng).into()).collect();
+        let snapshot = rng.random_ratio(1, 4).then(|| random_bytes(rng).into());
+        Change { head: random_bytes(rng).into(), keep, append, snapshot }
     }
 
     fn save(&mut self, change: Change) {
@@ -326,7 +326,7 @@ impl Model {
     }
 
     /// Asserts that `persister` has the same contents and sizes as this model.
-    fn agrees_with(&self, persister: &Persister) {
+    fn assert_matches(&self, persister: &Persister) {
         let state = persister.raft_state();
         assert_eq!(state.head, self.head);
         let stored: BTreeMap<_, _> =
@@ -346,7 +346,7 @@ impl Model {
     }
 }
 
-fn bytes(rng: &mut SmallRng) -> Vec<u8> {
+fn random_bytes(rng: &mut SmallRng) -> Vec<u8> {
     (0..rng.random_range(0..10)).map(|_| rng.random()).collect()
 }
 
@@ -360,12 +360,12 @@ fn storage_agrees_with_the_model() {
         for _ in 0..100 {
             match rng.random_range(0..20) {
                 0 => {
-                    let state = bytes(&mut rng);
+                    let state = random_bytes(&mut rng);
                     persister.save_raft_state(&state);
                     model.save_whole(state, None);
                 }
                 1 => {
-                    let (state, snapshot) = (bytes(&mut rng), bytes(&mut rng));
+                    let (state, snapshot) = (random_bytes(&mut rng), random_bytes(&mut rng));
                     persister.save_state_and_snapshot(&state, &snapshot);
                     model.save_whole(state, Some(snapshot));
                 }
@@ -380,7 +380,7 @@ fn storage_agrees_with_the_model() {
                     model.save(change);
                 }
             }
-            model.agrees_with(&persister);
+            model.assert_matches(&persister);
         }
     }
 }

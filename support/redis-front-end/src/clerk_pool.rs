@@ -25,14 +25,14 @@ use crate::{
 
 /// The reply when it is unknown whether a write was executed. Unlike `TRYAGAIN`, this code does not
 /// make any client retry automatically.
-const UNCERTAIN: &str = "UNCERTAIN no majority answered in time; the write may or may not take effect, and the \
-     next successful reply from this server shows which";
+const OUTCOME_UNKNOWN_ERROR: &str = "UNCERTAIN no majority answered in time; the write may or \
+     may not take effect, and the next successful reply from this server shows whether it did";
 /// The reply when a command was not executed. Many clients retry on this code, which is safe.
-pub(crate) const NOT_DONE: &str =
+pub(crate) const NOT_EXECUTED_ERROR: &str =
     "CLUSTERDOWN no majority answered in time; the command was not executed";
 /// The maximum number of timed-out writes whose no-ops are submitted concurrently. Without a
 /// majority, each no-op is retried indefinitely.
-const SETTLING_MAX: usize = 16;
+const CONCURRENT_NO_OPS_MAX: usize = 16;
 
 /// The idle clerks, and the number of timed-out writes that may still be executed.
 pub(crate) struct ClerkPool<C> {
@@ -50,21 +50,21 @@ impl<C> Default for ClerkPool<C> {
             local: Mutex::default(),
             remote: Mutex::default(),
             unsettled: watch::Sender::default(),
-            settling: Semaphore::new(SETTLING_MAX),
+            settling: Semaphore::new(CONCURRENT_NO_OPS_MAX),
         }
     }
 }
 
 impl<C: Send + 'static> ClerkPool<C> {
     /// Locks and returns a list of idle clerks: the `local` list if `is_local`, or else `remote`.
-    fn idle(&self, is_local: bool) -> std::sync::MutexGuard<'_, Vec<C>> {
+    fn lock_idle_clerks(&self, is_local: bool) -> std::sync::MutexGuard<'_, Vec<C>> {
         let idle = if is_local { &self.local } else { &self.remote };
         idle.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns true if no timed-out write can still be executed. In that case a new command does
     /// not have to wait, and starts as soon as its future is first polled.
-    pub(crate) fn are_settled(&self) -> bool {
+    pub(crate) fn has_no_uncertain_writes(&self) -> bool {
         self.unsettled.borrow().is_empty()
     }
 
@@ -81,31 +81,31 @@ impl<C: Send + 'static> ClerkPool<C> {
         batch: Batch,
         deadline: Instant,
     ) -> Result<Vec<Frame>, Frame> {
-        if !self.are_settled() {
+        if !self.has_no_uncertain_writes() {
             let mut unsettled = self.unsettled.subscribe();
             let settled = unsettled.wait_for(|shards| !shards.contains_key(&shard));
             if timeout_at(deadline, settled).await.is_err() {
-                return Err(Frame::Error(NOT_DONE.into()));
+                return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
             }
         }
-        let reused = self.idle(local.is_some()).pop();
+        let reused = self.lock_idle_clerks(local.is_some()).pop();
         let mut clerk = reused.unwrap_or_else(|| store.clerk());
         let is_read = batch.steps.iter().all(Step::is_read);
         let no_op = (!is_read).then(|| Batch::no_op(&batch.routing_key));
         let turn = async {
             if let Some((.., retry_order)) = local {
-                retry_order.wait_for_turn().await;
+                retry_order.wait_for_earlier_commands().await;
             }
         };
         let Ok(output) = timeout_at(deadline, S::submit_in_turn(&mut clerk, batch, turn)).await
         else {
             let Some(no_op) = no_op else {
-                self.idle(false).push(clerk);
-                return Err(Frame::Error(NOT_DONE.into()));
+                self.lock_idle_clerks(false).push(clerk);
+                return Err(Frame::Error(NOT_EXECUTED_ERROR.into()));
             };
             self.unsettled.send_modify(|shards| *shards.entry(shard).or_default() += 1);
-            tokio::spawn(self.clone().settle::<S>(shard, clerk, no_op));
-            return Err(Frame::Error(UNCERTAIN.into()));
+            tokio::spawn(self.clone().resolve_uncertain_write::<S>(shard, clerk, no_op));
+            return Err(Frame::Error(OUTCOME_UNKNOWN_ERROR.into()));
         };
         if let Some(no_op) = no_op.filter(|_| output.len() > PIPELINED_REPLY_BYTES_MAX) {
             // Every server keeps the reply to a clerk's last write, so follow a large reply with a
@@ -113,11 +113,13 @@ impl<C: Send + 'static> ClerkPool<C> {
             let clerks = self.clone();
             tokio::spawn(async move {
                 S::submit(&mut clerk, no_op).await;
-                clerks.idle(false).push(clerk);
+                clerks.lock_idle_clerks(false).push(clerk);
             });
         } else {
-            self.idle(local.is_some_and(|(slot, term, _)| store.leader_term(slot) == Some(term)))
-                .push(clerk);
+            self.lock_idle_clerks(
+                local.is_some_and(|(slot, term, _)| store.leader_term(slot) == Some(term)),
+            )
+            .push(clerk);
         }
         let mut rest = output.as_str();
         Ok(block_if_large(output.len(), || iter::from_fn(|| Frame::read(&mut rest)).collect()))
@@ -125,7 +127,7 @@ impl<C: Send + 'static> ClerkPool<C> {
 
     /// Submits `no_op` through the clerk of a timed-out write, after which that write can no longer
     /// be executed. Then returns the clerk to the pool, and stops counting the write for `shard`.
-    async fn settle<S: Store<Clerk = C>>(
+    async fn resolve_uncertain_write<S: Store<Clerk = C>>(
         self: Arc<Self>,
         shard: usize,
         mut clerk: C,
@@ -134,7 +136,7 @@ impl<C: Send + 'static> ClerkPool<C> {
         let turn = self.settling.acquire().await;
         S::submit(&mut clerk, no_op).await;
         drop(turn);
-        self.idle(false).push(clerk);
+        self.lock_idle_clerks(false).push(clerk);
         self.unsettled.send_modify(|shards| {
             let count = shards.get_mut(&shard).expect("the write was counted");
             *count -= 1;
@@ -164,14 +166,14 @@ mod tests {
         clerks: AtomicI64,
         release: Arc<Notify>,
         /// The executed batches, each with the number of its clerk.
-        executed: Executed,
+        executed: ExecutedBatches,
         term: AtomicU64,
     }
 
-    type Executed = Arc<Mutex<Vec<(i64, Batch)>>>;
+    type ExecutedBatches = Arc<Mutex<Vec<(i64, Batch)>>>;
 
     impl Store for NumberingStore {
-        type Clerk = (i64, Arc<Notify>, Executed);
+        type Clerk = (i64, Arc<Notify>, ExecutedBatches);
         const TRIES_LOCAL_FIRST: bool = true;
 
         fn clerk(&self) -> Self::Clerk {
@@ -205,7 +207,7 @@ mod tests {
         }
     }
 
-    fn write(key: &str) -> Batch {
+    fn write_batch(key: &str) -> Batch {
         Batch { routing_key: key.into(), steps: vec![Step::Take(key.into())] }
     }
 
@@ -232,16 +234,16 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn an_uncertain_write_is_settled_before_the_next_command() {
         let (store, clerks) = (NumberingStore::default(), Arc::default());
-        let execute_write = |shard, key| execute(&store, &clerks, (shard, None), write(key));
-        assert_eq!(execute_write(0, "wait").await, Err(UNCERTAIN.into()));
-        assert_eq!(execute_write(0, "k").await, Err(NOT_DONE.into()));
+        let execute_write = |shard, key| execute(&store, &clerks, (shard, None), write_batch(key));
+        assert_eq!(execute_write(0, "wait").await, Err(OUTCOME_UNKNOWN_ERROR.into()));
+        assert_eq!(execute_write(0, "k").await, Err(NOT_EXECUTED_ERROR.into()));
         assert_eq!(execute_write(1, "k").await, Ok(1));
         store.release.notify_one();
         assert_eq!(execute_write(0, "k").await, Ok(0), "clerk 0 must be reused after its no-op");
         let no_op = Batch::no_op("wait");
         assert_eq!(
             *store.executed.lock().expect("not poisoned"),
-            [(1, write("k")), (0, no_op), (0, write("k"))]
+            [(1, write_batch("k")), (0, no_op), (0, write_batch("k"))]
         );
     }
 
@@ -250,8 +252,8 @@ mod tests {
     async fn a_read_that_times_out_needs_no_settling() {
         let (store, clerks) = (NumberingStore::default(), Arc::default());
         let read = Batch { routing_key: "wait".into(), steps: vec![Step::Get("wait".into())] };
-        assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_DONE.into()));
-        assert_eq!(execute(&store, &clerks, (0, None), write("k")).await, Ok(0));
+        assert_eq!(execute(&store, &clerks, (0, None), read).await, Err(NOT_EXECUTED_ERROR.into()));
+        assert_eq!(execute(&store, &clerks, (0, None), write_batch("k")).await, Ok(0));
     }
 
     /// Pipelined commands keep their order only if their clerks try this server first, so a clerk
@@ -261,7 +263,12 @@ mod tests {
         let (store, clerks) = (NumberingStore::default(), Arc::default());
         let retry_order = RetryOrder::default();
         let execute_write = |term: Option<Term>| {
-            execute(&store, &clerks, (0, term.map(|term| (0, term, &retry_order))), write("k"))
+            execute(
+                &store,
+                &clerks,
+                (0, term.map(|term| (0, term, &retry_order))),
+                write_batch("k"),
+            )
         };
         // The term has ended by the time the reply arrives.
         store.term.store(2, Ordering::Relaxed);

@@ -42,7 +42,7 @@ pub(crate) enum QueuedCommand {
 }
 
 /// What the dispatcher has to do for a command.
-pub(crate) enum Task {
+pub(crate) enum CommandAction {
     /// Send this reply.
     Reply(Frame),
     /// Execute one step.
@@ -67,23 +67,23 @@ impl Client {
     }
 
     /// Updates the connection's state for a command, and returns the work that remains.
-    pub(crate) fn handle(&mut self, parsed: Result<Command, ErrorReply>) -> Task {
+    pub(crate) fn handle(&mut self, parsed: Result<Command, ErrorReply>) -> CommandAction {
         let task = match parsed {
             Ok(Command::Connection(name, args)) => self.connection_command(name, &args),
-            Ok(Command::Data(step, format)) => Ok(Task::Data(step, format)),
+            Ok(Command::Data(step, format)) => Ok(CommandAction::Data(step, format)),
             Ok(Command::Immediate(answer)) if self.transaction.is_some() => {
-                Ok(Task::Reply(self.queue(QueuedCommand::Immediate(answer))))
+                Ok(CommandAction::Reply(self.queue(QueuedCommand::Immediate(answer))))
             }
-            Ok(Command::Immediate(answer)) => Ok(Task::Reply(answer)),
+            Ok(Command::Immediate(answer)) => Ok(CommandAction::Reply(answer)),
             Ok(Command::Global(_)) if self.transaction.is_some() => {
                 Err("ERR a transaction can contain only commands that name their keys".into())
             }
-            Ok(Command::Global(global_command)) => Ok(Task::Global(global_command)),
+            Ok(Command::Global(global_command)) => Ok(CommandAction::Global(global_command)),
             Err(error_reply) => Err(error_reply),
         };
         task.unwrap_or_else(|error_reply| {
             self.abort_transaction();
-            Task::Reply(Frame::Error(error_reply.0))
+            CommandAction::Reply(Frame::Error(error_reply.0))
         })
     }
 
@@ -115,15 +115,19 @@ impl Client {
         Frame::Simple("QUEUED")
     }
 
-    fn connection_command(&mut self, name: &str, args: &[String]) -> Result<Task, ErrorReply> {
+    fn connection_command(
+        &mut self,
+        name: &str,
+        args: &[String],
+    ) -> Result<CommandAction, ErrorReply> {
         match name {
             // As in Redis, this error does not abort the transaction.
             "multi" if self.transaction.is_some() => {
-                Ok(Task::Reply(Frame::Error("ERR MULTI calls can not be nested".into())))
+                Ok(CommandAction::Reply(Frame::Error("ERR MULTI calls can not be nested".into())))
             }
             "multi" => {
                 self.transaction = Some(Transaction::default());
-                Ok(Task::Reply(Frame::OK))
+                Ok(CommandAction::Reply(Frame::OK))
             }
             "exec" | "discard" => {
                 let transaction = self.transaction.take();
@@ -131,29 +135,29 @@ impl Client {
                     ErrorReply(format!("ERR {} without MULTI", name.to_uppercase()))
                 })?;
                 if name == "discard" {
-                    return Ok(Task::Reply(Frame::OK));
+                    return Ok(CommandAction::Reply(Frame::OK));
                 }
                 if transaction.is_aborted {
                     return Err(
                         "EXECABORT Transaction discarded because of previous errors.".into()
                     );
                 }
-                Ok(Task::Transaction(transaction.commands))
+                Ok(CommandAction::Transaction(transaction.commands))
             }
             "quit" => {
                 self.has_quit = true;
-                Ok(Task::Reply(Frame::OK))
+                Ok(CommandAction::Reply(Frame::OK))
             }
             _ if self.transaction.is_some() => Err(ErrorReply(format!(
                 "ERR {} is not supported in a transaction",
                 name.to_uppercase()
             ))),
-            "hello" => self.hello(args).map(Task::Reply),
+            "hello" => self.hello(args).map(CommandAction::Reply),
             "readonly" | "readwrite" => {
                 self.reads_anywhere = name == "readonly";
-                Ok(Task::Reply(Frame::OK))
+                Ok(CommandAction::Reply(Frame::OK))
             }
-            _ => self.client_command(args).map(Task::Reply),
+            _ => self.client_command(args).map(CommandAction::Reply),
         }
     }
 
@@ -163,7 +167,7 @@ impl Client {
         match (command.to_ascii_lowercase().as_str(), args) {
             ("setinfo", [_, _]) => Ok(Frame::OK),
             ("setname", [name]) => {
-                self.name = valid_name(name)?;
+                self.name = validate_client_name(name)?;
                 Ok(Frame::OK)
             }
             ("getname", []) => {
@@ -192,7 +196,7 @@ impl Client {
         match rest {
             [] => {}
             [option, given] if option.eq_ignore_ascii_case("setname") => {
-                name = Some(valid_name(given)?);
+                name = Some(validate_client_name(given)?);
             }
             [option, ..] if option.eq_ignore_ascii_case("auth") => {
                 return Err(
@@ -217,7 +221,7 @@ impl Client {
 }
 
 /// Returns the name if Redis would accept it as a client's name.
-fn valid_name(name: &str) -> Result<String, ErrorReply> {
+fn validate_client_name(name: &str) -> Result<String, ErrorReply> {
     if name.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Ok(name.into());
     }
@@ -229,14 +233,14 @@ mod tests {
     use super::*;
     use crate::parse;
 
-    fn send(client: &mut Client, line: &str) -> Task {
+    fn send(client: &mut Client, line: &str) -> CommandAction {
         let args: Vec<bytes::Bytes> = line.split(' ').map(|arg| arg.to_owned().into()).collect();
         client.handle(parse(&args))
     }
 
     #[track_caller]
     fn assert_reply(client: &mut Client, line: &str, expected: &str) {
-        let Task::Reply(answer) = send(client, line) else {
+        let CommandAction::Reply(answer) = send(client, line) else {
             panic!("{line} has no immediate reply")
         };
         assert!(format!("{answer:?}").contains(expected), "{line}: {answer:?}");
@@ -255,7 +259,9 @@ mod tests {
         assert_reply(client, "MULTI", "OK");
         assert_reply(client, "PING", "QUEUED");
         assert_reply(client, "MULTI", "can not be nested");
-        assert!(matches!(send(client, "EXEC"), Task::Transaction(commands) if commands.len() == 1));
+        assert!(
+            matches!(send(client, "EXEC"), CommandAction::Transaction(commands) if commands.len() == 1)
+        );
         assert_reply(client, "MULTI", "OK");
         assert_reply(client, "DISCARD", "OK");
         assert_reply(client, "PING", "PONG");

@@ -18,7 +18,7 @@ pub fn slot(key: &str) -> u16 {
 }
 
 /// Returns a `MOVED` redirect to the slot's leader. Waits until `deadline` for one to be elected.
-pub(crate) async fn moved<S: Store>(store: &S, slot: u16, deadline: Instant) -> Frame {
+pub(crate) async fn redirect_to_leader<S: Store>(store: &S, slot: u16, deadline: Instant) -> Frame {
     let has_slot = |group: &Group| group.slots.iter().any(|slots| slots.contains(&slot));
     let groups = groups_with_leaders(store, has_slot, deadline).await;
     let leader =
@@ -58,7 +58,7 @@ pub(crate) async fn groups_with_leaders<S: Store>(
 
 /// Answers `CLUSTER SLOTS`: each range's first and last slot, and its servers with the leader
 /// first.
-pub(crate) fn slots(groups: &[Group]) -> Frame {
+pub(crate) fn cluster_slots_reply(groups: &[Group]) -> Frame {
     let ranges = groups.iter().flat_map(|group| {
         let servers = || {
             master_first(group).filter_map(|server| {
@@ -79,20 +79,20 @@ pub(crate) fn slots(groups: &[Group]) -> Frame {
 }
 
 /// Answers `CLUSTER SHARDS`: each group's slots, and a description of its servers.
-pub(crate) fn shards(groups: &[Group]) -> Frame {
+pub(crate) fn cluster_shards_reply(groups: &[Group]) -> Frame {
     let groups = groups.iter().map(|group| {
         let bounds = group.slots.iter().flat_map(|slots| [*slots.start(), *slots.end()]);
         let bounds = bounds.map(|slot| Frame::Integer(slot.into())).collect();
         let servers = master_first(group).enumerate();
         let servers =
-            servers.filter_map(|(position, node)| describe(node, position == 0)).collect();
+            servers.filter_map(|(position, node)| describe_server(node, position == 0)).collect();
         Frame::map([("slots", Frame::Array(bounds)), ("nodes", Frame::Array(servers))])
     });
     Frame::Array(groups.collect())
 }
 
 /// Answers `CLUSTER NODES` with one line per server. `own` is the name of this server.
-pub(crate) fn nodes(groups: &[Group], own: &str) -> Frame {
+pub(crate) fn cluster_nodes_reply(groups: &[Group], own: &str) -> Frame {
     let mut lines = String::new();
     for group in groups {
         for server in &group.servers {
@@ -119,7 +119,7 @@ pub(crate) fn nodes(groups: &[Group], own: &str) -> Frame {
 }
 
 /// Answers `CLUSTER INFO`, which reports whether all slots are served.
-pub(crate) fn info(groups: &[Group]) -> Frame {
+pub(crate) fn cluster_info_reply(groups: &[Group]) -> Frame {
     let served =
         groups.iter().filter(|group| leader(group).is_some()).flat_map(|group| &group.slots);
     let served: usize = served.map(ExactSizeIterator::len).sum();
@@ -135,7 +135,7 @@ pub(crate) fn info(groups: &[Group]) -> Frame {
 }
 
 /// Returns a server's entry in `CLUSTER SHARDS`, or `None` if it has no valid Redis address.
-fn describe(server: &Node, is_master: bool) -> Option<Frame> {
+fn describe_server(server: &Node, is_master: bool) -> Option<Frame> {
     let (host, port) = redis_address(server)?;
     let role = if is_master { "master" } else { "replica" };
     let fields = [
@@ -199,12 +199,16 @@ mod tests {
                 let servers = vec![server("a", role), server("b", "down")];
                 Group { slots: vec![slots], servers }
             });
-        let Frame::Bulk(answer) = info(&groups) else { panic!("expected a bulk string") };
+        let Frame::Bulk(answer) = cluster_info_reply(&groups) else {
+            panic!("expected a bulk string")
+        };
         assert!(answer.contains("state:fail") && answer.contains("slots_ok:10000"), "{answer}");
-        let Frame::Bulk(answer) = info(&groups[..1]) else { panic!("expected a bulk string") };
+        let Frame::Bulk(answer) = cluster_info_reply(&groups[..1]) else {
+            panic!("expected a bulk string")
+        };
         assert!(answer.contains("state:fail"), "some slots have no owner: {answer}");
         assert!(answer.contains("cluster_size:1"), "{answer}");
-        let answer = format!("{:?}", shards(&groups[..1]));
+        let answer = format!("{:?}", cluster_shards_reply(&groups[..1]));
         let health = answer.split("Bulk(\"health\"), Bulk(\"").skip(1);
         let health: Vec<_> = health.filter_map(|rest| rest.split('"').next()).collect();
         assert_eq!(health, ["online", "fail"], "the leader comes first: {answer}");
@@ -218,9 +222,10 @@ mod tests {
             Group { slots: vec![0..=99], servers }
         };
         // During an election, the previous leader is reported as the master.
-        let Frame::Bulk(answer) =
-            nodes(&[group([("b", "down"), ("a", "candidate"), ("c", "follower")])], "a")
-        else {
+        let Frame::Bulk(answer) = cluster_nodes_reply(
+            &[group([("b", "down"), ("a", "candidate"), ("c", "follower")])],
+            "a",
+        ) else {
             panic!("expected a bulk string")
         };
         assert!(
@@ -228,14 +233,16 @@ mod tests {
             "{answer}"
         );
         let group = group([("a", "follower"), ("b", "leader"), ("c", "down")]);
-        let answer = format!("{:?}", slots(std::slice::from_ref(&group)));
+        let answer = format!("{:?}", cluster_slots_reply(std::slice::from_ref(&group)));
         let names: Vec<_> =
             ["b", "a", "c"].iter().filter_map(|name| answer.find(&format!("{name:?}"))).collect();
         assert!(
             names.len() == 3 && names.is_sorted(),
             "clients treat the first server as the leader: {answer}"
         );
-        let Frame::Bulk(answer) = nodes(&[group], "a") else { panic!("expected a bulk string") };
+        let Frame::Bulk(answer) = cluster_nodes_reply(&[group], "a") else {
+            panic!("expected a bulk string")
+        };
         let lines = [
             "a 10.0.0.7:6379@6379 myself,slave b 0 0 3 connected",
             "b 10.0.0.7:6379@6379 master - 0 0 3 connected 0-99",

@@ -9,7 +9,7 @@ use crate::{Condition, ErrorReply, Frame, Step, cluster, command_table, glob, gl
 const SEE_DOCS: &str = "see the table of commands in docs/src/real-cluster.md";
 
 /// Expiry would require all servers to agree on the time, but log entries have no timestamps.
-const NO_EXPIRY: &str = "keys do not expire on this server, so delete them explicitly";
+const NO_EXPIRY_HINT: &str = "keys do not expire on this server, so delete them explicitly";
 
 /// A parsed command.
 #[derive(Debug, PartialEq, Eq)]
@@ -78,7 +78,7 @@ pub fn parse(args: &[Bytes]) -> Result<Command, ErrorReply> {
     };
     let name = text::from_bytes(name).to_ascii_lowercase();
     let spec = command_table::find(&name).ok_or_else(|| unknown_command(&name))?;
-    if !spec.takes(args.len()) {
+    if !spec.accepts_argument_count(args.len()) {
         return Err(wrong_arity(&name));
     }
     let text = |arg: &Bytes| text::from_bytes(arg);
@@ -87,9 +87,9 @@ pub fn parse(args: &[Bytes]) -> Result<Command, ErrorReply> {
             "client" | "discard" | "exec" | "hello" | "multi" | "quit" | "readonly" | "readwrite",
             _,
         ) => Ok(Command::Connection(spec.name, arguments.iter().map(text).collect())),
-        ("command", _) => command_table::reply(arguments).map(Command::Immediate),
+        ("command", _) => command_table::answer_command_query(arguments).map(Command::Immediate),
         ("config", [get, patterns @ ..]) if get.eq_ignore_ascii_case(b"get") => {
-            Ok(Command::Immediate(config(patterns)))
+            Ok(Command::Immediate(config_get_reply(patterns)))
         }
         ("config", _) => {
             Err("ERR CONFIG supports only GET; settings are fixed when the server starts".into())
@@ -124,7 +124,9 @@ fn wrong_arity(name: &str) -> ErrorReply {
 fn unknown_command(name: &str) -> ErrorReply {
     let reason = match name {
         "watch" => "use SET with NX, XX or GET, or INCR",
-        "expire" | "pexpire" | "expireat" | "pexpireat" | "setex" | "psetex" | "getex" => NO_EXPIRY,
+        "expire" | "pexpire" | "expireat" | "pexpireat" | "setex" | "psetex" | "getex" => {
+            NO_EXPIRY_HINT
+        }
         _ => "it is not supported",
     };
     ErrorReply(format!("ERR unknown command '{}': {reason}; {SEE_DOCS}", name.escape_debug()))
@@ -158,13 +160,16 @@ fn parse_data_command(name: &str, arguments: &[Bytes]) -> Result<(Step, ReplyFor
         ("append", [key, value]) => Step::Append(text(key), text(value)),
         ("incr", [key]) => Step::Add(text(key), 1),
         ("decr", [key]) => Step::Add(text(key), -1),
-        ("incrby", [key, by]) => Step::Add(text(key), integer(by)?),
-        ("decrby", [key, by]) => {
-            Step::Add(text(key), integer(by)?.checked_neg().ok_or("ERR decrement would overflow")?)
-        }
+        ("incrby", [key, by]) => Step::Add(text(key), parse_integer(by)?),
+        ("decrby", [key, by]) => Step::Add(
+            text(key),
+            parse_integer(by)?.checked_neg().ok_or("ERR decrement would overflow")?,
+        ),
         ("del" | "unlink", _) => Step::Delete(all()),
         ("getdel", [key]) => Step::Take(text(key)),
-        ("getrange", [key, first, last]) => Step::Part(text(key), integer(first)?, integer(last)?),
+        ("getrange", [key, first, last]) => {
+            Step::Part(text(key), parse_integer(first)?, parse_integer(last)?)
+        }
         ("strlen", [key]) => Step::Length(text(key)),
         ("exists", _) => Step::Count(all()),
         ("persist", _) => return Ok((Step::Count(all()), ReplyFormat::Zero)),
@@ -192,15 +197,15 @@ fn parse_set(
             (b"GET", _) => give_old = true,
             (b"KEEPTTL", _) => {}
             (b"EX" | b"PX" | b"EXAT" | b"PXAT", _) => {
-                return Err(ErrorReply(format!("ERR {NO_EXPIRY}; {SEE_DOCS}")));
+                return Err(ErrorReply(format!("ERR {NO_EXPIRY_HINT}; {SEE_DOCS}")));
             }
-            _ => return Err("ERR syntax error: SET takes NX or XX, and GET".into()),
+            _ => return Err("ERR syntax error: SET accepts only GET and one of NX and XX".into()),
         }
     }
     Ok((set_step(vec![(key, value)], only, give_old), ReplyFormat::Unchanged))
 }
 
-fn integer(arg: &Bytes) -> Result<i64, ErrorReply> {
+fn parse_integer(arg: &Bytes) -> Result<i64, ErrorReply> {
     text::number(arg).ok_or_else(|| "ERR value is not an integer or out of range".into())
 }
 
@@ -213,7 +218,7 @@ fn parse_scan(cursor: &Bytes, options: &[Bytes]) -> Result<Command, ErrorReply> 
     for [name, value] in options {
         match name.to_ascii_uppercase().as_slice() {
             b"MATCH" => pattern = value.clone(),
-            b"COUNT" if integer(value)? > 0 => {}
+            b"COUNT" if parse_integer(value)? > 0 => {}
             // All values are strings.
             b"TYPE" => matches_type = value.eq_ignore_ascii_case(b"string"),
             _ => return Err("ERR syntax error: SCAN takes MATCH, COUNT and TYPE".into()),
@@ -222,12 +227,12 @@ fn parse_scan(cursor: &Bytes, options: &[Bytes]) -> Result<Command, ErrorReply> 
     Ok(if matches_type {
         Command::Global(GlobalCommand::Scan(cursor, pattern))
     } else {
-        Command::Immediate(global::page(0, Vec::new()))
+        Command::Immediate(global::scan_reply(0, Vec::new()))
     })
 }
 
 /// Answers `CONFIG GET` for the settings that clients query when they connect.
-fn config(patterns: &[Bytes]) -> Frame {
+fn config_get_reply(patterns: &[Bytes]) -> Frame {
     let settings = [("appendonly", "yes"), ("databases", "1"), ("maxmemory", "0"), ("save", "")];
     let requested = settings.into_iter().filter(|(name, _)| {
         patterns.iter().any(|pattern| glob::matches(&pattern.to_ascii_lowercase(), name.as_bytes()))

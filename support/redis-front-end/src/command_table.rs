@@ -9,7 +9,7 @@ pub(crate) struct CommandSpec {
     pub(crate) name: &'static str,
     /// The number of arguments, including the name. A negative number means "at least".
     arity: i64,
-    keys: Keys,
+    keys: KeyArguments,
     access: Access,
     /// A topic in the help of `redis-cli`.
     group: &'static str,
@@ -18,7 +18,7 @@ pub(crate) struct CommandSpec {
 
 /// Which arguments of a command are keys.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Keys {
+enum KeyArguments {
     None,
     /// The first argument.
     One,
@@ -37,12 +37,12 @@ enum Access {
 }
 
 use Access::{Other, Read, Write};
-use Keys::{All, None as No, One, Pairs};
+use KeyArguments::{All, None as No, One, Pairs};
 
 /// Creates one row of the table of commands.
 const fn spec(
     (name, arity): (&'static str, i64),
-    (keys, access): (Keys, Access),
+    (keys, access): (KeyArguments, Access),
     group: &'static str,
     summary: &'static str,
 ) -> CommandSpec {
@@ -78,7 +78,12 @@ pub(crate) const COMMANDS: &[CommandSpec] = &[
     spec(("multi", 1), (No, Other), "transactions", "Begins a transaction"),
     spec(("persist", 2), (One, Read), "generic", "Does nothing, because keys never expire"),
     spec(("ping", -1), (No, Other), "connection", "Checks that the server responds"),
-    spec(("pttl", 2), (One, Read), "generic", "Returns -1, or -2 if the key is missing"),
+    spec(
+        ("pttl", 2),
+        (One, Read),
+        "generic",
+        "Returns -1 because keys never expire, or -2 for a missing key",
+    ),
     spec(("quit", -1), (No, Other), "connection", "Ends the connection"),
     spec(("readonly", 1), (No, Other), "cluster", "Allows reads from a follower"),
     spec(("readwrite", 1), (No, Other), "cluster", "Undoes READONLY"),
@@ -87,8 +92,18 @@ pub(crate) const COMMANDS: &[CommandSpec] = &[
     spec(("set", -3), (One, Write), "string", "Replaces a value; NX, XX, GET"),
     spec(("setnx", 3), (One, Write), "string", "Sets a value if the key is missing"),
     spec(("strlen", 2), (One, Read), "string", "Returns the length of a value"),
-    spec(("ttl", 2), (One, Read), "generic", "Returns -1, or -2 if the key is missing"),
-    spec(("type", 2), (One, Read), "generic", "Returns string, or none for a missing key"),
+    spec(
+        ("ttl", 2),
+        (One, Read),
+        "generic",
+        "Returns -1 because keys never expire, or -2 for a missing key",
+    ),
+    spec(
+        ("type", 2),
+        (One, Read),
+        "generic",
+        "Returns the type 'string', or 'none' for a missing key",
+    ),
     spec(("unlink", -2), (All, Write), "generic", "An alias of DEL"),
     spec(("unwatch", 1), (No, Other), "transactions", "Does nothing; WATCH is not supported"),
 ];
@@ -100,7 +115,7 @@ pub(crate) fn find(name: &str) -> Option<&'static CommandSpec> {
 
 impl CommandSpec {
     /// Returns whether the command accepts this many arguments, including its name.
-    pub(crate) fn takes(&self, args: usize) -> bool {
+    pub(crate) fn accepts_argument_count(&self, args: usize) -> bool {
         let args = args as i64;
         args == self.arity || (self.arity < 0 && args >= -self.arity)
     }
@@ -109,10 +124,10 @@ impl CommandSpec {
     /// keys. A negative position counts from the end.
     fn key_positions(&self) -> [i64; 3] {
         match self.keys {
-            Keys::None => [0, 0, 0],
-            Keys::One => [1, 1, 1],
-            Keys::All => [1, -1, 1],
-            Keys::Pairs => [1, -1, 2],
+            KeyArguments::None => [0, 0, 0],
+            KeyArguments::One => [1, 1, 1],
+            KeyArguments::All => [1, -1, 1],
+            KeyArguments::Pairs => [1, -1, 2],
         }
     }
 
@@ -141,7 +156,7 @@ impl CommandSpec {
 ///
 /// # Errors
 /// Returns the error reply if the subcommand or its arguments are invalid.
-pub(crate) fn reply(args: &[Bytes]) -> Result<Frame, ErrorReply> {
+pub(crate) fn answer_command_query(args: &[Bytes]) -> Result<Frame, ErrorReply> {
     let Some((subcommand, args)) = args.split_first() else {
         return Ok(Frame::Array(COMMANDS.iter().map(CommandSpec::description).collect()));
     };
@@ -163,7 +178,7 @@ pub(crate) fn reply(args: &[Bytes]) -> Result<Frame, ErrorReply> {
             let named: Vec<_> = if args.is_empty() { all() } else { named };
             Frame::Map(named.into_iter().flatten().map(CommandSpec::documentation).collect())
         }
-        "getkeys" => return keys(named.first().copied().flatten(), args),
+        "getkeys" => return getkeys_reply(named.first().copied().flatten(), args),
         subcommand => {
             return Err(ErrorReply(format!(
                 "ERR COMMAND supports only COUNT, INFO, DOCS and GETKEYS, not {subcommand}"
@@ -173,9 +188,9 @@ pub(crate) fn reply(args: &[Bytes]) -> Result<Frame, ErrorReply> {
 }
 
 /// Answers `COMMAND GETKEYS`, which lists the keys among the arguments of a command.
-fn keys(spec: Option<&CommandSpec>, args: &[Bytes]) -> Result<Frame, ErrorReply> {
+fn getkeys_reply(spec: Option<&CommandSpec>, args: &[Bytes]) -> Result<Frame, ErrorReply> {
     let spec = spec.ok_or("ERR Invalid command specified")?;
-    if !spec.takes(args.len()) {
+    if !spec.accepts_argument_count(args.len()) {
         return Err("ERR Invalid number of arguments specified for command".into());
     }
     let [first, last, step] = spec.key_positions().map(|position| position as usize);
@@ -191,7 +206,7 @@ mod tests {
     use super::*;
 
     fn command(line: &str) -> Result<Frame, ErrorReply> {
-        reply(
+        answer_command_query(
             &line
                 .split_whitespace()
                 .map(|arg| Bytes::copy_from_slice(arg.as_bytes()))
@@ -213,7 +228,7 @@ mod tests {
     /// A write that counted as a read would bypass the log, and never reach the other servers.
     #[test]
     fn the_table_and_the_steps_agree_on_what_is_a_read() {
-        for spec in COMMANDS.iter().filter(|spec| spec.keys != Keys::None) {
+        for spec in COMMANDS.iter().filter(|spec| spec.keys != KeyArguments::None) {
             let mut args = vec![Bytes::from_static(b"1"); spec.arity.unsigned_abs() as usize];
             args[0] = spec.name.into();
             let Ok(crate::Command::Data(step, _)) = crate::parse(&args) else {

@@ -18,7 +18,7 @@ use tokio::{
 use crate::{
     Frame, Store, block_if_large,
     client::Client,
-    dispatcher::{Dispatcher, LocalOrder, Pending, Reply, Retry},
+    dispatcher::{CommandFuture, Dispatcher, LocalOrder, PostponedCommand, Reply},
     encode::{self, Version},
     reader::CommandReader,
     retry_order::RetryOrder,
@@ -31,14 +31,14 @@ const IN_FLIGHT_MAX: usize = 1024;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A reply that may not be ready yet.
-type Awaited<'a> = MaybeDone<Pending<'a>>;
+type ReplyInProgress<'a> = MaybeDone<CommandFuture<'a>>;
 
 /// The commands of one client whose replies have not been sent yet.
 struct Pipeline<'a, S: Store, W> {
     dispatcher: &'a Dispatcher<S>,
     writer: WriteHalf<W>,
     output: BytesMut,
-    replies: Vec<(Awaited<'a>, Version, Option<Retry<'a>>)>,
+    replies: Vec<(ReplyInProgress<'a>, Version, Option<PostponedCommand<'a>>)>,
     retry_order: &'a RetryOrder,
     /// The slots that have commands in flight, and how those commands are ordered.
     slots: HashMap<u16, LocalOrder>,
@@ -75,10 +75,12 @@ impl<S: Store> Dispatcher<S> {
                     let (slots, reply) = block_if_large(bytes, || {
                         self.begin((&mut client, &retry_order), &args, since, is_pipelined)
                     });
-                    pipeline.add(&mut reader, slots, (reply, client.version)).await?;
+                    pipeline.start_command(&mut reader, slots, (reply, client.version)).await?;
                 }
                 // More input may arrive while the replies are sent.
-                Ok(_) if !pipeline.replies.is_empty() => pipeline.finish(&mut reader).await?,
+                Ok(_) if !pipeline.replies.is_empty() => {
+                    pipeline.send_all_replies(&mut reader).await?;
+                }
                 Ok(_) => {
                     if client.has_quit || !reader.read().await? {
                         return Ok(());
@@ -87,7 +89,7 @@ impl<S: Store> Dispatcher<S> {
                 Err(error) => {
                     let error_reply = MaybeDone::Done(Frame::Error(error.0.clone()));
                     pipeline.replies.push((error_reply, client.version, None));
-                    pipeline.finish(&mut reader).await?;
+                    pipeline.send_all_replies(&mut reader).await?;
                     reader.drain(DRAIN_TIMEOUT).await;
                     return Err(io::Error::new(io::ErrorKind::InvalidData, error));
                 }
@@ -98,7 +100,7 @@ impl<S: Store> Dispatcher<S> {
 
 impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
     /// Starts a command, after waiting for any earlier commands that it could overtake.
-    async fn add(
+    async fn start_command(
         &mut self,
         reader: &mut CommandReader<ReadHalf<W>>,
         slots: Vec<(u16, LocalOrder)>,
@@ -113,7 +115,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
         };
         let is_alone = matches!(reply, Reply::Alone(_));
         if is_alone || self.replies.len() == IN_FLIGHT_MAX || slots.iter().any(may_overtake) {
-            self.finish(reader).await?;
+            self.send_all_replies(reader).await?;
         }
         self.slots.extend(slots);
         if self.shutdown_lock.is_none() {
@@ -125,29 +127,32 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
             Reply::Pipelined(future, retry) => (maybe_done(future), Some(retry)),
         };
         // If this server is the leader, the first poll appends the command to the log.
-        let is_started = !is_alone && self.dispatcher.clerks.are_settled();
+        let is_started = !is_alone && self.dispatcher.clerks.has_no_uncertain_writes();
         if is_started {
             _ = poll!(&mut reply);
         }
         self.replies.push((reply, version, retry));
         if !is_started {
-            self.wait(reader).await;
+            self.wait_for_replies(reader).await;
         }
         Ok(())
     }
 
     /// Waits until all replies are ready, and keeps reading the client's input meanwhile.
-    async fn wait(&mut self, reader: &mut CommandReader<ReadHalf<W>>) {
+    async fn wait_for_replies(&mut self, reader: &mut CommandReader<ReadHalf<W>>) {
         reader
             .read_during(
-                self.retry_order.wait_for(self.replies.iter_mut().map(|(reply, ..)| reply)),
+                self.retry_order.drive_in_order(self.replies.iter_mut().map(|(reply, ..)| reply)),
             )
             .await;
     }
 
     /// Waits for all replies, and sends them.
-    async fn finish(&mut self, reader: &mut CommandReader<ReadHalf<W>>) -> io::Result<()> {
-        self.wait(reader).await;
+    async fn send_all_replies(
+        &mut self,
+        reader: &mut CommandReader<ReadHalf<W>>,
+    ) -> io::Result<()> {
+        self.wait_for_replies(reader).await;
         let mut has_retried = false;
         for (mut reply, version, retry) in mem::take(&mut self.replies) {
             let is_postponed =
@@ -159,7 +164,7 @@ impl<'a, S: Store, W: AsyncRead + AsyncWrite> Pipeline<'a, S, W> {
                 has_retried = true;
                 self.send(reader).await?;
                 reply = maybe_done(retry.command);
-                reader.read_during(self.retry_order.wait_for(iter::once(&mut reply))).await;
+                reader.read_during(self.retry_order.drive_in_order(iter::once(&mut reply))).await;
             }
             let answer = Pin::new(&mut reply).take_output().expect("the reply was awaited above");
             let output = &mut self.output;

@@ -18,8 +18,8 @@ use tokio::{sync::RwLock, time::Instant};
 
 use crate::{
     Batch, Frame, Step, Store, Term,
-    clerk_pool::{ClerkPool, NOT_DONE},
-    client::{Client, QueuedCommand, Task},
+    clerk_pool::{ClerkPool, NOT_EXECUTED_ERROR},
+    client::{Client, CommandAction, QueuedCommand},
     cluster,
     limits::LARGE_BYTES,
     parse,
@@ -72,21 +72,21 @@ struct Route {
 pub(crate) type LocalOrder = Option<(Term, bool)>;
 
 /// A command that is executed when this future is polled.
-pub(crate) type Pending<'a> = Pin<Box<dyn Future<Output = Frame> + Send + 'a>>;
+pub(crate) type CommandFuture<'a> = Pin<Box<dyn Future<Output = Frame> + Send + 'a>>;
 
 /// A reply, or a future that produces it.
 pub(crate) enum Reply<'a> {
     Ready(Frame),
-    Pending(Pending<'a>),
+    Pending(CommandFuture<'a>),
     /// Like `Pending`, but no other command of the client may be in flight at the same time.
-    Alone(Pending<'a>),
+    Alone(CommandFuture<'a>),
     /// A pipelined command, which is [postponed](Frame::postponed) if its reply is large.
-    Pipelined(Pending<'a>, Retry<'a>),
+    Pipelined(CommandFuture<'a>, PostponedCommand<'a>),
 }
 
 /// A second attempt at a postponed command, to be run after the earlier replies have been sent.
-pub(crate) struct Retry<'a> {
-    pub(crate) command: Pending<'a>,
+pub(crate) struct PostponedCommand<'a> {
+    pub(crate) command: CommandFuture<'a>,
     pub(crate) is_read: bool,
 }
 
@@ -114,11 +114,11 @@ impl<S: Store> Dispatcher<S> {
         let task = client.handle(parse(args));
         let arrival = (since, client.reads_anywhere);
         match task {
-            Task::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
-            Task::Global(command) => {
+            CommandAction::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
+            CommandAction::Global(command) => {
                 (Vec::new(), Reply::Alone(Box::pin(self.global_command(command, since))))
             }
-            Task::Data(mut step, format) if client.is_in_transaction() => {
+            CommandAction::Data(mut step, format) if client.is_in_transaction() => {
                 let reply = match self.route(slice::from_mut(&mut step), arrival) {
                     Ok(_) => Reply::Ready(client.queue(QueuedCommand::Data(step, format))),
                     Err(error_reply) => {
@@ -128,14 +128,14 @@ impl<S: Store> Dispatcher<S> {
                 };
                 (Vec::new(), reply)
             }
-            Task::Data(step, format) => self.begin_data(
+            CommandAction::Data(step, format) => self.begin_data_command(
                 vec![step],
                 arrival,
                 retry_order,
                 is_pipelined,
                 move |mut answers| format.apply(answers.next().unwrap_or(Frame::Null)),
             ),
-            Task::Transaction(commands) => {
+            CommandAction::Transaction(commands) => {
                 let (mut steps, mut rest) = (Vec::new(), Vec::new());
                 for command in commands {
                     match command {
@@ -146,20 +146,26 @@ impl<S: Store> Dispatcher<S> {
                         QueuedCommand::Immediate(answer) => rest.push(Err(answer)),
                     }
                 }
-                self.begin_data(steps, arrival, retry_order, is_pipelined, move |mut answers| {
-                    let answers = rest.into_iter().map(|command| match command {
-                        Ok(format) => format.apply(answers.next().unwrap_or(Frame::Null)),
-                        Err(answer) => answer,
-                    });
-                    Frame::Array(answers.collect())
-                })
+                self.begin_data_command(
+                    steps,
+                    arrival,
+                    retry_order,
+                    is_pipelined,
+                    move |mut answers| {
+                        let answers = rest.into_iter().map(|command| match command {
+                            Ok(format) => format.apply(answers.next().unwrap_or(Frame::Null)),
+                            Err(answer) => answer,
+                        });
+                        Frame::Array(answers.collect())
+                    },
+                )
             }
         }
     }
 
     /// Like [`Dispatcher::begin_steps`], but keeps a pipeline from holding many large replies at
     /// once.
-    fn begin_data<'a>(
+    fn begin_data_command<'a>(
         &'a self,
         steps: Vec<Step>,
         arrival: (Instant, bool),
@@ -191,7 +197,7 @@ impl<S: Store> Dispatcher<S> {
                 }
             }
         });
-        (slots, Reply::Pipelined(first, Retry { command, is_read }))
+        (slots, Reply::Pipelined(first, PostponedCommand { command, is_read }))
     }
 
     /// Prepares to execute `steps` atomically. `to_reply` converts their results to the reply.
@@ -218,7 +224,7 @@ impl<S: Store> Dispatcher<S> {
             self.recently_written.fetch_add(new_bytes, Ordering::Relaxed) + new_bytes;
         let seems_full = new_bytes > 0 && !self.store.has_room(recently_written);
         if Instant::now() >= deadline {
-            return (Vec::new(), Reply::Ready(Frame::Error(NOT_DONE.into())));
+            return (Vec::new(), Reply::Ready(Frame::Error(NOT_EXECUTED_ERROR.into())));
         }
         let Route { slots, leader_term } = match self.route(&mut steps, arrival) {
             Ok(route) => route,
@@ -244,7 +250,7 @@ impl<S: Store> Dispatcher<S> {
                 match self.is_full(&batch.routing_key, new_bytes, deadline).await {
                     Some(false) => {}
                     Some(true) => return Frame::Error(STORE_FULL.into()),
-                    None => return Frame::Error(NOT_DONE.into()),
+                    None => return Frame::Error(NOT_EXECUTED_ERROR.into()),
                 }
             }
             let local_order = leader_term.map(|term| (slot, term, retry_order));
@@ -285,7 +291,11 @@ impl<S: Store> Dispatcher<S> {
             !self.options.redirect || (reads_anywhere && steps.iter().all(Step::is_read));
         if leader_term.is_none() && !may_forward {
             let deadline = self.read_deadline(since);
-            return Err(Reply::Pending(Box::pin(cluster::moved(&self.store, first, deadline))));
+            return Err(Reply::Pending(Box::pin(cluster::redirect_to_leader(
+                &self.store,
+                first,
+                deadline,
+            ))));
         }
         Ok(Route { slots, leader_term })
     }

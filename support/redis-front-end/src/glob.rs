@@ -32,7 +32,7 @@ fn match_byte(pattern: &[u8], byte: u8) -> Option<&[u8]> {
         [b'[', rest @ ..] => {
             let (is_negated, set) =
                 rest.strip_prefix(b"^").map_or((false, rest), |set| (true, set));
-            let (is_in, rest) = is_in(set, byte);
+            let (is_in, rest) = match_byte_set(set, byte);
             (is_in != is_negated).then_some(rest)
         }
         [b'\\', literal, rest @ ..] | [literal, rest @ ..] => (*literal == byte).then_some(rest),
@@ -41,7 +41,7 @@ fn match_byte(pattern: &[u8], byte: u8) -> Option<&[u8]> {
 }
 
 /// Returns whether a byte is in a `[…]` set, and the pattern after the set.
-fn is_in(mut set: &[u8], byte: u8) -> (bool, &[u8]) {
+fn match_byte_set(mut set: &[u8], byte: u8) -> (bool, &[u8]) {
     let mut found = false;
     loop {
         set = match set {

@@ -25,20 +25,24 @@ impl<S: Store> Dispatcher<S> {
     ) -> Frame {
         let deadline = self.read_deadline(since);
         let answer = match global_command {
-            GlobalCommand::Info(sections) => Ok(self.info(&sections).await),
+            GlobalCommand::Info(sections) => Ok(self.info_reply(&sections).await),
             GlobalCommand::Cluster(name) => {
-                Ok(self.cluster(&name, since + self.options.write_timeout).await)
+                Ok(self.cluster_reply(&name, since + self.options.write_timeout).await)
             }
-            GlobalCommand::Size => self.total(Step::Size, deadline).await.map(Frame::Integer),
-            GlobalCommand::Keys(pattern) => self.keys(&pattern, deadline).await,
-            GlobalCommand::Scan(cursor, pattern) => self.scan(cursor, &pattern, deadline).await,
+            GlobalCommand::Size => {
+                self.sum_over_shards(Step::Size, deadline).await.map(Frame::Integer)
+            }
+            GlobalCommand::Keys(pattern) => self.keys_reply(&pattern, deadline).await,
+            GlobalCommand::Scan(cursor, pattern) => {
+                self.scan_shards(cursor, &pattern, deadline).await
+            }
         };
         answer.unwrap_or_else(|error_reply| error_reply)
     }
 
     /// Answers `INFO` with the requested sections. A server that forwards commands to the leader
     /// accepts writes, so it calls itself a master.
-    async fn info(&self, wanted: &[String]) -> Frame {
+    async fn info_reply(&self, wanted: &[String]) -> Frame {
         let status = self.store.status().await;
         let role = if status.is_leader() || !self.options.redirect { "master" } else { "slave" };
         let sections = [
@@ -72,15 +76,17 @@ impl<S: Store> Dispatcher<S> {
         Frame::Bulk(answer.join("\r\n"))
     }
 
-    async fn cluster(&self, subcommand: &str, deadline: Instant) -> Frame {
+    async fn cluster_reply(&self, subcommand: &str, deadline: Instant) -> Frame {
         let groups =
             || cluster::groups_with_leaders(&self.store, |group| !group.slots.is_empty(), deadline);
         match subcommand {
-            "info" => cluster::info(&self.store.groups().await),
+            "info" => cluster::cluster_info_reply(&self.store.groups().await),
             "myid" => Frame::bulk(self.store.status().await.name),
-            "nodes" => cluster::nodes(&groups().await, &self.store.status().await.name),
-            "shards" => cluster::shards(&groups().await),
-            "slots" => cluster::slots(&groups().await),
+            "nodes" => {
+                cluster::cluster_nodes_reply(&groups().await, &self.store.status().await.name)
+            }
+            "shards" => cluster::cluster_shards_reply(&groups().await),
+            "slots" => cluster::cluster_slots_reply(&groups().await),
             _ => Frame::Error(
                 "ERR CLUSTER supports only INFO, KEYSLOT, MYID, NODES, SHARDS and SLOTS".into(),
             ),
@@ -124,11 +130,14 @@ impl<S: Store> Dispatcher<S> {
         if !self.store.routing_keys().iter().flatten().any(|ours| routing_key.starts_with(ours)) {
             return Some(false);
         }
-        Some(self.total(Step::Bytes, deadline).await.ok()? + new_bytes as i64 > limit as i64)
+        Some(
+            self.sum_over_shards(Step::Bytes, deadline).await.ok()? + new_bytes as i64
+                > limit as i64,
+        )
     }
 
     /// Returns the sum of a step's results over all shards of this server's group.
-    async fn total(&self, step: Step, deadline: Instant) -> Result<i64, Frame> {
+    async fn sum_over_shards(&self, step: Step, deadline: Instant) -> Result<i64, Frame> {
         let shards = self.read_all_shards(step, deadline).await?;
         Ok(shards
             .iter()
@@ -136,13 +145,13 @@ impl<S: Store> Dispatcher<S> {
             .sum())
     }
 
-    async fn keys(&self, pattern: &Bytes, deadline: Instant) -> Result<Frame, Frame> {
+    async fn keys_reply(&self, pattern: &Bytes, deadline: Instant) -> Result<Frame, Frame> {
         let shards = self.read_all_shards(Step::Keys, deadline).await?;
         if shards.iter().any(|shard| matches!(shard, Frame::Error(_))) {
             return Err(Frame::Error(TOO_MANY_KEYS.into()));
         }
         let keys: Vec<_> =
-            shards.into_iter().flat_map(|shard| matching::<S>(shard, pattern)).collect();
+            shards.into_iter().flat_map(|shard| matching_keys::<S>(shard, pattern)).collect();
         let length = |key: &Frame| if let Frame::Bulk(key) = key { key.len() } else { 0 };
         if keys.iter().map(length).sum::<usize>() > REPLY_BYTES_MAX {
             return Err(Frame::Error(TOO_MANY_KEYS.into()));
@@ -150,7 +159,12 @@ impl<S: Store> Dispatcher<S> {
         Ok(Frame::Array(keys))
     }
 
-    async fn scan(&self, cursor: u64, pattern: &Bytes, deadline: Instant) -> Result<Frame, Frame> {
+    async fn scan_shards(
+        &self,
+        cursor: u64,
+        pattern: &Bytes,
+        deadline: Instant,
+    ) -> Result<Frame, Frame> {
         let routing_keys = self.store.routing_keys();
         let (first, slot) = ((cursor >> SLOT_BITS) as usize, cursor as u16);
         // Skip a shard that has moved to another group since the scan began.
@@ -159,7 +173,7 @@ impl<S: Store> Dispatcher<S> {
             .enumerate()
             .skip(first)
             .find_map(|(number, routing_key)| Some((number, routing_key?)));
-        let Some((number, routing_key)) = next_owned else { return Ok(page(0, Vec::new())) };
+        let Some((number, routing_key)) = next_owned else { return Ok(scan_reply(0, Vec::new())) };
         let step = Step::Scan(if number == first { slot } else { 0 });
         let mut keys = match self.read_shard((number, routing_key), step, deadline).await? {
             Frame::Array(keys) => keys,
@@ -172,17 +186,17 @@ impl<S: Store> Dispatcher<S> {
             }
             _ => 0,
         };
-        Ok(page(next, matching::<S>(Frame::Array(keys), pattern)))
+        Ok(scan_reply(next, matching_keys::<S>(Frame::Array(keys), pattern)))
     }
 }
 
 /// Returns a reply to `SCAN`, which holds the next cursor and some keys.
-pub(crate) fn page(next: u64, keys: Vec<Frame>) -> Frame {
+pub(crate) fn scan_reply(next: u64, keys: Vec<Frame>) -> Frame {
     Frame::Array(vec![Frame::Bulk(next.to_string()), Frame::Array(keys)])
 }
 
 /// Converts stored keys to the clients' names, and returns those that match the pattern.
-fn matching<S: Store>(keys: Frame, pattern: &Bytes) -> Vec<Frame> {
+fn matching_keys<S: Store>(keys: Frame, pattern: &Bytes) -> Vec<Frame> {
     let Frame::Array(keys) = keys else { return Vec::new() };
     let keys = keys.into_iter().filter_map(|key| {
         let Frame::Bulk(key) = key else { return None };
@@ -282,7 +296,7 @@ mod tests {
     }
 
     /// Returns a deadline one second from now.
-    fn soon() -> Instant {
+    fn deadline_in_one_second() -> Instant {
         Instant::now() + std::time::Duration::from_secs(1)
     }
 
@@ -337,18 +351,22 @@ mod tests {
     async fn a_store_is_full_when_the_new_value_does_not_fit() {
         let [dispatcher, mut silent] = [40, 40].map(dispatcher);
         assert_eq!(
-            dispatcher.is_full("a", 10, soon()).await,
+            dispatcher.is_full("a", 10, deadline_in_one_second()).await,
             Some(false),
             "30 of 40 bytes are taken"
         );
-        assert_eq!(dispatcher.is_full("a", 11, soon()).await, Some(true));
+        assert_eq!(dispatcher.is_full("a", 11, deadline_in_one_second()).await, Some(true));
         assert_eq!(
-            dispatcher.is_full("b", 11, soon()).await,
+            dispatcher.is_full("b", 11, deadline_in_one_second()).await,
             Some(false),
             "another group owns that key"
         );
         silent.store.is_silent = true;
-        assert_eq!(silent.is_full("a", 10, soon()).await, None, "the group does not answer");
+        assert_eq!(
+            silent.is_full("a", 10, deadline_in_one_second()).await,
+            None,
+            "the group does not answer"
+        );
     }
 
     /// A store that holds 30 bytes with a limit of 20 still allows deletions.

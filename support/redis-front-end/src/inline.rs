@@ -11,12 +11,12 @@ pub(crate) fn split(mut line: &[u8]) -> Option<Vec<Bytes>> {
         if line.is_empty() {
             return Some(args);
         }
-        args.push(argument(&mut line)?);
+        args.push(take_argument(&mut line)?);
     }
 }
 
 /// Removes one argument from the front of `line` and returns it.
-fn argument(line: &mut &[u8]) -> Option<Bytes> {
+fn take_argument(line: &mut &[u8]) -> Option<Bytes> {
     let (mut argument, mut quote) = (Vec::new(), None);
     loop {
         let (byte, rest) = match (quote, *line) {

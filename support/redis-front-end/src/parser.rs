@@ -41,7 +41,7 @@ impl Parser {
                 Some(first) => *first != b'*',
                 None => return Ok(None),
             };
-            let Some(line) = self.line()? else { return Ok(None) };
+            let Some(line) = self.take_line()? else { return Ok(None) };
             if is_inline {
                 let args = inline::split(&line);
                 return args
@@ -54,7 +54,7 @@ impl Parser {
             self.size = line.len();
         }
         while self.missing > 0 {
-            let Some(argument) = self.argument()? else { return Ok(None) };
+            let Some(argument) = self.take_argument()? else { return Ok(None) };
             if self.args.len() == ARGUMENTS_MAX {
                 return Err(ErrorReply(format!(
                     "ERR a command has at most {ARGUMENTS_MAX} arguments"
@@ -67,11 +67,11 @@ impl Parser {
     }
 
     /// Removes the next bulk string from the buffer, if it is complete.
-    fn argument(&mut self) -> Result<Option<Bytes>, ErrorReply> {
+    fn take_argument(&mut self) -> Result<Option<Bytes>, ErrorReply> {
         let length = match self.length {
             Some(length) => length,
             None => {
-                let Some(line) = self.line()? else { return Ok(None) };
+                let Some(line) = self.take_line()? else { return Ok(None) };
                 let Some(length) = line.strip_prefix(b"$") else {
                     let found = line.first().copied().unwrap_or(b'\r').escape_ascii();
                     return Err(protocol_error(&format!("expected '$', got '{found}'")));
@@ -80,22 +80,22 @@ impl Parser {
                 let length = length.ok_or_else(|| protocol_error("invalid bulk length"))?;
                 self.size = self.size.saturating_add(line.len()).saturating_add(length);
                 if self.size > COMMAND_BYTES_MAX {
-                    return Err(too_large());
+                    return Err(too_large_error());
                 }
                 *self.length.insert(length)
             }
         };
-        if self.bytes.len() < length + END.len() {
+        if self.bytes.len() < length + BULK_TERMINATOR.len() {
             return Ok(None);
         }
         let argument = self.bytes.split_to(length).freeze();
-        self.bytes.advance(END.len());
+        self.bytes.advance(BULK_TERMINATOR.len());
         self.length = None;
         Ok(Some(argument))
     }
 
     /// Removes the next line from the buffer if it is complete, and returns it without its ending.
-    fn line(&mut self) -> Result<Option<Bytes>, ErrorReply> {
+    fn take_line(&mut self) -> Result<Option<Bytes>, ErrorReply> {
         let end = self.bytes[self.searched..].iter().position(|&byte| byte == b'\n');
         let length = self.searched + end.unwrap_or(self.bytes.len() - self.searched);
         if length > LINE_BYTES_MAX {
@@ -112,13 +112,13 @@ impl Parser {
 }
 
 /// The terminator of a bulk string.
-const END: &[u8] = b"\r\n";
+const BULK_TERMINATOR: &[u8] = b"\r\n";
 
 fn protocol_error(what: &str) -> ErrorReply {
     ErrorReply(format!("ERR Protocol error: {what}"))
 }
 
-fn too_large() -> ErrorReply {
+fn too_large_error() -> ErrorReply {
     ErrorReply(format!("ERR a command may be at most {} MiB long", COMMAND_BYTES_MAX >> 20))
 }
 
@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     /// Feeds `bytes` to a parser in chunks of `size`. Returns the commands, and the error if any.
-    fn commands(bytes: &[u8], size: usize) -> (Vec<Vec<Bytes>>, Option<ErrorReply>) {
+    fn parse_in_chunks(bytes: &[u8], size: usize) -> (Vec<Vec<Bytes>>, Option<ErrorReply>) {
         let (mut input, mut commands) = (Parser::default(), Vec::new());
         for piece in bytes.chunks(size) {
             input.bytes.extend_from_slice(piece);
@@ -149,7 +149,7 @@ mod tests {
         let expected: [&[&[u8]]; 7] =
             [&[b"GET", b"\r\n$1"], &[b"PING"], &[], &[], &[], &[b""], &[b"set", b"a", b"b c"]];
         for size in 1..input_bytes.len() {
-            let (found, problem) = commands(input_bytes, size);
+            let (found, problem) = parse_in_chunks(input_bytes, size);
             assert!(
                 found.iter().eq(&expected) && problem.is_none(),
                 "{size}: {found:?} {problem:?}"
@@ -167,7 +167,7 @@ mod tests {
             ("*1\r\n\r\n", "expected '$', got '\\r'"),
             ("SET name \"Ada\r\n", "unbalanced quotes"),
         ] {
-            let (_, problem) = commands(input_bytes.as_bytes(), input_bytes.len());
+            let (_, problem) = parse_in_chunks(input_bytes.as_bytes(), input_bytes.len());
             assert!(
                 problem.as_ref().is_some_and(|error| error.0.contains(expected)),
                 "{input_bytes:?}: {problem:?}"
@@ -185,11 +185,14 @@ mod tests {
             format!("*2\r\n${half}\r\n{}\r\n${half}\r\n", "x".repeat(half)),
             format!("*1\r\n${}\r\n", i64::MAX),
         ] {
-            assert_eq!(commands(input_bytes.as_bytes(), input_bytes.len()).1, Some(too_large()));
+            assert_eq!(
+                parse_in_chunks(input_bytes.as_bytes(), input_bytes.len()).1,
+                Some(too_large_error())
+            );
         }
         for prefix in ["GET ", "*", "*1\r\n$"] {
             let input_bytes = prefix.to_owned() + &"1".repeat(LINE_BYTES_MAX + 1);
-            let (_, problem) = commands(input_bytes.as_bytes(), 1000);
+            let (_, problem) = parse_in_chunks(input_bytes.as_bytes(), 1000);
             assert!(
                 problem.as_ref().is_some_and(|error| error.0.contains("too big")),
                 "{problem:?}"

@@ -11,7 +11,7 @@ use tokio::{
 use crate::{ErrorReply, limits::COMMAND_BYTES_MAX, parser::Parser};
 
 /// The minimum free buffer space for one read.
-const READ_BYTES: usize = 4 << 10;
+const READ_BUFFER_BYTES_MIN: usize = 4 << 10;
 /// Reads within this interval share one arrival time.
 const ARRIVAL_GRANULARITY: Duration = Duration::from_millis(10);
 
@@ -56,7 +56,7 @@ impl<R: AsyncRead + Unpin> CommandReader<R> {
     /// Waits for more input. Returns `false` at the end of the stream.
     pub(crate) async fn read(&mut self) -> io::Result<bool> {
         if !self.is_closed {
-            self.parser.bytes.reserve(READ_BYTES);
+            self.parser.bytes.reserve(READ_BUFFER_BYTES_MIN);
             let count = self.reader.read_buf(&mut self.parser.bytes).await?;
             self.is_closed = count == 0;
             self.received += count as u64;

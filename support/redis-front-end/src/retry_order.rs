@@ -28,9 +28,9 @@ pub(crate) struct RetryOrder {
 
 impl RetryOrder {
     /// Waits until all earlier commands have completed. A command calls this before it is retried.
-    pub(crate) async fn wait_for_turn(&self) {
+    pub(crate) async fn wait_for_earlier_commands(&self) {
         self.is_waiting.notify_one();
-        // No waker is needed, because `wait_for` polls every command whenever one completes.
+        // No waker is needed, because `drive_in_order` polls every command whenever one completes.
         poll_fn(|_| {
             if self.is_first.load(Ordering::Relaxed) { Poll::Ready(()) } else { Poll::Pending }
         })
@@ -38,7 +38,7 @@ impl RetryOrder {
     }
 
     /// Drives the commands to completion. They must be given in the order in which they arrived.
-    pub(crate) async fn wait_for<'a, F: Future + Unpin + 'a>(
+    pub(crate) async fn drive_in_order<'a, F: Future + Unpin + 'a>(
         &self,
         commands: impl Iterator<Item = &'a mut MaybeDone<F>>,
     ) {

@@ -28,10 +28,10 @@ pub(crate) enum Command {
     #[command(after_help = handout::command::HELP)]
     Handout(hand_out::Options),
     /// Run the mutation tests, which put typical bugs into the reference and find a test for each
-    #[command(after_help = ZOO)]
+    #[command(after_help = ZOO_HELP)]
     Zoo(Zoo),
     /// Compare the figures of the official tests with those that the course has published
-    #[command(after_help = STATISTICS)]
+    #[command(after_help = STATISTICS_HELP)]
     Statistics(Statistics),
     /// Grade a submission or this workspace, and write the reports
     #[command(after_help = grading::HELP)]
@@ -108,7 +108,7 @@ pub(crate) fn parse() -> Command {
     usage::parse::<Cli>(Cli::command()).command
 }
 
-const STATISTICS: &str = "\
+const STATISTICS_HELP: &str = "\
 Runs the official tests of Labs 2 to 4 on the virtual clock. The course's published figures, and the
 reasons why ours differ, are in tools/staff/src/statistics/course.toml.
 
@@ -120,7 +120,7 @@ Exit codes:
   1    such a difference has no reason, a reason is no longer needed, or a test fails
   2    usage error, or FILE cannot be written";
 
-const ZOO: &str = "\
+const ZOO_HELP: &str = "\
 Each mutant is a file below tests/mutants that describes one bug. The bug is put into a copy of the
 workspace below target/zoo, which is built and tested seed by seed until the first failure. The
 mutants that are marked as harmless must pass.

@@ -14,26 +14,26 @@ use std::{
 };
 
 /// The maximum number of backtraces that are recorded for one task.
-pub(super) const STACKS_MAX: usize = 8;
+pub(super) const BACKTRACES_PER_TASK_MAX: usize = 8;
 
 static VTABLE: RawWakerVTable = RawWakerVTable::new(clone, wake, wake_by_ref, drop_waker);
 
 /// The state that a waker which records backtraces shares with its clones.
-pub(super) struct Leaf {
+pub(super) struct BacktraceWaker {
     real: Waker,
     stacks: Mutex<Vec<Backtrace>>,
 }
 
-impl Leaf {
+impl BacktraceWaker {
     /// Creates the state of a waker that forwards wake-ups to `real`.
     pub(super) fn new(real: Waker) -> Arc<Self> {
         Arc::new(Self { real, stacks: Mutex::default() })
     }
 
-    /// Returns a waker that records a backtrace in this `Leaf` whenever it is cloned.
+    /// Returns a waker that records a backtrace in this `BacktraceWaker` whenever it is cloned.
     pub(super) fn waker(self: &Arc<Self>) -> Waker {
         // SAFETY: the pointer comes from an `Arc<Leaf>` whose reference count the new waker owns,
-        // as all functions of the vtable expect. `Leaf` is `Send` and `Sync`.
+        // as all functions of the vtable expect. `BacktraceWaker` is `Send` and `Sync`.
         unsafe { Waker::from_raw(RawWaker::new(Arc::into_raw(self.clone()).cast(), &VTABLE)) }
     }
 
@@ -45,7 +45,7 @@ impl Leaf {
     fn record_backtraces(&self) {
         if super::IS_QUERYING.load(std::sync::atomic::Ordering::Relaxed) {
             let mut stacks = self.stacks.lock().unwrap_or_else(PoisonError::into_inner);
-            if stacks.len() < STACKS_MAX {
+            if stacks.len() < BACKTRACES_PER_TASK_MAX {
                 stacks.push(Backtrace::force_capture());
             }
         }
@@ -57,8 +57,8 @@ impl Leaf {
 unsafe fn clone(leaf: *const ()) -> RawWaker {
     // SAFETY: the original waker keeps its reference count, and the clone gets its own.
     let this = unsafe {
-        Arc::increment_strong_count(leaf.cast::<Leaf>());
-        &*leaf.cast::<Leaf>()
+        Arc::increment_strong_count(leaf.cast::<BacktraceWaker>());
+        &*leaf.cast::<BacktraceWaker>()
     };
     this.record_backtraces();
     RawWaker::new(leaf, &VTABLE)
@@ -68,19 +68,19 @@ unsafe fn clone(leaf: *const ()) -> RawWaker {
 /// As for [`clone`]. The call consumes the waker.
 unsafe fn wake(leaf: *const ()) {
     // SAFETY: this takes over the reference count of the consumed waker.
-    unsafe { Arc::from_raw(leaf.cast::<Leaf>()) }.real.wake_by_ref();
+    unsafe { Arc::from_raw(leaf.cast::<BacktraceWaker>()) }.real.wake_by_ref();
 }
 
 /// # Safety
 /// As for [`clone`].
 unsafe fn wake_by_ref(leaf: *const ()) {
-    // SAFETY: the waker stays alive, and so does its `Leaf`.
-    unsafe { &*leaf.cast::<Leaf>() }.real.wake_by_ref();
+    // SAFETY: the waker stays alive, and so does its `BacktraceWaker`.
+    unsafe { &*leaf.cast::<BacktraceWaker>() }.real.wake_by_ref();
 }
 
 /// # Safety
 /// As for [`clone`]. The call consumes the waker.
 unsafe fn drop_waker(leaf: *const ()) {
     // SAFETY: this takes over the reference count of the consumed waker.
-    drop(unsafe { Arc::from_raw(leaf.cast::<Leaf>()) });
+    drop(unsafe { Arc::from_raw(leaf.cast::<BacktraceWaker>()) });
 }

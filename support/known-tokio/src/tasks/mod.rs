@@ -25,23 +25,24 @@ use std::{
     task::{Context, Poll, Waker},
 };
 
-use leaf::Leaf;
+use leaf::BacktraceWaker;
 use pin_project_lite::pin_project;
 
 /// The maximum number of tasks that are asked where they wait. Asking more would only repeat the
 /// same locations.
 const QUERIED_TASKS_MAX: usize = 500;
 /// The maximum number of times that `waits` yields while it waits for the woken tasks to be polled.
-const ROUNDS_MAX: usize = 10_000;
+const YIELDS_MAX: usize = 10_000;
 
-static REGISTER: Mutex<Register> = Mutex::new(Register { next: 0, entries: BTreeMap::new() });
+static REGISTER: Mutex<TaskRegistry> =
+    Mutex::new(TaskRegistry { next: 0, entries: BTreeMap::new() });
 static IS_TRACKING: AtomicBool = AtomicBool::new(false);
 static IS_QUERYING: AtomicBool = AtomicBool::new(false);
 static RECORDS_SENDERS: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
     /// The server or client on whose behalf this thread is working.
-    static OWNER: RefCell<Owner> = const { RefCell::new(None) };
+    static OWNER: RefCell<TaskOwner> = const { RefCell::new(None) };
     /// Whether a tracked task is being polled.
     static INSIDE: Cell<bool> = const { Cell::new(false) };
     /// Whether the task that is being polled, if its owner is unknown, takes the owner of the
@@ -52,24 +53,24 @@ thread_local! {
 }
 
 /// The name of the server or client that a task works for, or `None` if it is unknown.
-type Owner = Option<Arc<str>>;
+type TaskOwner = Option<Arc<str>>;
 
 /// All tracked futures that have had to wait, each under its own key.
-struct Register {
+struct TaskRegistry {
     next: u64,
-    entries: BTreeMap<u64, Entry>,
+    entries: BTreeMap<u64, TrackedFuture>,
 }
 
 /// One tracked future in the register.
-struct Entry {
-    owner: Owner,
+struct TrackedFuture {
+    owner: TaskOwner,
     nested: bool,
     waker: Waker,
     stacks: Option<Vec<Backtrace>>,
 }
 
 /// Locks and returns the global register of tracked futures.
-fn register() -> MutexGuard<'static, Register> {
+fn lock_registry() -> MutexGuard<'static, TaskRegistry> {
     REGISTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -141,13 +142,13 @@ pub fn watched_handler<F: Future>(future: F, server: Arc<str>) -> Watched<F> {
     Watched { future, owner: Some(server), learns: false, key: None }
 }
 
-fn owner() -> Owner {
+fn owner() -> TaskOwner {
     OWNER.with_borrow(Clone::clone)
 }
 
 /// Returns this thread's owner, or else the result of `end_owner`. A task that may learn its owner
 /// keeps that result.
-fn owner_or(end_owner: impl FnOnce() -> Owner) -> Owner {
+fn owner_or(end_owner: impl FnOnce() -> TaskOwner) -> TaskOwner {
     owner().or_else(|| {
         let end_owner = end_owner();
         if MAY_LEARN_OWNER.get() {
@@ -163,7 +164,7 @@ pin_project! {
     pub struct Watched<F> {
         #[pin]
         future: F,
-        owner: Owner,
+        owner: TaskOwner,
         // Whether an RPC inside the future may determine which server or client owns the future.
         learns: bool,
         // The future's key in the register, which it gets when it first has to wait.
@@ -172,7 +173,7 @@ pin_project! {
 
     impl<F> PinnedDrop for Watched<F> {
         fn drop(this: Pin<&mut Self>) {
-            let entry = this.key.and_then(|key| register().entries.remove(&key));
+            let entry = this.key.and_then(|key| lock_registry().entries.remove(&key));
             // Drop the entry outside the lock, because dropping a task's last waker may drop the
             // task.
             drop(entry);
@@ -193,7 +194,7 @@ impl<F: Future> Future for Watched<F> {
             .key
             .filter(|key| IS_QUERYING.load(Ordering::Relaxed) && needs_more_backtraces(*key));
         // If this future is nested in another one, the outer future records this location too.
-        let leaf = asked.map(|_| Leaf::new(cx.waker().clone()));
+        let leaf = asked.map(|_| BacktraceWaker::new(cx.waker().clone()));
         let polled = {
             let _inside = OwnerGuard::enter(this.owner);
             MAY_LEARN_OWNER.set(*this.learns);
@@ -219,37 +220,37 @@ impl<F: Future> Future for Watched<F> {
 /// Returns whether the task has room for more backtraces. A task that is polled repeatedly while
 /// others are still being queried gives the same backtrace each time.
 fn needs_more_backtraces(key: u64) -> bool {
-    let register = register();
+    let register = lock_registry();
     let stacks = register.entries.get(&key).and_then(|entry| entry.stacks.as_ref());
-    stacks.is_none_or(|stacks| stacks.len() < leaf::STACKS_MAX)
+    stacks.is_none_or(|stacks| stacks.len() < leaf::BACKTRACES_PER_TASK_MAX)
 }
 
-fn record_backtraces(key: u64, owner: &Owner, leaf: &Leaf) {
-    if let Some(entry) = register().entries.get_mut(&key) {
+fn record_backtraces(key: u64, owner: &TaskOwner, leaf: &BacktraceWaker) {
+    if let Some(entry) = lock_registry().entries.get_mut(&key) {
         // The task may have learned its owner since it was registered.
         entry.owner.clone_from(owner);
         entry.stacks.get_or_insert_default().extend(leaf.take());
     }
 }
 
-fn register_task(owner: &Owner, waker: &Waker, nested: bool) -> u64 {
-    let mut register = register();
+fn register_task(owner: &TaskOwner, waker: &Waker, nested: bool) -> u64 {
+    let mut register = lock_registry();
     let key = register.next;
     register.next += 1;
-    let entry = Entry { owner: owner.clone(), nested, waker: waker.clone(), stacks: None };
+    let entry = TrackedFuture { owner: owner.clone(), nested, waker: waker.clone(), stacks: None };
     register.entries.insert(key, entry);
     key
 }
 
 /// A guard that makes its thread work on behalf of `owner` until it is dropped.
 struct OwnerGuard<'a> {
-    owner: &'a mut Owner,
+    owner: &'a mut TaskOwner,
     was_inside: bool,
     was_learning: bool,
 }
 
 impl<'a> OwnerGuard<'a> {
-    fn enter(owner: &'a mut Owner) -> Self {
+    fn enter(owner: &'a mut TaskOwner) -> Self {
         OWNER.with_borrow_mut(|current| mem::swap(current, owner));
         Self {
             owner,
@@ -307,7 +308,7 @@ pub fn are_asked() -> bool {
 /// for.
 pub async fn waits() -> Vec<Waiting> {
     IS_QUERYING.store(true, Ordering::Relaxed);
-    let asked: Vec<(u64, Waker)> = register()
+    let asked: Vec<(u64, Waker)> = lock_registry()
         .entries
         .iter()
         .take(QUERIED_TASKS_MAX)
@@ -315,9 +316,9 @@ pub async fn waits() -> Vec<Waiting> {
         .collect();
     let keys: Vec<u64> = asked.iter().map(|(key, _)| *key).collect();
     asked.into_iter().for_each(|(_, waker)| waker.wake());
-    for _ in 0..ROUNDS_MAX {
+    for _ in 0..YIELDS_MAX {
         real::task::yield_now().await;
-        let register = register();
+        let register = lock_registry();
         let answered =
             |key: &u64| register.entries.get(key).is_none_or(|entry| entry.stacks.is_some());
         if keys.iter().all(answered) {
@@ -325,7 +326,7 @@ pub async fn waits() -> Vec<Waiting> {
         }
     }
     IS_QUERYING.store(false, Ordering::Relaxed);
-    let mut register = register();
+    let mut register = lock_registry();
     let waiting = keys.iter().filter_map(|key| {
         let entry = register.entries.get_mut(key)?;
         let stacks = entry.stacks.take()?;

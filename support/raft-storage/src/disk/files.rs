@@ -11,7 +11,7 @@ use bytes::Bytes;
 use memmap2::Mmap;
 
 /// Progress is logged each time this many bytes of a file have been read.
-const PROGRESS_BYTES: u64 = 64 << 20;
+const BYTES_PER_PROGRESS_REPORT: u64 = 64 << 20;
 
 /// A directory on a disk. **Changes that were not synced may be lost in a crash, completely or
 /// partly, and in any order.**
@@ -98,7 +98,9 @@ impl Folder for RealFolder {
         let file = fs::File::open(self.path.join(name))?;
         let length = file.metadata()?.len();
         let mut bytes = Vec::with_capacity(length as usize);
-        while (&file).take(PROGRESS_BYTES).read_to_end(&mut bytes)? as u64 == PROGRESS_BYTES {
+        while (&file).take(BYTES_PER_PROGRESS_REPORT).read_to_end(&mut bytes)? as u64
+            == BYTES_PER_PROGRESS_REPORT
+        {
             tracing::info!(target: "raft", "{name}: {} of {} MB read", bytes.len() >> 20, length >> 20);
         }
         Ok(bytes)

@@ -27,10 +27,10 @@ use rand::{RngExt, SeedableRng, rngs::SmallRng};
 use super::files::{File, Folder};
 
 /// A file whose name is not durable yet is stored under this prefix and a number.
-const NAMELESS: &str = "~";
+const UNSYNCED_NAME_PREFIX: &str = "~";
 
 /// The maximum duration of a sync, which gives a kill the chance to interrupt it. Unit tests use
-/// [`Power`] instead.
+/// [`PowerFailureCountdown`] instead.
 const PAUSE_MICROS_MAX: u64 = if cfg!(test) { 1 } else { 2000 };
 
 /// A directory that loses unsynced changes.
@@ -40,21 +40,21 @@ pub(super) struct ForgetfulFolder {
     names: BTreeMap<String, String>,
     nameless: u64,
     rng: SmallRng,
-    power: Power,
+    power: PowerFailureCountdown,
 }
 
 /// The number of disk operations that remain until the power fails.
 #[derive(Clone)]
-pub(super) struct Power(Arc<AtomicU64>);
+pub(super) struct PowerFailureCountdown(Arc<AtomicU64>);
 
-impl Power {
+impl PowerFailureCountdown {
     /// Returns a power supply that fails after `calls` disk operations.
-    pub(super) fn lasting(calls: u64) -> Power {
-        Power(Arc::new(AtomicU64::new(calls)))
+    pub(super) fn after_operations(calls: u64) -> PowerFailureCountdown {
+        PowerFailureCountdown(Arc::new(AtomicU64::new(calls)))
     }
 
     /// Counts one operation. Once the power has failed, all further operations fail.
-    fn consume(&self) -> io::Result<()> {
+    fn count_operation(&self) -> io::Result<()> {
         let left = self.0.load(Ordering::Relaxed);
         self.0.store(left.saturating_sub(1), Ordering::Relaxed);
         if left == 0 { Err(io::Error::other("the power is gone")) } else { Ok(()) }
@@ -63,11 +63,11 @@ impl Power {
 
 impl ForgetfulFolder {
     /// Opens the directory in the state in which a crash has left it.
-    pub(super) fn open(path: &Path, seed: u64, power: Power) -> io::Result<Self> {
+    pub(super) fn open(path: &Path, seed: u64, power: PowerFailureCountdown) -> io::Result<Self> {
         let mut names = BTreeMap::new();
         for entry in fs::read_dir(path)? {
             let name = entry?.file_name().to_string_lossy().into_owned();
-            if name.starts_with(NAMELESS) {
+            if name.starts_with(UNSYNCED_NAME_PREFIX) {
                 fs::remove_file(path.join(name))?;
             } else {
                 names.insert(name.clone(), name);
@@ -97,9 +97,9 @@ impl Folder for ForgetfulFolder {
     }
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {
-        self.power.consume()?;
+        self.power.count_operation()?;
         self.nameless += 1;
-        let durable = format!("{NAMELESS}{}", self.nameless);
+        let durable = format!("{UNSYNCED_NAME_PREFIX}{}", self.nameless);
         let file = fs::File::create(self.path.join(&durable))?;
         self.names.insert(name.to_owned(), durable);
         let rng = SmallRng::seed_from_u64(self.rng.random());
@@ -114,20 +114,20 @@ impl Folder for ForgetfulFolder {
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        self.power.consume()?;
+        self.power.count_operation()?;
         let durable = self.names.remove(from).ok_or(io::ErrorKind::NotFound)?;
         self.names.insert(to.to_owned(), durable);
         if self.rng.random() { self.make_name_durable(to) } else { Ok(()) }
     }
 
     fn remove(&mut self, name: &str) -> io::Result<()> {
-        self.power.consume()?;
+        self.power.count_operation()?;
         let durable = self.names.remove(name).ok_or(io::ErrorKind::NotFound)?;
         if self.rng.random() { fs::remove_file(self.path.join(durable)) } else { Ok(()) }
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.power.consume()?;
+        self.power.count_operation()?;
         for name in self.names()? {
             self.make_name_durable(&name)?;
         }
@@ -149,7 +149,7 @@ struct ForgetfulFile {
     unsynced: Vec<u8>,
     fault: PathBuf,
     rng: SmallRng,
-    power: Power,
+    power: PowerFailureCountdown,
 }
 
 impl ForgetfulFile {
@@ -169,7 +169,7 @@ impl ForgetfulFile {
 
 impl File for ForgetfulFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.power.consume()?;
+        self.power.count_operation()?;
         self.unsynced.extend_from_slice(bytes);
         if self.has_fault("full") {
             self.persist_random_prefix()?;
@@ -179,7 +179,7 @@ impl File for ForgetfulFile {
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        let is_powered = self.power.consume();
+        let is_powered = self.power.count_operation();
         if is_powered.is_err() || self.has_fault("sync") {
             self.persist_random_prefix()?;
             self.unsynced.clear();

@@ -41,7 +41,7 @@ const MAGIC: [u8; 12] = magic(FORMAT);
 /// The size of the magic bytes and the salt at the start of a log file.
 const HEAD_BYTES: usize = MAGIC.len() + 8;
 /// The size of a frame's header: the salt, the length and the checksum.
-const FRAME_BYTES: usize = 8 + 4 + 4;
+const FRAME_HEADER_BYTES: usize = 8 + 4 + 4;
 
 /// Returns whether this file has a newer format version than ours.
 pub(super) fn is_newer(file: &[u8]) -> bool {
@@ -55,7 +55,7 @@ pub(super) fn is_newer(file: &[u8]) -> bool {
 
 /// The metadata in the first frame of a log file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Label {
+pub(super) struct LogMetadata {
     /// The server to which the data belongs.
     pub(super) owner: String,
     /// The file with the snapshot, if there is one.
@@ -72,15 +72,15 @@ pub(super) struct SnapshotFile {
 
 /// The position and a description of invalid data in a log file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Damage {
+pub(super) struct LogCorruption {
     pub(super) offset: usize,
     pub(super) what: &'static str,
 }
 
 /// The decoded contents of a log file.
 #[derive(Debug)]
-pub(super) struct Contents {
-    pub(super) label: Label,
+pub(super) struct LogContents {
+    pub(super) label: LogMetadata,
     pub(super) changes: Vec<Change>,
     /// The size of an incomplete write at the end of the file.
     pub(super) torn: usize,
@@ -89,7 +89,7 @@ pub(super) struct Contents {
 }
 
 /// Appends the start of a log file: the format version, the salt and the label.
-pub(super) fn put_label(out: &mut Vec<u8>, salt: u64, label: &Label) {
+pub(super) fn put_metadata(out: &mut Vec<u8>, salt: u64, label: &LogMetadata) {
     out.put_slice(&MAGIC);
     out.put_u64_le(salt);
     put_frame(out, salt, |out| {
@@ -122,7 +122,7 @@ fn put_frame(out: &mut Vec<u8>, salt: u64, put_content: impl FnOnce(&mut Vec<u8>
     out.put_u64_le(salt);
     out.put_u64_le(0);
     put_content(out);
-    let content = &out[start + FRAME_BYTES..];
+    let content = &out[start + FRAME_HEADER_BYTES..];
     let length = u32::try_from(content.len()).expect("one write must be smaller than 4 GB");
     let crc = crc32fast::hash(content);
     out[start + 8..start + 12].copy_from_slice(&length.to_le_bytes());
@@ -135,19 +135,19 @@ fn put_bytes(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 /// Reads a whole log file.
-pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
-    let damage = |offset, what| Damage { offset, what };
+pub(super) fn read(file: &Bytes) -> Result<LogContents, LogCorruption> {
+    let damage = |offset, what| LogCorruption { offset, what };
     let is_known = (1..=FORMAT).any(|version| file.starts_with(&magic(version)));
     if file.len() < HEAD_BYTES || !is_known {
         return Err(damage(0, "does not start like a Raft log"));
     }
     let salt = (&file[MAGIC.len()..]).get_u64_le();
-    let label = frame(file, HEAD_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
-    let mut at = HEAD_BYTES + FRAME_BYTES + label.len();
-    let label = get_label(label).map_err(|_| damage(MAGIC.len(), "is damaged"))?;
+    let label = read_frame_at(file, HEAD_BYTES, salt).ok_or(damage(MAGIC.len(), "is damaged"))?;
+    let mut at = HEAD_BYTES + FRAME_HEADER_BYTES + label.len();
+    let label = get_metadata(label).map_err(|_| damage(MAGIC.len(), "is damaged"))?;
     let (mut changes, mut has_head) = (Vec::new(), false);
-    while let Some(mut content) = frame(file, at, salt) {
-        let end = at + FRAME_BYTES + content.len();
+    while let Some(mut content) = read_frame_at(file, at, salt) {
+        let end = at + FRAME_HEADER_BYTES + content.len();
         has_head |= content.is_empty();
         while content.has_remaining() {
             changes.push(
@@ -161,13 +161,13 @@ pub(super) fn read(file: &Bytes) -> Result<Contents, Damage> {
         return Err(damage(at, "is damaged"));
     }
     let torn = file[at..].iter().rposition(|byte| *byte != 0).map_or(0, |last| last + 1);
-    Ok(Contents { label, changes, torn, length: at })
+    Ok(LogContents { label, changes, torn, length: at })
 }
 
 /// Returns the contents of the frame at offset `at`, if there is a valid one.
-fn frame(file: &Bytes, at: usize, salt: u64) -> Option<Bytes> {
+fn read_frame_at(file: &Bytes, at: usize, salt: u64) -> Option<Bytes> {
     let mut rest = file.get(at..)?;
-    if rest.len() < FRAME_BYTES || rest.get_u64_le() != salt {
+    if rest.len() < FRAME_HEADER_BYTES || rest.get_u64_le() != salt {
         return None;
     }
     let (length, crc) = (rest.get_u32_le() as usize, rest.get_u32_le());
@@ -180,17 +180,17 @@ fn has_later_frame(file: &Bytes, at: usize, salt: u64) -> bool {
     let salt_bytes = salt.to_le_bytes();
     let tail = file.get(at + 1..).unwrap_or_default();
     let mut places = tail.windows(8).enumerate().filter(|(_, window)| *window == salt_bytes);
-    places.any(|(place, _)| frame(file, at + 1 + place, salt).is_some())
+    places.any(|(place, _)| read_frame_at(file, at + 1 + place, salt).is_some())
 }
 
-fn get_label(mut from: Bytes) -> Result<Label, TryGetError> {
+fn get_metadata(mut from: Bytes) -> Result<LogMetadata, TryGetError> {
     let owner = String::from_utf8_lossy(&get_bytes(&mut from)?).into_owned();
     let snapshot = SnapshotFile {
         number: from.try_get_u64_le()?,
         bytes: from.try_get_u64_le()?,
         crc: from.try_get_u32_le()?,
     };
-    Ok(Label { owner, snapshot: Some(snapshot).filter(|file| *file != NO_SNAPSHOT) })
+    Ok(LogMetadata { owner, snapshot: Some(snapshot).filter(|file| *file != NO_SNAPSHOT) })
 }
 
 fn get_change(from: &mut Bytes) -> Result<Change, TryGetError> {

@@ -28,7 +28,7 @@ pub struct Gate {
 
 impl Gate {
     /// Blocks the calling sync until the test lets it pass.
-    fn pass(&self) {
+    fn wait_until_allowed(&self) {
         let mut state = self.state.lock().expect("the lock is not poisoned");
         state.1 += 1;
         self.changed.notify_all();
@@ -117,7 +117,7 @@ impl File for GatedFile {
         self.0.write(bytes)
     }
     fn sync(&mut self) -> io::Result<()> {
-        self.1.pass();
+        self.1.wait_until_allowed();
         self.0.sync()
     }
 }

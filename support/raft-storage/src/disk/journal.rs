@@ -14,7 +14,7 @@ use bytes::{Buf, Bytes};
 use super::{
     Change, RaftState,
     files::{File, Folder},
-    frame::{self, Contents, Damage, Label, SnapshotFile},
+    frame::{self, LogContents, LogCorruption, LogMetadata, SnapshotFile},
     open::Reason,
     sliced::SlicedSnapshot,
 };
@@ -26,31 +26,31 @@ const HISTORY_BYTES_MAX: u64 = 64 << 20;
 const PIECE_BYTES: usize = 1 << 20;
 /// An open log is extended in steps of this size. A sync that changes a file's length must also
 /// write the file system's journal, which makes it about 50 % slower.
-const STEP_BYTES: u64 = 32 << 10;
+const LOG_GROWTH_STEP_BYTES: u64 = 32 << 10;
 
 /// The name of the file that stores the note (see `note.rs`). It contains a checksum,
-/// [`POSITION_MAGIC`], a [`Position`], and the note. In data format 2 the note follows the checksum
-/// directly.
-const NOTE: &str = "note";
+/// [`POSITION_MAGIC`], a [`LogPosition`], and the note. In data format 2 the note follows the
+/// checksum directly.
+const NOTE_FILE_NAME: &str = "note";
 /// The bytes that precede the log's position in the note's file.
 const POSITION_MAGIC: &[u8] = b"log position\n";
 
 /// How far the log was durable when the note was written: the log file's number and its length. It
 /// reveals a log that was truncated later. The log alone cannot show that, because a crash can also
 /// leave an incomplete write at its end.
-type Position = (u64, u64);
+type LogPosition = (u64, u64);
 
 /// A position that no log reaches. It is saved with the note when the log is found to be truncated,
 /// so that the log still counts as truncated until the next note is written.
-const UNREACHABLE: Position = (u64::MAX, u64::MAX);
+const UNREACHABLE_POSITION: LogPosition = (u64::MAX, u64::MAX);
 
 /// The suffix of a file that is still being written.
-const UNFINISHED: &str = ".new";
+const TEMPORARY_SUFFIX: &str = ".new";
 
 /// A server's data directory, open for writing.
 pub(super) struct Journal {
     folder: Box<dyn Folder>,
-    label: Label,
+    label: LogMetadata,
     /// Number of the newest file.
     number: u64,
     /// Number of the current log file.
@@ -66,7 +66,7 @@ pub(super) struct Journal {
 
 /// The contents that were read from a directory.
 #[derive(Debug, Default)]
-pub(super) struct Recovered {
+pub(super) struct RecoveredData {
     pub(super) changes: Vec<Change>,
     pub(super) snapshot: Bytes,
     pub(super) note: Bytes,
@@ -74,16 +74,17 @@ pub(super) struct Recovered {
     pub(super) torn: usize,
     /// The log ends before the position in the note, so it has lost durable changes.
     pub(super) is_shortened: bool,
-    label: Label,
+    label: LogMetadata,
     number: u64,
 }
 
 /// Reads the newest log, its snapshot and the note, without changing any file.
-pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Recovered, Reason> {
+pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<RecoveredData, Reason> {
     let names = folder.names().map_err(|source| Reason::io("read the directory", source))?;
-    let Some(number) = names.iter().filter_map(|name| number_of(name, "log")).max() else {
-        if let Some(name) =
-            names.iter().find(|name| number_of(name, "snapshot").is_some() || *name == NOTE)
+    let Some(number) = names.iter().filter_map(|name| parse_file_number(name, "log")).max() else {
+        if let Some(name) = names
+            .iter()
+            .find(|name| parse_file_number(name, "snapshot").is_some() || *name == NOTE_FILE_NAME)
         {
             return Err(Reason::Damaged {
                 file: name.clone(),
@@ -91,13 +92,13 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Recovered, Reason
                 what: "has lost its log",
             });
         }
-        return Ok(Recovered {
-            label: Label { owner: owner.to_owned(), snapshot: None },
-            ..Recovered::default()
+        return Ok(RecoveredData {
+            label: LogMetadata { owner: owner.to_owned(), snapshot: None },
+            ..RecoveredData::default()
         });
     };
     let log = log_name(number);
-    let damaged = |Damage { offset, what }| Reason::Damaged {
+    let damaged = |LogCorruption { offset, what }| Reason::Damaged {
         file: log.clone(),
         offset: offset as u64,
         what,
@@ -110,7 +111,7 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Recovered, Reason
             io::Error::new(io::ErrorKind::Unsupported, why),
         ));
     }
-    let Contents { label, changes, torn, length } = frame::read(&bytes).map_err(damaged)?;
+    let LogContents { label, changes, torn, length } = frame::read(&bytes).map_err(damaged)?;
     if label.owner != owner {
         return Err(Reason::Foreign { owner: label.owner, expected: owner.to_owned() });
     }
@@ -118,24 +119,24 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<Recovered, Reason
         label.snapshot.map(|file| read_snapshot(folder, file)).transpose()?.unwrap_or_default();
     let (position, note) = read_note(folder, &names)?;
     let is_shortened = (number, length as u64) < position;
-    Ok(Recovered { changes, snapshot, note, torn, is_shortened, label, number })
+    Ok(RecoveredData { changes, snapshot, note, torn, is_shortened, label, number })
 }
 
 /// Reads the note, which is empty if there is none, and the position that was saved with it.
 pub(super) fn read_note(
     folder: &dyn Folder,
     names: &[String],
-) -> Result<(Position, Bytes), Reason> {
-    if !names.iter().any(|name| name == NOTE) {
+) -> Result<(LogPosition, Bytes), Reason> {
+    if !names.iter().any(|name| name == NOTE_FILE_NAME) {
         return Ok(Default::default());
     }
-    let mut bytes = read_file(folder, NOTE)?;
+    let mut bytes = read_file(folder, NOTE_FILE_NAME)?;
     let crc = bytes.try_get_u32_le().ok();
     if crc != Some(crc32fast::hash(&bytes)) {
-        return Err(Reason::Damaged { file: NOTE.into(), offset: 0, what: "is damaged" });
+        return Err(Reason::Damaged { file: NOTE_FILE_NAME.into(), offset: 0, what: "is damaged" });
     }
     let Some(mut rest) = bytes.strip_prefix(POSITION_MAGIC).filter(|rest| rest.len() >= 16) else {
-        return Ok((Position::default(), bytes));
+        return Ok((LogPosition::default(), bytes));
     };
     let position = (rest.get_u64_le(), rest.get_u64_le());
     Ok((position, bytes.slice_ref(rest)))
@@ -160,11 +161,11 @@ impl Journal {
     /// because it may end in an incomplete write, and what was read may never have been synced.
     pub(super) fn resume(
         folder: Box<dyn Folder>,
-        recovered: Recovered,
+        recovered: RecoveredData,
         state: &RaftState,
     ) -> io::Result<Journal> {
-        let Recovered { label, number, note, is_shortened, .. } = recovered;
-        let (log, buffer, sliced) = (Box::new(NoFile), Vec::new(), None);
+        let RecoveredData { label, number, note, is_shortened, .. } = recovered;
+        let (log, buffer, sliced) = (Box::new(PlaceholderFile), Vec::new(), None);
         let mut journal = Journal {
             folder,
             label,
@@ -180,7 +181,7 @@ impl Journal {
         if is_shortened {
             // Mark the log as truncated on disk first. Otherwise the new log would hide the loss of
             // entries if the server crashed before recording that loss in its note.
-            journal.write_note_at(UNREACHABLE, &note)?;
+            journal.write_note_at(UNREACHABLE_POSITION, &note)?;
         }
         journal.start_new_log(state, None)?;
         Ok(journal)
@@ -200,8 +201,10 @@ impl Journal {
 
     /// Lengthens the log if the buffer does not fit into it.
     fn extend_if_needed(&mut self) -> io::Result<()> {
-        let room = (self.length + self.buffer.len() as u64).next_multiple_of(STEP_BYTES);
-        if self.length == self.initial_length || room > self.length.next_multiple_of(STEP_BYTES) {
+        let room = (self.length + self.buffer.len() as u64).next_multiple_of(LOG_GROWTH_STEP_BYTES);
+        if self.length == self.initial_length
+            || room > self.length.next_multiple_of(LOG_GROWTH_STEP_BYTES)
+        {
             self.log.resize(room)?;
         }
         Ok(())
@@ -213,19 +216,19 @@ impl Journal {
     }
 
     /// Durably replaces the note's file with `note` and the given position of the log.
-    fn write_note_at(&mut self, (number, length): Position, note: &[u8]) -> io::Result<()> {
+    fn write_note_at(&mut self, (number, length): LogPosition, note: &[u8]) -> io::Result<()> {
         let content = [POSITION_MAGIC, &number.to_le_bytes(), &length.to_le_bytes(), note].concat();
-        let new = unfinished(NOTE);
+        let new = temporary_name(NOTE_FILE_NAME);
         let mut file = self.folder.create(&new)?;
         file.write(&[&crc32fast::hash(&content).to_le_bytes(), &content[..]].concat())?;
         file.sync()?;
-        self.folder.rename(&new, NOTE)?;
+        self.folder.rename(&new, NOTE_FILE_NAME)?;
         self.folder.sync()
     }
 
     /// Returns whether so much of the log is obsolete that it should be rewritten.
-    pub(super) fn is_long(&self) -> bool {
-        is_mostly_history(self.length, self.initial_length)
+    pub(super) fn needs_rewrite(&self) -> bool {
+        is_worth_rewriting(self.length, self.initial_length)
     }
 
     /// Starts a new log that contains `state`. Pass `snapshot` only if it has changed.
@@ -239,13 +242,13 @@ impl Journal {
         }
         self.number += 1;
         let name = log_name(self.number);
-        let new = unfinished(&name);
+        let new = temporary_name(&name);
         self.salt = rand::random();
         self.log = self.folder.create(&new)?;
         self.length = 0;
         self.buffer.clear();
-        frame::put_label(&mut self.buffer, self.salt, &self.label);
-        for piece in pieces(state) {
+        frame::put_metadata(&mut self.buffer, self.salt, &self.label);
+        for piece in split_into_changes(state) {
             frame::put_changes(&mut self.buffer, self.salt, &[piece]);
             if self.buffer.len() >= PIECE_BYTES {
                 self.write()?;
@@ -265,7 +268,7 @@ impl Journal {
     /// earlier snapshot is abandoned.
     pub(super) fn start_snapshot(&mut self, bytes: Bytes) -> io::Result<()> {
         self.number += 1;
-        let file = self.folder.create(&unfinished(&snapshot_name(self.number)))?;
+        let file = self.folder.create(&temporary_name(&snapshot_name(self.number)))?;
         self.sliced = Some(SlicedSnapshot::new(self.number, bytes, file));
         Ok(())
     }
@@ -274,7 +277,7 @@ impl Journal {
     pub(super) fn write_slice(&mut self) -> io::Result<bool> {
         let Some(sliced) = &mut self.sliced else { return Ok(true) };
         sliced.write_slice()?;
-        Ok(sliced.finished().is_some())
+        Ok(sliced.file_if_complete().is_some())
     }
 
     /// Returns the snapshot that is being written, if any. Once complete, it is mapped from its
@@ -293,10 +296,10 @@ impl Journal {
             self.start_snapshot(bytes.clone())?;
         }
         while !self.write_slice()? {}
-        let file = self.sliced.take().and_then(|sliced| sliced.finished());
+        let file = self.sliced.take().and_then(|sliced| sliced.file_if_complete());
         if let Some(SnapshotFile { number, .. }) = file {
             let name = snapshot_name(number);
-            self.folder.rename(&unfinished(&name), &name)?;
+            self.folder.rename(&temporary_name(&name), &name)?;
             self.folder.sync()?;
         }
         Ok(file)
@@ -313,11 +316,14 @@ impl Journal {
     /// Deletes old and half-written files. It does no harm if they reappear after a crash.
     fn remove_old_files(&mut self) -> io::Result<()> {
         let snapshot = self.label.snapshot.map(|file| file.number);
-        let sliced = self.sliced.as_ref().map(|sliced| unfinished(&snapshot_name(sliced.number())));
+        let sliced =
+            self.sliced.as_ref().map(|sliced| temporary_name(&snapshot_name(sliced.number())));
         for name in self.folder.names()? {
-            let is_old = number_of(&name, "log").is_some_and(|number| number != self.number)
-                || number_of(&name, "snapshot").is_some_and(|number| Some(number) != snapshot)
-                || name.ends_with(UNFINISHED) && Some(&name) != sliced.as_ref();
+            let is_old = parse_file_number(&name, "log")
+                .is_some_and(|number| number != self.number)
+                || parse_file_number(&name, "snapshot")
+                    .is_some_and(|number| Some(number) != snapshot)
+                || name.ends_with(TEMPORARY_SUFFIX) && Some(&name) != sliced.as_ref();
             if is_old {
                 self.folder.remove(&name)?;
             }
@@ -334,12 +340,12 @@ impl Drop for Journal {
 }
 
 /// Returns whether a log of this length is worth rewriting, given its initial length `first`.
-pub(super) fn is_mostly_history(length: u64, first: u64) -> bool {
+pub(super) fn is_worth_rewriting(length: u64, first: u64) -> bool {
     length > 2 * first + HISTORY_BYTES_MAX
 }
 
 /// Splits a state into changes that rebuild it from empty storage.
-fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
+fn split_into_changes(state: &RaftState) -> impl Iterator<Item = Change> {
     let (records, first) = (&state.records, state.first);
     let mut next = 0;
     std::iter::from_fn(move || {
@@ -364,8 +370,8 @@ fn pieces(state: &RaftState) -> impl Iterator<Item = Change> {
 }
 
 /// Returns the temporary name that a file has until its contents are durable.
-fn unfinished(name: &str) -> String {
-    format!("{name}{UNFINISHED}")
+fn temporary_name(name: &str) -> String {
+    format!("{name}{TEMPORARY_SUFFIX}")
 }
 
 fn log_name(number: u64) -> String {
@@ -377,14 +383,14 @@ fn snapshot_name(number: u64) -> String {
 }
 
 /// Parses the number from a file name such as `log-00000007`, if the name starts with `kind`.
-fn number_of(name: &str, kind: &str) -> Option<u64> {
+fn parse_file_number(name: &str, kind: &str) -> Option<u64> {
     name.strip_prefix(kind)?.strip_prefix('-')?.parse().ok()
 }
 
 /// A placeholder for the log file until the first one is created.
-struct NoFile;
+struct PlaceholderFile;
 
-impl File for NoFile {
+impl File for PlaceholderFile {
     fn write(&mut self, _: &[u8]) -> io::Result<()> {
         Err(io::ErrorKind::NotFound.into())
     }

@@ -29,7 +29,7 @@ mod sliced;
 mod tests;
 mod writer;
 
-use crate::persister::{Change, Persister, RaftState, Stored};
+use crate::persister::{Change, Persister, RaftState, StoredData};
 
 pub use frame::FORMAT;
 pub(crate) use note::Note;

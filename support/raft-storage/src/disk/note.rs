@@ -54,13 +54,13 @@ impl Persister {
     /// acknowledges nothing more. Never returns if the disk has failed.
     pub async fn close(&self) {
         let Some(disk) = &self.disk else { return };
-        disk.seal().await;
+        disk.flush_and_stop_acknowledging().await;
         // Hold the lock, so that this write cannot overwrite a newer note.
         let written = {
             let stored = self.lock();
             stored.note.is_replaceable.then(|| disk.put_note(stored.note.bytes.clone()))
         };
-        durable(written).await;
+        wait_until_note_is_durable(written).await;
     }
 
     /// Reads the note in `directory` without changing any file. `None` if it cannot be read.
@@ -94,13 +94,13 @@ impl Persister {
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
         stored.note.bytes = note.clone();
-        durable(self.disk.as_ref().map(|disk| disk.put_note(note)))
+        wait_until_note_is_durable(self.disk.as_ref().map(|disk| disk.put_note(note)))
     }
 }
 
 /// Waits until a note is durable. Returns immediately if there is no disk, and never returns if the
 /// disk has failed.
-async fn durable(written: Option<oneshot::Receiver<()>>) {
+async fn wait_until_note_is_durable(written: Option<oneshot::Receiver<()>>) {
     if let Some(written) = written
         && written.await.is_err()
     {

@@ -9,14 +9,14 @@ use std::{
 #[cfg(feature = "faults")]
 use super::forgetful;
 use super::{
-    Change, Persister, Stored,
+    Change, Persister, StoredData,
     files::{Folder, RealFolder},
-    journal::{self, Journal, Recovered},
+    journal::{self, Journal, RecoveredData},
     writer::{Disk, Writer},
 };
 
 /// The process that holds the lock on this file owns the directory.
-const LOCK: &str = "lock";
+const LOCK_FILE_NAME: &str = "lock";
 
 /// The error for a directory that cannot be opened. Its contents were not changed.
 #[derive(Debug, thiserror::Error)]
@@ -99,7 +99,7 @@ impl Persister {
 fn real_folder(path: &Path) -> Box<dyn Folder> {
     #[cfg(feature = "faults")]
     if let Some(seed) = std::env::var("FORGETFUL_DISK").ok().and_then(|seed| seed.parse().ok()) {
-        let power = forgetful::Power::lasting(u64::MAX);
+        let power = forgetful::PowerFailureCountdown::after_operations(u64::MAX);
         return Box::new(
             forgetful::ForgetfulFolder::open(path, seed, power)
                 .expect("the test's directory can be opened"),
@@ -112,9 +112,9 @@ fn real_folder(path: &Path) -> Box<dyn Folder> {
 pub(super) fn open_in(
     folder: Box<dyn Folder>,
     owner: &str,
-) -> Result<(Disk, Arc<Mutex<Stored>>, Writer), Reason> {
+) -> Result<(Disk, Arc<Mutex<StoredData>>, Writer), Reason> {
     let mut recovered = journal::read(&*folder, owner)?;
-    let stored = restore(&mut recovered);
+    let stored = replay_changes(&mut recovered);
     let journal = Journal::resume(folder, recovered, &stored.state)
         .map_err(|source| Reason::io("start a new log", source))?;
     let stored = Arc::new(Mutex::new(stored));
@@ -123,16 +123,16 @@ pub(super) fn open_in(
 }
 
 /// Replays the changes that were read from the log.
-fn restore(recovered: &mut Recovered) -> Stored {
+fn replay_changes(recovered: &mut RecoveredData) -> StoredData {
     let mut stored =
-        Stored { snapshot: std::mem::take(&mut recovered.snapshot), ..Stored::default() };
+        StoredData { snapshot: std::mem::take(&mut recovered.snapshot), ..StoredData::default() };
     stored.note.bytes = recovered.note.clone();
     stored.note.may_have_forgotten = recovered.is_shortened;
     for change in recovered.changes.drain(..) {
         stored.apply(&Change { snapshot: None, ..change });
     }
     if recovered.is_shortened {
-        tracing::warn!(target: "raft", "the log is shorter than it was, so it has lost durable changes");
+        tracing::warn!(target: "raft", "the log file is shorter than its last recorded length, so it has lost durable changes");
     } else if recovered.torn > 0 {
         tracing::info!(target: "raft", bytes = recovered.torn, "ignoring an incomplete write at the end of the log");
     }
@@ -161,7 +161,7 @@ pub(super) fn lock(folder: &Path) -> Result<fs::File, Reason> {
     };
     create_durably(folder).map_err(io("create the directory"))?;
     // Do not truncate an existing file, in case the directory belongs to another program.
-    let file = fs::File::options().append(true).create(true).open(folder.join(LOCK));
+    let file = fs::File::options().append(true).create(true).open(folder.join(LOCK_FILE_NAME));
     let file = file.map_err(io("write to the directory"))?;
     match file.try_lock() {
         Ok(()) => Ok(file),

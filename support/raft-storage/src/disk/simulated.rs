@@ -42,7 +42,7 @@ enum Operation {
 }
 
 #[derive(Clone, Default)]
-struct Contents {
+struct FileContents {
     bytes: Vec<u8>,
     /// The number of bytes that are certain to survive a power failure.
     synced: usize,
@@ -51,7 +51,7 @@ struct Contents {
 /// The files on the disk.
 #[derive(Clone, Default)]
 struct DiskImage {
-    files: BTreeMap<u64, Contents>,
+    files: BTreeMap<u64, FileContents>,
     /// The durable names, and the changes to names since the directory was last synced.
     names: BTreeMap<String, u64>,
     unsynced: Vec<Operation>,
@@ -94,7 +94,7 @@ impl DiskImage {
     }
 
     /// Simulates a power failure. A random part of the unsynced changes survives.
-    fn fail(&mut self, rng: &mut SmallRng) {
+    fn simulate_power_failure(&mut self, rng: &mut SmallRng) {
         for operation in std::mem::take(&mut self.unsynced) {
             if rng.random() {
                 self.persist_name(operation);
@@ -108,9 +108,9 @@ impl DiskImage {
 }
 
 /// A simulated disk, and the operations that it has not completed yet.
-pub(super) struct SimulatedDisk(Mutex<Inner>);
+pub(super) struct SimulatedDisk(Mutex<SimulatedDiskState>);
 
-struct Inner {
+struct SimulatedDiskState {
     image: DiskImage,
     pending: Vec<Operation>,
     rng: SmallRng,
@@ -123,17 +123,17 @@ impl std::fmt::Debug for SimulatedDisk {
 }
 
 impl SimulatedDisk {
-    fn lock(&self) -> MutexGuard<'_, Inner> {
+    fn lock(&self) -> MutexGuard<'_, SimulatedDiskState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds `operation` to the pending operations, which the disk has not completed yet.
-    fn begin(&self, operation: Operation) {
+    fn add_pending_operation(&self, operation: Operation) {
         self.lock().pending.push(operation);
     }
 
     /// Completes all pending operations.
-    fn finish(&self) {
+    fn complete_pending_operations(&self) {
         let mut inner = self.lock();
         for operation in std::mem::take(&mut inner.pending) {
             inner.image.apply(operation);
@@ -168,7 +168,7 @@ impl SimulatedDisk {
         let mut image = inner.image.clone();
         let done = inner.rng.random_range(0..=inner.pending.len());
         inner.pending[..done].iter().for_each(|operation| image.apply(operation.clone()));
-        image.fail(&mut inner.rng);
+        image.simulate_power_failure(&mut inner.rng);
         (image, inner.rng.random())
     }
 }
@@ -182,7 +182,7 @@ struct SimulatedFolder {
 
 impl SimulatedFolder {
     /// Returns the number that identifies the file with this name.
-    fn number(&self, name: &str) -> io::Result<u64> {
+    fn file_number(&self, name: &str) -> io::Result<u64> {
         self.names.get(name).copied().ok_or_else(|| io::ErrorKind::NotFound.into())
     }
 }
@@ -193,7 +193,7 @@ impl Folder for SimulatedFolder {
     }
 
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
-        let file = self.number(name)?;
+        let file = self.file_number(name)?;
         Ok(self
             .simulated
             .lock()
@@ -207,27 +207,31 @@ impl Folder for SimulatedFolder {
         self.files += 1;
         let file = self.files;
         self.names.insert(name.to_owned(), file);
-        self.simulated.begin(Operation::Create { name: name.to_owned(), file });
+        self.simulated.add_pending_operation(Operation::Create { name: name.to_owned(), file });
         Ok(Box::new(SimulatedFile { simulated: self.simulated.clone(), file }))
     }
 
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        let file = self.number(from)?;
+        let file = self.file_number(from)?;
         self.names.remove(from);
         self.names.insert(to.to_owned(), file);
-        self.simulated.begin(Operation::Rename { from: from.to_owned(), to: to.to_owned(), file });
+        self.simulated.add_pending_operation(Operation::Rename {
+            from: from.to_owned(),
+            to: to.to_owned(),
+            file,
+        });
         Ok(())
     }
 
     fn remove(&mut self, name: &str) -> io::Result<()> {
-        self.number(name)?;
+        self.file_number(name)?;
         self.names.remove(name);
-        self.simulated.begin(Operation::Remove { name: name.to_owned() });
+        self.simulated.add_pending_operation(Operation::Remove { name: name.to_owned() });
         Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.simulated.begin(Operation::SyncFolder);
+        self.simulated.add_pending_operation(Operation::SyncFolder);
         Ok(())
     }
 }
@@ -239,12 +243,13 @@ struct SimulatedFile {
 
 impl File for SimulatedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<()> {
-        self.simulated.begin(Operation::Write { file: self.file, bytes: bytes.to_owned() });
+        self.simulated
+            .add_pending_operation(Operation::Write { file: self.file, bytes: bytes.to_owned() });
         Ok(())
     }
 
     fn sync(&mut self) -> io::Result<()> {
-        self.simulated.begin(Operation::SyncFile { file: self.file });
+        self.simulated.add_pending_operation(Operation::SyncFile { file: self.file });
         Ok(())
     }
 }
@@ -274,28 +279,29 @@ fn open_image(image: DiskImage, seed: u64) -> Persister {
     let (names, files) =
         (image.names.clone(), image.files.keys().next_back().copied().unwrap_or(0));
     let rng = SmallRng::seed_from_u64(seed);
-    let simulated = Arc::new(SimulatedDisk(Mutex::new(Inner { image, pending: Vec::new(), rng })));
+    let simulated =
+        Arc::new(SimulatedDisk(Mutex::new(SimulatedDiskState { image, pending: Vec::new(), rng })));
     let folder = SimulatedFolder { simulated: simulated.clone(), names, files };
     let (mut disk, stored, writer) = open_in(Box::new(folder), OWNER)
         .unwrap_or_else(|reason| panic!("after a power failure: {reason}"));
-    simulated.finish();
+    simulated.complete_pending_operations();
     disk.simulated = Some(simulated.clone());
-    tokio::spawn(write(writer, simulated));
+    tokio::spawn(run_simulated_writer(writer, simulated));
     Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None }
 }
 
 /// The task that replaces the writer thread of a real disk.
-async fn write(mut writer: Writer, simulated: Arc<SimulatedDisk>) {
-    const SIMULATED: &str = "a simulated disk returns no errors";
+async fn run_simulated_writer(mut writer: Writer, simulated: Arc<SimulatedDisk>) {
+    const NEVER_FAILS_MESSAGE: &str = "a simulated disk returns no errors";
     loop {
         writer.wait_for_work().await;
         let Some(saves) = writer.write_next() else { return };
         tokio::time::sleep(simulated.pending_duration()).await;
-        simulated.finish();
-        writer.report_durable(saves.expect(SIMULATED));
-        let written = writer.write_slice().expect(SIMULATED);
+        simulated.complete_pending_operations();
+        writer.report_durable(saves.expect(NEVER_FAILS_MESSAGE));
+        let written = writer.write_slice().expect(NEVER_FAILS_MESSAGE);
         tokio::time::sleep(simulated.pending_duration()).await;
-        simulated.finish();
+        simulated.complete_pending_operations();
         report_snapshot(written);
     }
 }
@@ -308,11 +314,12 @@ mod tests {
     use crate::persister::Change;
 
     /// Returns all the file names and lengths that power failures leave after these operations.
-    fn survivors(done: &[Operation]) -> BTreeSet<Vec<(String, usize)>> {
+    fn possible_files_after_power_failure(done: &[Operation]) -> BTreeSet<Vec<(String, usize)>> {
         let mut image = DiskImage::default();
         done.iter().for_each(|operation| image.apply(operation.clone()));
         let rng = SmallRng::seed_from_u64(1);
-        let simulated = SimulatedDisk(Mutex::new(Inner { image, pending: Vec::new(), rng }));
+        let simulated =
+            SimulatedDisk(Mutex::new(SimulatedDiskState { image, pending: Vec::new(), rng }));
         let survivors = |_| {
             let (image, _) = simulated.after_power_failure();
             let length =
@@ -322,7 +329,7 @@ mod tests {
         (0..100).map(survivors).collect()
     }
 
-    fn file(name: &str, length: usize) -> Vec<(String, usize)> {
+    fn single_file_listing(name: &str, length: usize) -> Vec<(String, usize)> {
         vec![(name.to_owned(), length)]
     }
 
@@ -333,18 +340,30 @@ mod tests {
         let create = Operation::Create { name: "a".into(), file: 1 };
         let synced =
             [create.clone(), write(), Operation::SyncFile { file: 1 }, Operation::SyncFolder];
-        assert_eq!(survivors(&synced), BTreeSet::from([file("a", 2)]));
+        assert_eq!(
+            possible_files_after_power_failure(&synced),
+            BTreeSet::from([single_file_listing("a", 2)])
+        );
         let grown = [&synced[..], &[write()]].concat();
-        assert_eq!(survivors(&grown), BTreeSet::from([2, 3, 4].map(|length| file("a", length))));
+        assert_eq!(
+            possible_files_after_power_failure(&grown),
+            BTreeSet::from([2, 3, 4].map(|length| single_file_listing("a", length)))
+        );
         let renamed = Operation::Rename { from: "a".into(), to: "b".into(), file: 1 };
         let renamed = [&synced[..], &[renamed]].concat();
-        assert_eq!(survivors(&renamed), BTreeSet::from([file("a", 2), file("b", 2)]));
         assert_eq!(
-            survivors(&[&renamed[..], &[Operation::SyncFolder]].concat()),
-            BTreeSet::from([file("b", 2)])
+            possible_files_after_power_failure(&renamed),
+            BTreeSet::from([single_file_listing("a", 2), single_file_listing("b", 2)])
+        );
+        assert_eq!(
+            possible_files_after_power_failure(&[&renamed[..], &[Operation::SyncFolder]].concat()),
+            BTreeSet::from([single_file_listing("b", 2)])
         );
         let nameless = [create, write(), Operation::SyncFile { file: 1 }];
-        assert_eq!(survivors(&nameless), BTreeSet::from([vec![], file("a", 2)]));
+        assert_eq!(
+            possible_files_after_power_failure(&nameless),
+            BTreeSet::from([vec![], single_file_listing("a", 2)])
+        );
     }
 
     /// Cuts the power before, during and after a save. Only the completed save is certain to

@@ -69,7 +69,7 @@ impl SlicedSnapshot {
     }
 
     /// Returns the description that a log needs of this snapshot, once all of it is durable.
-    pub(super) fn finished(&self) -> Option<SnapshotFile> {
+    pub(super) fn file_if_complete(&self) -> Option<SnapshotFile> {
         let (number, bytes, crc) = (self.number, self.written as u64, self.crc.clone().finalize());
         (self.written == self.bytes.len()).then_some(SnapshotFile { number, bytes, crc })
     }

@@ -10,16 +10,16 @@ use std::{
 use bytes::Bytes;
 use tokio::sync::{oneshot, watch};
 
-use super::{Change, Persister, Stored, journal::Journal};
+use super::{Change, Persister, StoredData, journal::Journal};
 
 /// The number of durable saves, or the error that stopped the writer.
-type Progress = Result<u64, Arc<io::Error>>;
+type DurableSaveCountOrError = Result<u64, Arc<io::Error>>;
 
 /// The handle through which saves reach the writer. Dropping it waits for the last write.
 #[derive(Debug)]
 pub(crate) struct Disk {
     queue: Arc<Queue>,
-    progress: watch::Receiver<Progress>,
+    progress: watch::Receiver<DurableSaveCountOrError>,
     thread: Option<JoinHandle<()>>,
     lock: Option<fs::File>,
     /// The simulated disk, if one is used.
@@ -101,7 +101,7 @@ impl Persister {
 }
 
 impl Disk {
-    pub(super) fn new(journal: Journal, stored: Arc<Mutex<Stored>>) -> (Disk, Writer) {
+    pub(super) fn new(journal: Journal, stored: Arc<Mutex<StoredData>>) -> (Disk, Writer) {
         let queue = Arc::new(Queue::default());
         let (progress_to, progress) = watch::channel(Ok(0));
         let writer = Writer {
@@ -184,23 +184,24 @@ impl Disk {
             let waiting = self.queue.lock();
             (waiting.saves, waiting.sealed)
         };
-        self.durable(if sealed { u64::MAX } else { saves }).await;
+        self.wait_until_durable(if sealed { u64::MAX } else { saves }).await;
     }
 
     /// Waits until the saves so far are durable. Later calls of [`Disk::flushed`] never return.
-    pub(super) async fn seal(&self) {
+    pub(super) async fn flush_and_stop_acknowledging(&self) {
         let saves = {
             let mut waiting = self.queue.lock();
             waiting.sealed = true;
             waiting.saves
         };
-        self.durable(saves).await;
+        self.wait_until_durable(saves).await;
     }
 
     /// Waits until the first `saves` saves are durable.
-    async fn durable(&self, saves: u64) {
-        let is_durable =
-            |progress: &Progress| progress.as_ref().is_ok_and(|durable| *durable >= saves);
+    async fn wait_until_durable(&self, saves: u64) {
+        let is_durable = |progress: &DurableSaveCountOrError| {
+            progress.as_ref().is_ok_and(|durable| *durable >= saves)
+        };
         if self.progress.clone().wait_for(is_durable).await.is_err() {
             std::future::pending::<()>().await;
         }
@@ -236,9 +237,9 @@ impl Persister {
 /// Takes work from the queue, and writes it to the journal.
 pub(super) struct Writer {
     journal: Journal,
-    stored: Arc<Mutex<Stored>>,
+    stored: Arc<Mutex<StoredData>>,
     queue: Arc<Queue>,
-    progress: watch::Sender<Progress>,
+    progress: watch::Sender<DurableSaveCountOrError>,
     /// The channel that reports the completion of the snapshot being written, if there is one.
     snapshot_done: Option<oneshot::Sender<Bytes>>,
     /// The channels of the callers that wait for the note that was just written.
@@ -293,7 +294,7 @@ impl Writer {
         if changes.is_empty() {
             return Some(Ok(saves));
         }
-        if self.journal.is_long() || changes.iter().any(|change| change.snapshot.is_some()) {
+        if self.journal.needs_rewrite() || changes.iter().any(|change| change.snapshot.is_some()) {
             return Some(self.start_new_log(&changes));
         }
         Some(self.journal.append(&changes).map(|()| saves))

@@ -97,11 +97,14 @@ fn dispatcher_with<const SHARDED: bool>(
 }
 
 /// Sends the commands in one pipeline, and returns the lines of the replies.
-async fn answers<const SHARDED: bool>(store: SlowStore<SHARDED>, commands: &[&str]) -> Vec<String> {
-    answers_of(dispatcher(store), commands).await
+async fn pipeline_replies<const SHARDED: bool>(
+    store: SlowStore<SHARDED>,
+    commands: &[&str],
+) -> Vec<String> {
+    pipeline_replies_from(dispatcher(store), commands).await
 }
 
-async fn answers_of<const SHARDED: bool>(
+async fn pipeline_replies_from<const SHARDED: bool>(
     dispatcher: Arc<Dispatcher<SlowStore<SHARDED>>>,
     commands: &[&str],
 ) -> Vec<String> {
@@ -119,10 +122,10 @@ async fn answers_of<const SHARDED: bool>(
 }
 
 /// Pipelines commands that take the given times, and returns the order in which they complete.
-async fn order(term: Option<Term>, commands: &[&str], seconds: &[u32]) -> Vec<usize> {
+async fn completion_order(term: Option<Term>, commands: &[&str], seconds: &[u32]) -> Vec<usize> {
     let times = Arc::new(Mutex::new(seconds.iter().map(|&seconds| seconds * SECOND).collect()));
     let store = SlowStore::<false> { times, term, ..SlowStore::default() };
-    answers(store.clone(), commands).await;
+    pipeline_replies(store.clone(), commands).await;
     let left = store.done.lock().expect("not poisoned").clone();
     left.into_iter().map(|left| commands.len() - 1 - left).collect()
 }
@@ -131,15 +134,19 @@ async fn order(term: Option<Term>, commands: &[&str], seconds: &[u32]) -> Vec<us
 #[tokio::test(start_paused = true)]
 async fn commands_for_one_key_keep_their_order() {
     let (set, get) = ("SET k v", "GET k");
-    assert_eq!(order(Some(1), &[set, get, get], &[1, 0, 0]).await, [0, 1, 2]);
-    assert_eq!(order(Some(1), &[set, get, set], &[2, 1, 0]).await, [0, 1, 2]);
-    assert_eq!(order(None, &[set, set], &[1, 0]).await, [0, 1], "at a follower");
+    assert_eq!(completion_order(Some(1), &[set, get, get], &[1, 0, 0]).await, [0, 1, 2]);
+    assert_eq!(completion_order(Some(1), &[set, get, set], &[2, 1, 0]).await, [0, 1, 2]);
+    assert_eq!(completion_order(None, &[set, set], &[1, 0]).await, [0, 1], "at a follower");
     assert_eq!(
-        order(Some(1), &["MSET j v k v", get], &[1, 0]).await,
+        completion_order(Some(1), &["MSET j v k v", get], &[1, 0]).await,
         [0, 1],
         "a GET must wait for an MSET whose second key it reads"
     );
-    assert_eq!(order(Some(1), &[set, "DBSIZE", set], &[2, 1, 0]).await, [0, 1, 2], "all keys");
+    assert_eq!(
+        completion_order(Some(1), &[set, "DBSIZE", set], &[2, 1, 0]).await,
+        [0, 1, 2],
+        "all keys"
+    );
 }
 
 /// All three commands fail locally, in reverse order, and must be retried in their original order.
@@ -147,7 +154,10 @@ async fn commands_for_one_key_keep_their_order() {
 async fn commands_keep_their_order_when_the_leader_changes() {
     let times = Arc::new(Mutex::new([3, 2, 1].map(|seconds| seconds * SECOND).into()));
     let store = SlowStore::<false> { times, term: Some(1), fails: true, ..SlowStore::default() };
-    assert_eq!(answers(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await.len(), 4);
+    assert_eq!(
+        pipeline_replies(store.clone(), &["APPEND k a", "APPEND k b", "APPEND k c"]).await.len(),
+        4
+    );
     assert_eq!(*store.done.lock().expect("not poisoned"), [2, 1, 0], "the commands were reordered");
 }
 
@@ -155,7 +165,7 @@ async fn commands_keep_their_order_when_the_leader_changes() {
 #[tokio::test(start_paused = true)]
 async fn nothing_overtakes_a_large_command() {
     let large = format!("*3\r\n$6\r\nAPPEND\r\n$1\r\nk\r\n$300000\r\n{}", "v".repeat(300_000));
-    let order = order(Some(1), &[&large, "APPEND k x"], &[1, 0]).await;
+    let order = completion_order(Some(1), &[&large, "APPEND k x"], &[1, 0]).await;
     assert_eq!(order, [0, 1]);
 }
 
@@ -169,8 +179,11 @@ async fn independent_commands_run_concurrently() {
     ] {
         let times = Arc::new(Mutex::new(vec![SECOND; commands.len()].into()));
         let start = Instant::now();
-        answers(SlowStore::<false> { times, term: Some(1), ..SlowStore::default() }, commands)
-            .await;
+        pipeline_replies(
+            SlowStore::<false> { times, term: Some(1), ..SlowStore::default() },
+            commands,
+        )
+        .await;
         assert_eq!(start.elapsed().as_secs(), seconds, "{commands:?}");
     }
 }
@@ -198,14 +211,14 @@ async fn a_command_past_its_deadline_is_not_started() {
     // The second duration is for the no-op that settles the write.
     let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT, Duration::ZERO].into()));
     let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
-    let answers = answers(store.clone(), &["SET k v", "GET k"]).await;
+    let answers = pipeline_replies(store.clone(), &["SET k v", "GET k"]).await;
     assert!(answers[0].starts_with("-UNCERTAIN "), "{answers:?}");
     assert!(answers[1].starts_with("-CLUSTERDOWN "), "{answers:?}");
     // A late command must also be rejected after reads that timed out, which are not followed by a
     // no-op.
     let times = Arc::new(Mutex::new([2 * WRITE_TIMEOUT; 4].into()));
     let store = SlowStore::<false> { times: times.clone(), ..SlowStore::default() };
-    let answers = self::answers(store, &["GET k", "GET k", "SET k v"]).await;
+    let answers = self::pipeline_replies(store, &["GET k", "GET k", "SET k v"]).await;
     assert!(answers[2].starts_with("-CLUSTERDOWN "), "{answers:?}");
     assert_eq!(times.lock().expect("not poisoned").len(), 2, "only the reads should have started");
 }
@@ -251,7 +264,7 @@ async fn the_number_of_commands_in_flight_is_limited() {
     // Writes to one key run concurrently. The first group of concurrent commands contains only
     // those that arrived in the first read from the connection.
     let (commands, start) = (["SET a 1"; 2 * IN_FLIGHT_MAX + 1], Instant::now());
-    assert_eq!(answers(store, &commands).await.len(), commands.len() + 1);
+    assert_eq!(pipeline_replies(store, &commands).await.len(), commands.len() + 1);
     assert_eq!(
         start.elapsed().as_secs(),
         3,
@@ -264,20 +277,22 @@ async fn the_number_of_commands_in_flight_is_limited() {
 #[tokio::test(start_paused = true)]
 async fn a_transaction_across_slots_is_rejected() {
     let store = SlowStore::<true> { term: Some(1), ..SlowStore::default() };
-    let refused = answers(store.clone(), &["MULTI", "SET a 1", "MSET a 1 b 2", "EXEC"]).await;
+    let refused =
+        pipeline_replies(store.clone(), &["MULTI", "SET a 1", "MSET a 1 b 2", "EXEC"]).await;
     assert_eq!(refused[..2], ["+OK", "+QUEUED"]);
     assert!(
         refused[2].starts_with("-CROSSSLOT ") && refused[3].starts_with("-EXECABORT "),
         "{refused:?}"
     );
-    let refused = answers(store, &["MULTI", "SET a 1", "SET b 2", "EXEC"]).await;
+    let refused = pipeline_replies(store, &["MULTI", "SET a 1", "SET b 2", "EXEC"]).await;
     assert!(refused[3].starts_with("-CROSSSLOT "), "{refused:?}");
 }
 
 #[tokio::test(start_paused = true)]
 async fn a_transaction_may_have_no_keys() {
     let answers =
-        answers(SlowStore::<true>::default(), &["MULTI", "EXEC", "MULTI", "PING", "EXEC"]).await;
+        pipeline_replies(SlowStore::<true>::default(), &["MULTI", "EXEC", "MULTI", "PING", "EXEC"])
+            .await;
     assert_eq!(answers, ["+OK", "*0", "+OK", "+QUEUED", "*1", "+PONG", "+OK"]);
 }
 
@@ -288,7 +303,7 @@ async fn nothing_overtakes_a_write_to_a_store_that_seems_full() {
     let times = Arc::new(Mutex::new([0, 1, 0, 0].map(|seconds| seconds * SECOND).into()));
     let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
     let commands = ["SET a 12345", "SET k 12345", "SET k x"];
-    let answers = answers_of(
+    let answers = pipeline_replies_from(
         dispatcher_with(SlowStore { size_limit: Some(10), ..store.clone() }, false),
         &commands,
     )
@@ -308,7 +323,8 @@ async fn hello_and_quit_affect_only_later_commands() {
     let times = Arc::new(Mutex::new([Duration::ZERO].into()));
     let store = SlowStore::<false> { times, term: Some(1), ..SlowStore::default() };
     let answers =
-        answers(store, &["CONFIG GET x", "HELLO 3", "CONFIG GET x", "QUIT", "SET k v"]).await;
+        pipeline_replies(store, &["CONFIG GET x", "HELLO 3", "CONFIG GET x", "QUIT", "SET k v"])
+            .await;
     assert_eq!(
         (&*answers[0], &answers[answers.len() - 2..]),
         ("*0", &["%0".to_owned(), "+OK".to_owned()][..])
@@ -360,7 +376,7 @@ async fn a_client_is_sent_to_the_leader_of_its_key() {
     };
     let ask = async |term| {
         let store = SlowStore { term, ..store.clone() };
-        answers_of(dispatcher_with(store, true), &["SET k v"]).await.remove(0)
+        pipeline_replies_from(dispatcher_with(store, true), &["SET k v"]).await.remove(0)
     };
     assert_eq!(ask(None).await, "-MOVED 7629 10.0.0.7:2");
     assert!(ask(None).await.starts_with("-CLUSTERDOWN "));

@@ -9,19 +9,19 @@ use std::{
 };
 
 /// The released `make` targets, variables and `lab` commands, one per line.
-const RECORDED: &str = include_str!("../data/commands.txt");
+const RELEASED_COMMANDS: &str = include_str!("../data/commands.txt");
 
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(3).expect("it is in the workspace")
 }
 
 /// Returns the rest of each recorded line that starts with `kind`.
-fn recorded(kind: &str) -> impl Iterator<Item = &'static str> {
-    RECORDED.lines().filter_map(move |line| line.strip_prefix(kind)?.strip_prefix(' '))
+fn released_entries(kind: &str) -> impl Iterator<Item = &'static str> {
+    RELEASED_COMMANDS.lines().filter_map(move |line| line.strip_prefix(kind)?.strip_prefix(' '))
 }
 
 /// Returns a program's standard output, followed by its standard error.
-fn text(output: &Output) -> String {
+fn stdout_and_stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
@@ -32,8 +32,8 @@ fn make_has_all_targets_and_variables() {
     let mut make = Command::new("make");
     make.args(["--print-data-base", "--question", "--no-print-directory", "help"]);
     make.env_remove("MAKEFLAGS").current_dir(root());
-    let rules = text(&make.output().expect("make is there"));
-    for target in recorded("make") {
+    let rules = stdout_and_stderr(&make.output().expect("make is there"));
+    for target in released_entries("make") {
         assert!(
             rules.lines().any(|line| line.starts_with(&format!("{target}:"))),
             "`make {target}` no longer exists"
@@ -49,7 +49,7 @@ fn make_has_all_targets_and_variables() {
     let text: String = texts.collect();
     let is_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
     let words: BTreeSet<&str> = text.split(|letter| !is_name(letter)).collect();
-    for variable in recorded("variable") {
+    for variable in released_entries("variable") {
         assert!(words.contains(variable), "no makefile reads {variable}=");
     }
 }
@@ -59,7 +59,7 @@ fn make_has_all_targets_and_variables() {
 #[test]
 fn lab_has_all_commands_and_options() {
     let page = fs::read_to_string(root().join("docs/src/commands.md")).expect("it is there");
-    for line in recorded("lab") {
+    for line in released_entries("lab") {
         let (command, option) = line.split_once(' ').unwrap_or((line, ""));
         let row = page.lines().find(|row| row.starts_with(&format!("| `lab {command}` |")));
         let row = row.unwrap_or_else(|| panic!("`lab {command}` is no longer in the manual"));
@@ -104,7 +104,7 @@ fn every_library_can_be_packed() {
         .args(libraries.iter().flat_map(|name| ["-p", name]))
         .output()
         .expect("cargo is there");
-    assert!(output.status.success(), "{}", text(&output));
+    assert!(output.status.success(), "{}", stdout_and_stderr(&output));
     for name in libraries {
         let packed = format!("package/{name}-{}.crate", env!("CARGO_PKG_VERSION"));
         assert!(folder.path().join(&packed).exists(), "{packed}");

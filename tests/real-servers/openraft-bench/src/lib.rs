@@ -22,12 +22,12 @@ impl Group {
         let clerks =
             (0..clerks).map(|clerk| KvClerk::new(&ends(&net, &format!("clerk-{clerk}")))).collect();
         let mut group = Group { servers, net, clerks };
-        group.put_each(1).await;
+        group.put_from_each_clerk(1).await;
         group
     }
 
     /// Makes every clerk put its own key `count` times, and waits until all clerks have finished.
-    async fn put_each(&mut self, count: usize) {
+    async fn put_from_each_clerk(&mut self, count: usize) {
         let clerks = std::mem::take(&mut self.clerks).into_iter().enumerate();
         let tasks = clerks.map(|(number, mut clerk)| {
             tokio::spawn(async move {
@@ -46,7 +46,7 @@ impl Group {
 
 impl Store for Group {
     fn put(&mut self, count: usize) -> Task<'_> {
-        Box::pin(self.put_each(count))
+        Box::pin(self.put_from_each_clerk(count))
     }
 }
 

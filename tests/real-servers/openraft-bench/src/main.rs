@@ -24,31 +24,32 @@ use tokio::runtime::Runtime;
 
 /// How many times each system is measured.
 const ROUNDS: usize = 9;
-/// The total number of puts in one measurement, unless `PUTS_EACH` limits it.
-const PUTS: usize = 100_000;
+/// The total number of puts in one measurement, unless `PUTS_PER_CLIENT_MAX` limits it.
+const PUTS_PER_MEASUREMENT: usize = 100_000;
 /// The maximum number of puts that one client makes in one measurement.
-const PUTS_EACH: usize = 10_000;
+const PUTS_PER_CLIENT_MAX: usize = 10_000;
 /// The numbers of concurrent clients that are measured by default.
-const CLIENTS: [usize; 4] = [1, 64, 256, 1024];
+const DEFAULT_CLIENT_COUNTS: [usize; 4] = [1, 64, 256, 1024];
 
 fn main() {
     let chosen: Vec<usize> =
         std::env::args().skip(1).map(|word| word.parse().expect("a number")).collect();
     println!("puts per second of CPU time: ours, openraft's, and openraft's without encoding;");
     println!(
-        "after each openraft column, our rate divided by that rate: median (lowest to highest)"
+        "each openraft column is followed by the ratio of our rate to that rate, \
+         shown as: median (lowest to highest)"
     );
     println!(
         "{:>8} {:>9} {:>9} {:>22} {:>9} {:>22}",
         "clients", "ours", "openraft", "", "unencoded", ""
     );
-    for clients in if chosen.is_empty() { CLIENTS.to_vec() } else { chosen } {
-        compare(clients);
+    for clients in if chosen.is_empty() { DEFAULT_CLIENT_COUNTS.to_vec() } else { chosen } {
+        print_comparison_row(clients);
     }
 }
 
 /// Measures all systems with this number of clients, and prints one row of the table.
-fn compare(clients: usize) {
+fn print_comparison_row(clients: usize) {
     // All systems share one runtime. With separate runtimes, a system's servers would be suspended
     // while another system is measured, and would then time out and hold elections.
     let runtime =
@@ -57,9 +58,10 @@ fn compare(clients: usize) {
     let mut full = runtime.block_on(openraft::Group::start(clients, Work::Full));
     let mut minimal = runtime.block_on(openraft::Group::start(clients, Work::Minimal));
     let mut stores: [&mut dyn Store; 3] = [&mut ours, &mut full, &mut minimal];
-    let count = PUTS.div_ceil(clients).min(PUTS_EACH);
+    let count = PUTS_PER_MEASUREMENT.div_ceil(clients).min(PUTS_PER_CLIENT_MAX);
     let per_second = |time: Duration| (count * clients) as f64 / time.as_secs_f64();
-    let mut turn = || stores.each_mut().map(|store| per_second(time(&runtime, *store, count)));
+    let mut turn =
+        || stores.each_mut().map(|store| per_second(cpu_time_of_puts(&runtime, *store, count)));
     // The first round is a warm-up.
     turn();
     let turns: Vec<[f64; 3]> = (0..ROUNDS).map(|_| turn()).collect();
@@ -81,7 +83,7 @@ fn median(sorted: &[f64]) -> f64 {
 }
 
 /// Returns the CPU time that the puts take. Everything runs on this thread.
-fn time(runtime: &Runtime, store: &mut dyn Store, count: usize) -> Duration {
+fn cpu_time_of_puts(runtime: &Runtime, store: &mut dyn Store, count: usize) -> Duration {
     let now = || {
         Duration::try_from(clock_gettime(ClockId::ThreadCPUTime))
             .expect("the clock is not negative")

@@ -16,27 +16,32 @@ pub(crate) trait Store {
 }
 
 /// Placeholder contents for the header that every save writes.
-const HEAD: &[u8] = b"a term, a vote, and where the log begins";
+const PLACEHOLDER_HEADER: &[u8] = b"a term, a vote, and where the log begins";
 
 /// The storage that the labs' Raft uses.
-pub(crate) struct Ours {
+pub(crate) struct PersisterStore {
     persister: Persister,
     first: u64,
 }
 
-impl Ours {
+impl PersisterStore {
     pub(crate) fn open(path: &Path) -> anyhow::Result<Self> {
-        Ok(Ours { persister: Persister::open(path, "bench")?, first: 1 })
+        Ok(PersisterStore { persister: Persister::open(path, "bench")?, first: 1 })
     }
 
     /// Returns a change that keeps the records from `self.first` up to but excluding `end`, and
     /// appends `append`.
     fn change(&self, end: u64, append: Vec<Bytes>) -> Change {
-        Change { head: Bytes::from_static(HEAD), keep: self.first..end, append, snapshot: None }
+        Change {
+            head: Bytes::from_static(PLACEHOLDER_HEADER),
+            keep: self.first..end,
+            append,
+            snapshot: None,
+        }
     }
 }
 
-impl Store for Ours {
+impl Store for PersisterStore {
     fn save(&mut self, numbers: Range<u64>, record: &[u8]) -> anyhow::Result<()> {
         let records = numbers.clone().map(|_| Bytes::copy_from_slice(record)).collect();
         self.persister.save(self.change(numbers.start, records));
@@ -54,7 +59,7 @@ impl Store for Ours {
 /// A store built on redb, which is a B-tree.
 pub(crate) struct Redb(Database);
 
-const RECORDS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("records");
+const RECORDS_TABLE: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("records");
 
 impl Redb {
     pub(crate) fn open(path: &Path) -> anyhow::Result<Self> {
@@ -66,8 +71,8 @@ impl Store for Redb {
     fn save(&mut self, numbers: Range<u64>, record: &[u8]) -> anyhow::Result<()> {
         let change = self.0.begin_write()?;
         {
-            let mut table = change.open_table(RECORDS)?;
-            table.insert(0, HEAD)?;
+            let mut table = change.open_table(RECORDS_TABLE)?;
+            table.insert(0, PLACEHOLDER_HEADER)?;
             for number in numbers {
                 table.insert(number, record)?;
             }
@@ -78,7 +83,7 @@ impl Store for Redb {
     fn forget(&mut self, first: u64) -> anyhow::Result<()> {
         let change = self.0.begin_write()?;
         {
-            let mut table = change.open_table(RECORDS)?;
+            let mut table = change.open_table(RECORDS_TABLE)?;
             let old: Vec<u64> = table
                 .range(1..first)?
                 .map(|entry| Ok(entry?.0.value()))
@@ -109,7 +114,7 @@ impl Fjall {
 impl Store for Fjall {
     fn save(&mut self, numbers: Range<u64>, record: &[u8]) -> anyhow::Result<()> {
         let mut change = self.database.batch();
-        change.insert(&self.records, 0_u64.to_be_bytes(), HEAD);
+        change.insert(&self.records, 0_u64.to_be_bytes(), PLACEHOLDER_HEADER);
         for number in numbers {
             change.insert(&self.records, number.to_be_bytes(), record);
         }

@@ -9,7 +9,7 @@ use redis_protocol::resp2::types::{BytesFrame, Resp2Frame};
 
 /// Templates for commands. `K` and `L` stand for the two keys in either order, and `N` for a
 /// number.
-const TEMPLATES: [&str; 15] = [
+const COMMAND_TEMPLATES: [&str; 15] = [
     "GET K",
     "MGET K L",
     "SET K N",
@@ -44,7 +44,8 @@ impl Request {
     pub fn random(rng: &mut SmallRng, hash_tag: String, number: u64) -> Request {
         let count = if rng.random_ratio(1, 4) { TRANSACTION_LENGTH } else { 1 };
         let lines = (0..count).map(|_| {
-            let (line, keys) = (TEMPLATES.choose(rng).expect("there are lines"), ["a", "b"]);
+            let (line, keys) =
+                (COMMAND_TEMPLATES.choose(rng).expect("there are lines"), ["a", "b"]);
             instantiate(
                 line,
                 &hash_tag,
@@ -82,19 +83,24 @@ fn instantiate(line: &str, hash_tag: &str, [key, other]: [&str; 2], number: u64)
 #[derive(Clone, Copy, Debug)]
 pub struct Redis;
 
-type Keys = BTreeMap<String, String>;
+type ValuesByKey = BTreeMap<String, String>;
 
 impl Model for Redis {
-    type State = Keys;
+    type State = ValuesByKey;
     type Input = Request;
     /// The server's reply, or `None` if the outcome of the request is unknown.
     type Output = Option<BytesFrame>;
 
-    fn init(&self) -> Keys {
-        Keys::new()
+    fn init(&self) -> ValuesByKey {
+        ValuesByKey::new()
     }
 
-    fn step(&self, keys: &Keys, request: &Request, answer: &Option<BytesFrame>) -> Option<Keys> {
+    fn step(
+        &self,
+        keys: &ValuesByKey,
+        request: &Request,
+        answer: &Option<BytesFrame>,
+    ) -> Option<ValuesByKey> {
         let mut keys = keys.clone();
         if answer.as_ref().is_some_and(is_refused) {
             return Some(keys);
@@ -122,7 +128,7 @@ impl Model for Redis {
         )
     }
 
-    fn describe_state(&self, keys: &Keys) -> String {
+    fn describe_state(&self, keys: &ValuesByKey) -> String {
         format!("{keys:?}")
     }
 }
@@ -143,7 +149,7 @@ fn describe(answer: &BytesFrame) -> String {
 }
 
 /// Executes one command on `keys`, and returns the reply that Redis would give.
-fn execute(keys: &mut Keys, line: &str) -> BytesFrame {
+fn execute(keys: &mut ValuesByKey, line: &str) -> BytesFrame {
     let ok = || BytesFrame::SimpleString("OK".into());
     let maybe = |value: Option<String>| {
         value.map_or(BytesFrame::Null, |value| BytesFrame::BulkString(value.into()))
@@ -181,14 +187,16 @@ fn execute(keys: &mut Keys, line: &str) -> BytesFrame {
             all.push_str(value);
             BytesFrame::Integer(all.len() as i64)
         }
-        ["INCR", key] => add(keys, key, 1),
-        ["DECRBY", key, number] => add(keys, key, -number.parse::<i64>().expect("a number")),
+        ["INCR", key] => increment_by(keys, key, 1),
+        ["DECRBY", key, number] => {
+            increment_by(keys, key, -number.parse::<i64>().expect("a number"))
+        }
         _ => panic!("the model does not support {line:?}"),
     }
 }
 
 /// Adds `number` to the integer value of `key`, and returns the reply that Redis would give.
-fn add(keys: &mut Keys, key: &str, number: i64) -> BytesFrame {
+fn increment_by(keys: &mut ValuesByKey, key: &str, number: i64) -> BytesFrame {
     let value = keys.get(key).map_or("0", String::as_str);
     let Some(old) = value.parse::<i64>().ok().filter(|number| number.to_string() == value) else {
         return BytesFrame::Error("ERR value is not an integer or out of range".into());
@@ -209,7 +217,7 @@ mod tests {
 
     /// Checks a history with a single request, which consists of `lines` and was answered with
     /// `answer`.
-    fn verdict(lines: &[&str], answer: BytesFrame) -> Verdict {
+    fn check_single_request(lines: &[&str], answer: BytesFrame) -> Verdict {
         let lines = lines.iter().map(|line| instantiate(line, "x", ["a", "b"], 7)).collect();
         let (input, output) = (Request { hash_tag: "x".into(), lines }, Some(answer));
         check(
@@ -228,19 +236,22 @@ mod tests {
             |answers: &[&BytesFrame]| BytesFrame::Array(answers.iter().copied().cloned().collect());
         let seven = BytesFrame::BulkString("7".into());
         assert_eq!(
-            verdict(
+            check_single_request(
                 &["MSET K N L N", "DEL K L"],
                 list(&[&BytesFrame::SimpleString("OK".into()), &two])
             ),
             Verdict::Ok
         );
         assert_eq!(
-            verdict(&["SETNX K N", "GETDEL K"], list(&[&BytesFrame::Integer(1), &seven])),
+            check_single_request(
+                &["SETNX K N", "GETDEL K"],
+                list(&[&BytesFrame::Integer(1), &seven])
+            ),
             Verdict::Ok
         );
-        assert_eq!(verdict(&["APPEND K N"], BytesFrame::Integer(1)), Verdict::Ok);
-        assert_eq!(verdict(&["APPEND K N"], two), Verdict::Illegal);
-        assert_eq!(verdict(&["INCR K"], three), Verdict::Illegal);
+        assert_eq!(check_single_request(&["APPEND K N"], BytesFrame::Integer(1)), Verdict::Ok);
+        assert_eq!(check_single_request(&["APPEND K N"], two), Verdict::Illegal);
+        assert_eq!(check_single_request(&["INCR K"], three), Verdict::Illegal);
     }
 
     /// If a server replies that it has not executed a write, a later read must not return that
@@ -271,7 +282,7 @@ mod tests {
 
     #[test]
     fn the_model_supports_every_generated_command() {
-        let (mut rng, mut keys) = (SmallRng::seed_from_u64(1), Keys::new());
+        let (mut rng, mut keys) = (SmallRng::seed_from_u64(1), ValuesByKey::new());
         for number in 0..1000 {
             let request = Request::random(&mut rng, "x".into(), number);
             request.lines.iter().for_each(|line| drop(execute(&mut keys, line)));

@@ -3,10 +3,10 @@
 use std::{fs, io, path::Path};
 
 /// A file that marks a folder as the output of a run.
-const MARK: &str = "torture-run";
+const RUN_MARKER_FILE: &str = "torture-run";
 /// The file that marks cargo's target folder. Everything in that folder can be rebuilt, so it is
 /// safe to delete.
-const BUILD_MARK: &str = "CACHEDIR.TAG";
+const CARGO_TARGET_MARKER_FILE: &str = "CACHEDIR.TAG";
 
 /// Creates `folder`, and removes the output of any earlier run from it.
 ///
@@ -16,9 +16,11 @@ const BUILD_MARK: &str = "CACHEDIR.TAG";
 pub fn make_empty(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         let is_empty = folder.read_dir()?.next().is_none();
-        let is_built =
-            folder.canonicalize()?.ancestors().any(|above| above.join(BUILD_MARK).exists());
-        if !is_empty && !is_built && !folder.join(MARK).exists() {
+        let is_built = folder
+            .canonicalize()?
+            .ancestors()
+            .any(|above| above.join(CARGO_TARGET_MARKER_FILE).exists());
+        if !is_empty && !is_built && !folder.join(RUN_MARKER_FILE).exists() {
             let why = format!(
                 "{} contains files that are not from an earlier run; choose a new folder",
                 folder.display()
@@ -28,7 +30,10 @@ pub fn make_empty(folder: &Path) -> io::Result<()> {
         fs::remove_dir_all(folder)?;
     }
     fs::create_dir_all(folder)?;
-    fs::write(folder.join(MARK), "The next run that uses this folder deletes all its contents.\n")
+    fs::write(
+        folder.join(RUN_MARKER_FILE),
+        "The next run that uses this folder deletes all its contents.\n",
+    )
 }
 
 /// Copies a folder that has no subfolders.
@@ -59,7 +64,7 @@ mod tests {
         fs::write(above.join("thesis"), "mine").unwrap();
         assert!(make_empty(&above).unwrap_err().to_string().contains("not from an earlier run"));
         assert_eq!(fs::read_to_string(above.join("thesis")).unwrap(), "mine");
-        fs::write(above.join(BUILD_MARK), "").unwrap();
+        fs::write(above.join(CARGO_TARGET_MARKER_FILE), "").unwrap();
         make_empty(&above).unwrap();
         assert!(!folder.exists());
         fs::remove_dir_all(above).unwrap();

@@ -86,7 +86,7 @@ impl Proxies {
             while let Ok((near, _)) = listener.accept().await {
                 // If the server is down, drop the caller's connection too.
                 let Ok(far) = TcpStream::connect(address).await else { continue };
-                proxies.join(from, to, near, far);
+                proxies.forward_both_ways(from, to, near, far);
             }
         });
         Ok(proxy_address)
@@ -94,7 +94,13 @@ impl Proxies {
 
     /// Forwards bytes in both directions between the caller's connection `near` and the server's
     /// connection `far`.
-    fn join(self: &Arc<Self>, from: usize, to: usize, near: TcpStream, far: TcpStream) {
+    fn forward_both_ways(
+        self: &Arc<Self>,
+        from: usize,
+        to: usize,
+        near: TcpStream,
+        far: TcpStream,
+    ) {
         // Without `TCP_NODELAY`, the proxy would add delays of its own. A failure is harmless.
         near.set_nodelay(true).and(far.set_nodelay(true)).ok();
         let ((near_in, near_out), (far_in, far_out)) = (near.into_split(), far.into_split());

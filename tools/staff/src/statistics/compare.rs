@@ -56,7 +56,7 @@ struct PublishedSection {
 
 /// Our figures from all runs, grouped by section in the course's order.
 #[derive(Debug, Default)]
-pub(super) struct Measured {
+pub(super) struct MeasuredStatistics {
     sections: Vec<(String, Vec<[f64; 4]>)>,
     /// The total seconds of each part, summed over all sections and runs.
     parts: BTreeMap<String, f64>,
@@ -65,7 +65,7 @@ pub(super) struct Measured {
 
 /// One section of a test, with the course's figures and ours.
 #[derive(Debug)]
-pub(super) struct Row {
+pub(super) struct SectionComparison {
     pub(super) title: String,
     /// For each published figure, the course's value and our median.
     pub(super) pairs: BTreeMap<Figure, (f64, f64)>,
@@ -80,22 +80,30 @@ impl Course {
     }
 
     /// Pairs each published section with our measurements for the same title.
-    pub(super) fn compared_with(&self, measured: &Measured) -> Vec<Row> {
-        self.section.iter().map(|section| self.row(section, measured)).collect()
+    pub(super) fn compared_with(&self, measured: &MeasuredStatistics) -> Vec<SectionComparison> {
+        self.section.iter().map(|section| self.compare_section(section, measured)).collect()
     }
 
-    fn row(&self, section: &PublishedSection, measured: &Measured) -> Row {
+    fn compare_section(
+        &self,
+        section: &PublishedSection,
+        measured: &MeasuredStatistics,
+    ) -> SectionComparison {
         let theirs =
             [Some(section.seconds), Some(section.rpcs), section.bytes, Some(section.operations)];
         let pairs = FIGURES.into_iter().zip(theirs).filter_map(|(figure, theirs)| {
             Some((figure, (theirs?, measured.median(&section.title, figure)?)))
         });
         let why = section.why.iter().map(|name| (name.clone(), self.reason[name].figure));
-        Row { title: section.title.clone(), pairs: pairs.collect(), why: why.collect() }
+        SectionComparison {
+            title: section.title.clone(),
+            pairs: pairs.collect(),
+            why: why.collect(),
+        }
     }
 }
 
-impl Measured {
+impl MeasuredStatistics {
     /// Records the figures of one run.
     pub(super) fn add(&mut self, record: &RunRecord) {
         for section in &record.sections {
@@ -124,24 +132,24 @@ impl Measured {
     }
 
     /// Returns the average time, in seconds, that one run of all of a part's tests takes.
-    pub(super) fn seconds_of(&self, part: &str) -> f64 {
+    pub(super) fn average_seconds_of_part(&self, part: &str) -> f64 {
         let runs = self.runs.values().max().copied().unwrap_or(1);
         self.parts.get(part).copied().unwrap_or_default() / runs as f64
     }
 }
 
 /// Returns whether our value differs from the course's by more than half.
-pub(super) fn differs((theirs, ours): (f64, f64)) -> bool {
+pub(super) fn differs_by_more_than_half((theirs, ours): (f64, f64)) -> bool {
     (ours - theirs).abs() > theirs / 2.0
 }
 
 /// Returns whether our value is within a quarter of the course's. Between a quarter and a half, a
 /// reason is optional, because other seeds give other medians.
-fn agrees((theirs, ours): (f64, f64)) -> bool {
+fn is_within_a_quarter((theirs, ours): (f64, f64)) -> bool {
     (ours - theirs).abs() < theirs / 4.0
 }
 
-impl Row {
+impl SectionComparison {
     /// Returns a message for each reason that is missing, and for each that explains no difference.
     pub(super) fn problems(&self) -> Vec<String> {
         let title = &self.title;
@@ -149,12 +157,13 @@ impl Row {
             return vec![format!("{title}: no test has a section with this title")];
         }
         let unexplained = self.pairs.iter().filter(|(figure, pair)| {
-            differs(**pair) && !self.why.iter().any(|(_, explained)| explained == *figure)
+            differs_by_more_than_half(**pair)
+                && !self.why.iter().any(|(_, explained)| explained == *figure)
         });
         let unnecessary = self
             .why
             .iter()
-            .filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(agrees));
+            .filter(|(_, figure)| self.pairs.get(figure).copied().is_none_or(is_within_a_quarter));
         let unexplained = unexplained.map(|(figure, (theirs, ours))| {
             format!(
                 "{title}: {figure:?} differ by more than half ({ours} here, {theirs} in the course); \
@@ -162,7 +171,10 @@ impl Row {
             )
         });
         let unnecessary = unnecessary.map(|(name, figure)| {
-            format!("{title}: remove the reason `{name}`, because {figure:?} do not differ")
+            format!(
+                "{title}: remove the reason `{name}` from course.toml, because our {figure:?} \
+                 and the course's do not differ enough to need a reason"
+            )
         });
         unexplained.chain(unnecessary).collect()
     }
@@ -172,8 +184,8 @@ impl Row {
 mod tests {
     use super::*;
 
-    fn row(ours: f64, why: &[Figure]) -> Row {
-        Row {
+    fn example_comparison(ours: f64, why: &[Figure]) -> SectionComparison {
+        SectionComparison {
             title: "Test (2A): initial election".into(),
             pairs: BTreeMap::from([(Figure::Rpcs, (100.0, ours))]),
             why: why.iter().map(|figure| ("batches".to_owned(), *figure)).collect(),
@@ -184,18 +196,21 @@ mod tests {
     /// on each side of the threshold, with and without a reason.
     #[test]
     fn a_difference_of_more_than_half_needs_a_reason() {
-        assert!(row(150.0, &[]).problems().is_empty() && row(50.0, &[]).problems().is_empty());
-        assert!(row(151.0, &[Figure::Rpcs]).problems().is_empty());
-        assert!(row(151.0, &[]).problems()[0].contains("add a reason"));
         assert!(
-            row(49.0, &[Figure::Bytes]).problems().len() == 2,
+            example_comparison(150.0, &[]).problems().is_empty()
+                && example_comparison(50.0, &[]).problems().is_empty()
+        );
+        assert!(example_comparison(151.0, &[Figure::Rpcs]).problems().is_empty());
+        assert!(example_comparison(151.0, &[]).problems()[0].contains("add a reason"));
+        assert!(
+            example_comparison(49.0, &[Figure::Bytes]).problems().len() == 2,
             "expected two problems: a missing reason and an unnecessary one"
         );
         assert!(
-            row(140.0, &[Figure::Rpcs]).problems().is_empty(),
+            example_comparison(140.0, &[Figure::Rpcs]).problems().is_empty(),
             "a reason must be allowed here, because with other seeds the difference may exceed half"
         );
-        assert!(row(120.0, &[Figure::Rpcs]).problems()[0].contains("do not differ"));
+        assert!(example_comparison(120.0, &[Figure::Rpcs]).problems()[0].contains("do not differ"));
     }
 
     /// The stored figures belong to tests that exist. The test checks that every test with an

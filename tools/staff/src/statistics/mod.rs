@@ -21,7 +21,7 @@ use runner::{
 };
 use serde::Deserialize;
 
-use self::compare::{Course, Measured, Row};
+use self::compare::{Course, MeasuredStatistics, SectionComparison};
 use super::cli;
 
 /// The labs for which the course has published test figures, or at least the tests' duration.
@@ -47,13 +47,13 @@ pub(super) fn run(options: &cli::Statistics) -> io::Result<u8> {
         return Ok(USAGE);
     }
     rows.iter().try_for_each(|row| line(&page::terminal_line(row)))?;
-    let problems: Vec<String> = rows.iter().flat_map(Row::problems).collect();
+    let problems: Vec<String> = rows.iter().flat_map(SectionComparison::problems).collect();
     problems.iter().for_each(|problem| note(problem));
     Ok(if problems.is_empty() { PASSED } else { FAILED })
 }
 
 /// Runs all official tests on the virtual clock. If one fails, prints a note and returns `None`.
-fn measure(options: &cli::Statistics) -> io::Result<Option<Measured>> {
+fn measure(options: &cli::Statistics) -> io::Result<Option<MeasuredStatistics>> {
     let mut lab = Command::new(std::env::current_exe()?.with_file_name("lab"));
     lab.args([
         "test",
@@ -67,7 +67,7 @@ fn measure(options: &cli::Statistics) -> io::Result<Option<Measured>> {
     lab.args(["--runs", &options.runs.to_string(), "--"]).args(LABS);
     let output = lab.stdin(Stdio::null()).stderr(Stdio::inherit()).output()?;
     let lines = output.stdout.split(|byte| *byte == b'\n');
-    let mut measured = Measured::default();
+    let mut measured = MeasuredStatistics::default();
     for run in lines.filter_map(|line| serde_json::from_slice::<Run>(line).ok()) {
         if run.status != "passed" {
             note(&format!(

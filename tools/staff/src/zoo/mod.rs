@@ -40,7 +40,7 @@ use self::{
     error::Error,
     patch::{Group, Patch},
     results::{Outcome, Results, Verdict, WORK_DIR},
-    trial::Trial,
+    trial::MutantTestPlan,
     workspace::MutantWorkspace,
 };
 use super::cli;
@@ -48,9 +48,9 @@ use super::cli;
 /// The folder of mutants, relative to the workspace.
 const MUTANTS_DIR: &str = "tests/mutants";
 /// The number of seeds that a harmless change must pass.
-const HARMLESS_SEEDS: u64 = 20;
+const SEEDS_PER_HARMLESS_CHANGE: u64 = 20;
 /// The number of runs that a harmless change must pass on the real clock. Each run takes a minute.
-const HARMLESS_RUNS: u64 = 1;
+const REAL_TIME_RUNS_PER_HARMLESS_CHANGE: u64 = 1;
 /// The number of runs in which real-clock tests may detect a mutant. Seeds are not reproducible on
 /// that clock, and a mutant that needs more runs counts as undetected.
 const REAL_TIME_RUNS: u64 = 3;
@@ -112,13 +112,13 @@ async fn test_mutants(options: &cli::Zoo) -> Result<u8, Error> {
                 Err(error) => return Err(error),
             },
         };
-        line(&page::line(&outcome))?;
+        line(&page::format_outcome_line(&outcome))?;
         rows.push((patch, outcome));
     }
     if !without_result.is_empty() {
         note(&format!("these mutants have no current result: {}", without_result.join(", ")));
     }
-    let code = report(options, (&root, &all), &rows, without_result.len())?;
+    let code = report_outcomes(options, (&root, &all), &rows, without_result.len())?;
     if failed_builds.is_empty() {
         Ok(code)
     } else {
@@ -163,10 +163,11 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
     let suites = workspace.build().await?;
     let build_time = started.elapsed();
     let real_time = patch.programs().contains(&"mapreduce-suite");
-    let harmless_seeds = if real_time { HARMLESS_RUNS } else { HARMLESS_SEEDS };
+    let harmless_seeds =
+        if real_time { REAL_TIME_RUNS_PER_HARMLESS_CHANGE } else { SEEDS_PER_HARMLESS_CHANGE };
     let seeds =
         if real_time { options.seeds.get().min(REAL_TIME_RUNS) } else { options.seeds.get() };
-    let trial = Trial {
+    let trial = MutantTestPlan {
         suites,
         folder: workspace.copy,
         patterns: patch.tests.clone(),
@@ -176,7 +177,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
         real_time,
     };
     let mut verdicts = if patch.group == Group::Alternative {
-        trial.official().await?
+        trial.run_official_tests().await?
     } else {
         trial.verdicts(options.official_seeds.get()).await?
     };
@@ -193,7 +194,7 @@ async fn test_mutant(options: &cli::Zoo, root: &Path, patch: &Patch) -> Result<O
 }
 
 /// Prints the summary, writes the documentation page if requested, and returns the exit code.
-fn report(
+fn report_outcomes(
     options: &cli::Zoo,
     (root, all): (&Path, &[Patch]),
     rows: &[(&Patch, Outcome)],

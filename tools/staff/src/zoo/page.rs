@@ -5,17 +5,17 @@ use std::fmt::Write;
 use protocol::Kind;
 
 use super::{
-    patch::{FOLDERS, Group, Patch},
+    patch::{Group, MUTANT_FOLDERS, Patch},
     results::{Detection, Outcome, Verdict, Verdicts},
 };
 
 /// The text above the tables.
 const PREFACE: &str = include_str!("page.md");
 
-type Row<'a> = (&'a Patch, Outcome);
+type MutantWithOutcome<'a> = (&'a Patch, Outcome);
 
 /// Formats the result of one mutant, which is printed as soon as it is known.
-pub(super) fn line(outcome: &Outcome) -> String {
+pub(super) fn format_outcome_line(outcome: &Outcome) -> String {
     let Outcome { mutant, verdicts, seconds, build_seconds, .. } = outcome;
     let Verdicts { all, plain, official } = verdicts;
     let mut result = match all {
@@ -28,11 +28,11 @@ pub(super) fn line(outcome: &Outcome) -> String {
         let was_run = |verdict: &Verdict| !matches!(verdict, Verdict::Undetected { seeds: 0 });
         if !runs_by_default(first) && was_run(plain) {
             write!(result, "; without --extra: {}", describe_verdict(plain))
-                .expect(WRITE_TO_STRING);
+                .expect(STRING_WRITE_CANNOT_FAIL);
         }
         if first.kind != Kind::Official && was_run(official) {
             write!(result, "; official tests only: {}", describe_verdict(official))
-                .expect(WRITE_TO_STRING);
+                .expect(STRING_WRITE_CANNOT_FAIL);
         }
     }
     format!("{mutant}: {result} [built in {build_seconds:.0} s, {seconds:.0} s in total]")
@@ -63,7 +63,7 @@ fn describe_verdict(verdict: &Verdict) -> String {
 }
 
 /// Lists the unexpected results, followed by the totals.
-pub(super) fn summary(rows: &[Row<'_>]) -> String {
+pub(super) fn summary(rows: &[MutantWithOutcome<'_>]) -> String {
     let mut lines = Vec::new();
     for (patch, outcome) in rows {
         let (name, is_harmless) = (&patch.name, patch.group == Group::Harmless);
@@ -92,16 +92,17 @@ pub(super) fn summary(rows: &[Row<'_>]) -> String {
             ));
         }
     }
-    lines.push(totals(rows));
+    lines.push(format_totals(rows));
     lines.join("\n")
 }
 
-const WRITE_TO_STRING: &str = "writing to a String cannot fail";
+const STRING_WRITE_CANNOT_FAIL: &str = "writing to a String cannot fail";
 
-fn totals(rows: &[Row<'_>]) -> String {
-    let (harmless, mutants): (Vec<&Row<'_>>, Vec<&Row<'_>>) =
+fn format_totals(rows: &[MutantWithOutcome<'_>]) -> String {
+    let (harmless, mutants): (Vec<&MutantWithOutcome<'_>>, Vec<&MutantWithOutcome<'_>>) =
         rows.iter().partition(|(patch, _)| patch.group == Group::Harmless);
-    let DetectionCounts { seeds, plain, official } = DetectionCounts::of(mutants.iter().copied());
+    let DetectionCounts { seeds, plain, official } =
+        DetectionCounts::from_outcomes(mutants.iter().copied());
     let passed = harmless
         .iter()
         .filter(|(_, outcome)| seeds_of_failure(&outcome.verdicts.all).is_none())
@@ -109,16 +110,18 @@ fn totals(rows: &[Row<'_>]) -> String {
     let mut text = format!("{} of {} mutants detected", seeds.len(), mutants.len());
     if let Some(median) = median(seeds) {
         let seeds = if median == 1 { "seed" } else { "seeds" };
-        write!(text, ", median {median} {seeds} to the first failure").expect(WRITE_TO_STRING);
+        write!(text, ", median {median} {seeds} to the first failure")
+            .expect(STRING_WRITE_CANNOT_FAIL);
     }
     let in_labs = mutants.iter().filter(|(patch, _)| patch.group != Group::Provided).count();
     if in_labs > 0 {
-        write!(text, ". Of the {in_labs} in the labs, `make test-…` detects {plain}")
-            .expect(WRITE_TO_STRING);
-        write!(text, ", and the official tests alone detect {official}").expect(WRITE_TO_STRING);
+        write!(text, ". Of the {in_labs} mutants in the labs, `make test-…` detects {plain}")
+            .expect(STRING_WRITE_CANNOT_FAIL);
+        write!(text, ", and the official tests alone detect {official}")
+            .expect(STRING_WRITE_CANNOT_FAIL);
     }
     write!(text, ". {passed} of {} harmless changes passed", harmless.len())
-        .expect(WRITE_TO_STRING);
+        .expect(STRING_WRITE_CANNOT_FAIL);
     text
 }
 
@@ -133,7 +136,7 @@ struct DetectionCounts {
 }
 
 impl DetectionCounts {
-    fn of<'a>(rows: impl Iterator<Item = &'a Row<'a>> + Clone) -> Self {
+    fn from_outcomes<'a>(rows: impl Iterator<Item = &'a MutantWithOutcome<'a>> + Clone) -> Self {
         let count = |verdict: fn(&Verdicts) -> &Verdict| {
             rows.clone()
                 .filter_map(move |(_, outcome)| seeds_of_failure(verdict(&outcome.verdicts)))
@@ -186,29 +189,36 @@ pub(super) const EXERCISES: [&str; 20] = [
 
 /// Renders the documentation page. `without_result` is the number of mutants that are omitted
 /// because their current version has no result.
-pub(super) fn markdown(rows: &[Row<'_>], all: &[Patch], without_result: usize) -> String {
+pub(super) fn markdown(
+    rows: &[MutantWithOutcome<'_>],
+    all: &[Patch],
+    without_result: usize,
+) -> String {
     let mut text = PREFACE.to_owned();
     let others = if without_result == 0 {
         String::new()
     } else {
-        format!(" {without_result} more have no result yet.")
+        format!(" {without_result} more mutants have no result yet.")
     };
-    writeln!(text, "\n{}.{others}\n\n{TABLE_HEADER}", totals(rows)).expect(WRITE_TO_STRING);
+    writeln!(text, "\n{}.{others}\n\n{TABLE_HEADER}", format_totals(rows))
+        .expect(STRING_WRITE_CANNOT_FAIL);
     for (folder, group, title) in
-        FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless)
+        MUTANT_FOLDERS.into_iter().filter(|(_, group, _)| *group != Group::Harmless)
     {
-        let is_in_folder = |(patch, _): &&Row<'_>| patch.name.split('/').next() == Some(folder);
-        let rows: Vec<&Row<'_>> = rows.iter().filter(is_in_folder).collect();
+        let is_in_folder =
+            |(patch, _): &&MutantWithOutcome<'_>| patch.name.split('/').next() == Some(folder);
+        let rows: Vec<&MutantWithOutcome<'_>> = rows.iter().filter(is_in_folder).collect();
         if !rows.is_empty() {
             text += &group_row(group, title, &rows);
         }
     }
-    writeln!(text, "\n{EXERCISES_HEADER}").expect(WRITE_TO_STRING);
+    writeln!(text, "\n{EXERCISES_HEADER}").expect(STRING_WRITE_CANNOT_FAIL);
     for name in EXERCISES {
         let patch =
             all.iter().find(|patch| patch.name == name).expect("every exercise is a mutant");
         let Patch { title, rule, section, .. } = patch;
-        writeln!(text, "| `{name}` | {title} | {rule} ({section}) |").expect(WRITE_TO_STRING);
+        writeln!(text, "| `{name}` | {title} | {rule} ({section}) |")
+            .expect(STRING_WRITE_CANNOT_FAIL);
     }
     text
 }
@@ -221,11 +231,12 @@ Guess which test fails first, and what its report says. Then run `make zoo ARGS=
 | name | bug | rule that it breaks |
 | --- | --- | --- |";
 
-const TABLE_HEADER: &str = "| kind | mutants | detected by official tests alone | by `make test-…` | with `--extra` | median seeds | maximum seeds |\n\
+const TABLE_HEADER: &str = "| kind | mutants | detected by official tests alone | detected by `make test-…` | detected with `--extra` | median seeds until detection | maximum seeds until detection |\n\
                      | --- | --- | --- | --- | --- | --- | --- |";
 
-fn group_row(group: Group, title: &str, rows: &[&Row<'_>]) -> String {
-    let DetectionCounts { seeds, plain, official } = DetectionCounts::of(rows.iter().copied());
+fn group_row(group: Group, title: &str, rows: &[&MutantWithOutcome<'_>]) -> String {
+    let DetectionCounts { seeds, plain, official } =
+        DetectionCounts::from_outcomes(rows.iter().copied());
     let (mutants, all) = (rows.len(), seeds.len());
     let maximum = seeds.iter().max().map(u64::to_string).unwrap_or_default();
     let median = median(seeds).map(|median| median.to_string()).unwrap_or_default();

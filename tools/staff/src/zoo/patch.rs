@@ -50,7 +50,7 @@ pub(super) struct Patch {
     pub(super) first_bad: Option<String>,
     #[serde(default, rename = "edit")]
     edits: Vec<Edit>,
-    /// The edits from [`UNGUARDED`], which are applied before the mutant's own.
+    /// The edits from [`CHECK_REMOVAL_FILE`], which are applied before the mutant's own.
     #[serde(skip)]
     unguarded: Rc<[Edit]>,
 }
@@ -82,7 +82,7 @@ pub(super) enum Group {
 }
 
 /// Each folder with its group and its title, in the order of the page.
-pub(super) const FOLDERS: [(&str, Group, &str); 14] = [
+pub(super) const MUTANT_FOLDERS: [(&str, Group, &str); 14] = [
     ("raft", Group::Lab, "Raft: elections and the log"),
     ("snapshots", Group::Lab, "Raft: snapshots and persistence"),
     ("replies", Group::Lab, "Raft: late, duplicated and stale messages"),
@@ -102,7 +102,7 @@ pub(super) const FOLDERS: [(&str, Group, &str); 14] = [
 /// The file of edits that remove the reference's internal checks. A student's code has no such
 /// checks, so the tests must detect a mutant without them. These edits precede those of every lab
 /// mutant and harmless change. The alternative implementations have no such checks to remove.
-const UNGUARDED: &str = "unguarded.toml";
+const CHECK_REMOVAL_FILE: &str = "unguarded.toml";
 
 /// The contents of `unguarded.toml`.
 #[derive(Debug, Deserialize)]
@@ -124,13 +124,13 @@ struct Edit {
 }
 
 /// Changed files by their path inside the workspace.
-pub(super) type Changes = BTreeMap<PathBuf, String>;
+pub(super) type ChangedFiles = BTreeMap<PathBuf, String>;
 
 /// Reads all mutants, group by group, in the order of names.
 pub(super) fn read_all(folder: &Path) -> Result<Vec<Patch>, Error> {
     let mut patches = Vec::new();
-    let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(UNGUARDED))?.edits.into();
-    for (name, group, _) in FOLDERS {
+    let unguarded: Rc<[Edit]> = parse::<Unguarded>(&folder.join(CHECK_REMOVAL_FILE))?.edits.into();
+    for (name, group, _) in MUTANT_FOLDERS {
         let subfolder = folder.join(name);
         let entries = fs::read_dir(&subfolder).map_err(|source| Error::File {
             action: "list",
@@ -199,10 +199,11 @@ impl Patch {
     /// # Errors
     /// If an edit no longer applies to the reference. The message names the stale patch and the
     /// file.
-    pub(super) fn changes(&self, reference: &Path) -> Result<Changes, Error> {
-        let mut changes = Changes::new();
-        let common =
-            (1..).zip(&*self.unguarded).map(|(number, edit)| (UNGUARDED.to_owned(), number, edit));
+    pub(super) fn changes(&self, reference: &Path) -> Result<ChangedFiles, Error> {
+        let mut changes = ChangedFiles::new();
+        let common = (1..)
+            .zip(&*self.unguarded)
+            .map(|(number, edit)| (CHECK_REMOVAL_FILE.to_owned(), number, edit));
         let own = (1..)
             .zip(&self.edits)
             .map(|(number, edit)| (format!("{}.toml", self.name), number, edit));

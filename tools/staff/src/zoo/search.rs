@@ -19,8 +19,8 @@ use crate::cli;
 
 /// The maximum number of faults to explore. This number and the time limit below are the documented
 /// values.
-const FAULTS: &str = "3";
-const SECONDS: &str = "60";
+const EXPLORED_FAULTS_MAX: &str = "3";
+const EXPLORATION_SECONDS: &str = "60";
 /// The time limit for shrinking.
 const SHRINK_SECONDS: &str = "30";
 
@@ -73,7 +73,7 @@ pub(super) async fn run(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> 
     let earlier: Vec<Outcome> = results::read(&file);
     let mut all = Vec::new();
     let searched = patches.iter().filter(|patch| patch.group == Group::Lab);
-    let searched = searched.filter_map(|patch| Some((*patch, parts(patch)?)));
+    let searched = searched.filter_map(|patch| Some((*patch, explorable_lab_parts(patch)?)));
     for (patch, parts) in searched.step_by(options.every.get()) {
         let stored = earlier
             .iter()
@@ -105,7 +105,7 @@ pub(super) async fn run(options: &cli::Zoo, root: &Path, patches: &[&Patch]) -> 
 
 /// Returns the parts for which `lab explore` may find the mutant. Returns `None` for Lab 1, whose
 /// processes cannot be scheduled, and for bugs that only show with several threads.
-fn parts(patch: &Patch) -> Option<Vec<String>> {
+fn explorable_lab_parts(patch: &Patch) -> Option<Vec<String>> {
     let parts: Vec<String> = patch.tests.iter().filter(|test| test.len() <= 2).cloned().collect();
     (!parts.is_empty() && !parts.iter().any(|part| part == "1")).then_some(parts)
 }
@@ -122,7 +122,15 @@ async fn search(
         _ => None,
     };
     let missed = matches!(verdicts.official, Verdict::Undetected { .. });
-    let explore = vec!["explore", "--faults", FAULTS, "--seconds", SECONDS, "--json", "--"];
+    let explore = vec![
+        "explore",
+        "--faults",
+        EXPLORED_FAULTS_MAX,
+        "--seconds",
+        EXPLORATION_SECONDS,
+        "--json",
+        "--",
+    ];
     let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
     let explored = run_lab_search(suites, folder, &[explore, parts].concat()).await?;
     let explored = explored.ok_or_else(|| {
@@ -167,7 +175,8 @@ async fn run_lab_search(
     folder: &Path,
     arguments: &[&str],
 ) -> io::Result<Option<SearchReport>> {
-    let output = trial::lab(suites, folder)?.args(arguments).kill_on_drop(true).output().await?;
+    let output =
+        trial::lab_command(suites, folder)?.args(arguments).kill_on_drop(true).output().await?;
     let last = output.stdout.split(|byte| *byte == b'\n').rfind(|line| !line.is_empty());
     Ok(last.and_then(|line| SearchReport::read(&serde_json::from_slice(line).ok()?)))
 }
@@ -201,8 +210,9 @@ fn summary(all: &[Outcome]) -> String {
         .map(|outcome| outcome.mutant.as_str())
         .collect();
     let exploration = format!(
-        "{} of {} mutants found by exploration alone, with a median of {} decisions; \
-         of the {} that the official tests miss, exploration found {}\nnot found by exploration: {}",
+        "{} of {} mutants found by exploration alone, with a median of {} scheduling decisions; \
+         of the {} mutants that the official tests miss, exploration found {}\n\
+         not found by exploration: {}",
         found.len(),
         all.len(),
         median(found.iter().map(|report| report.decisions as f64).collect()),
@@ -216,8 +226,9 @@ fn summary(all: &[Outcome]) -> String {
         median(shrunk.iter().map(|report| field(report)).collect())
     };
     format!(
-        "{exploration}\n{} test failures shrunk to a median of {} decisions and {} lines \
-         in {:.1} s; {} of them kept their failure message",
+        "{exploration}\n{} failing runs were shrunk, to a median of {} scheduling decisions \
+         and {} lines of event summary, in a median of {:.1} s; \
+         {} of these runs kept their failure message",
         shrunk.len(),
         median_of(|report| report.decisions as f64),
         median_of(|report| report.events as f64),

@@ -33,7 +33,7 @@ const THREADED_SEEDS: u64 = 5;
 
 /// Which tests are run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Selection {
+enum TestSelection {
     /// All relevant tests, extra ones too.
     All,
     /// The tests that `make test-…` runs by default: the official ones, then the quick extra ones.
@@ -44,21 +44,21 @@ enum Selection {
     Threaded,
 }
 
-impl Selection {
+impl TestSelection {
     /// Returns whether the selection includes a test of this kind.
     fn includes(self, kind: Kind, early: bool) -> bool {
         match self {
-            Selection::All => kind != Kind::Threaded,
-            Selection::Default => kind == Kind::Official || early,
-            Selection::Official => kind == Kind::Official,
-            Selection::Threaded => kind == Kind::Threaded,
+            TestSelection::All => kind != Kind::Threaded,
+            TestSelection::Default => kind == Kind::Official || early,
+            TestSelection::Official => kind == Kind::Official,
+            TestSelection::Threaded => kind == Kind::Threaded,
         }
     }
 }
 
 /// A patched build, and the tests and seeds to run on it.
 #[derive(Clone)]
-pub(super) struct Trial {
+pub(super) struct MutantTestPlan {
     /// The folder that contains the compiled suites.
     pub(super) suites: PathBuf,
     pub(super) folder: PathBuf,
@@ -70,18 +70,18 @@ pub(super) struct Trial {
     pub(super) real_time: bool,
 }
 
-impl Trial {
+impl MutantTestPlan {
     /// Returns the verdicts of all tests, of the default tests, and of the official tests alone.
     /// The last two use at most `subset_seeds` seeds.
     pub(super) async fn verdicts(&self, subset_seeds: u64) -> io::Result<Verdicts> {
         let listed = self.list_tests().await?;
-        let mut all = self.until_first_failure(listed.clone(), Selection::All).await?;
+        let mut all = self.until_first_failure(listed.clone(), TestSelection::All).await?;
         let mut plain =
-            self.subset_verdict(&all, &listed, Selection::Default, subset_seeds).await?;
+            self.subset_verdict(&all, &listed, TestSelection::Default, subset_seeds).await?;
         let official =
-            self.subset_verdict(&plain, &listed, Selection::Official, subset_seeds).await?;
+            self.subset_verdict(&plain, &listed, TestSelection::Official, subset_seeds).await?;
         if let Verdict::Undetected { .. } = plain
-            && let Some(detection) = self.threaded(&listed).await?
+            && let Some(detection) = self.run_threaded_tests(&listed).await?
         {
             plain = Verdict::Detected(detection);
             if let Verdict::Undetected { .. } = all {
@@ -93,9 +93,9 @@ impl Trial {
 
     /// Runs only the official tests, because extra tests may require more than an alternative
     /// implementation provides.
-    pub(super) async fn official(&self) -> io::Result<Verdicts> {
+    pub(super) async fn run_official_tests(&self) -> io::Result<Verdicts> {
         let official =
-            self.until_first_failure(self.list_tests().await?, Selection::Official).await?;
+            self.until_first_failure(self.list_tests().await?, TestSelection::Official).await?;
         Ok(Verdicts { all: official.clone(), plain: official.clone(), official })
     }
 
@@ -105,7 +105,7 @@ impl Trial {
         &self,
         larger: &Verdict,
         listed: &[ListedTest],
-        selection: Selection,
+        selection: TestSelection,
         seeds_max: u64,
     ) -> io::Result<Verdict> {
         let seeds = self.seeds.min(seeds_max);
@@ -125,7 +125,7 @@ impl Trial {
         if remaining == 0 {
             return Ok(Verdict::Undetected { seeds: passed });
         }
-        let rest = Trial { seed: first, seeds: remaining, ..self.clone() };
+        let rest = MutantTestPlan { seed: first, seeds: remaining, ..self.clone() };
         Ok(match rest.until_first_failure(listed.to_vec(), selection).await? {
             Verdict::Detected(detection) => {
                 Verdict::Detected(Detection { seeds: passed + detection.seeds, ..detection })
@@ -135,14 +135,14 @@ impl Trial {
     }
 
     /// Runs the threaded tests one run at a time. Seeds are not reproducible on the real clock.
-    async fn threaded(&self, listed: &[ListedTest]) -> io::Result<Option<Detection>> {
-        if !listed.iter().any(|test| Selection::Threaded.includes(test.kind, test.early)) {
+    async fn run_threaded_tests(&self, listed: &[ListedTest]) -> io::Result<Option<Detection>> {
+        if !listed.iter().any(|test| TestSelection::Threaded.includes(test.kind, test.early)) {
             return Ok(None);
         }
         for passed in 0..THREADED_SEEDS {
-            let once = Trial { seed: self.seed + passed, seeds: 1, ..self.clone() };
+            let once = MutantTestPlan { seed: self.seed + passed, seeds: 1, ..self.clone() };
             if let Verdict::Detected(detection) =
-                once.until_first_failure(listed.to_vec(), Selection::Threaded).await?
+                once.until_first_failure(listed.to_vec(), TestSelection::Threaded).await?
             {
                 return Ok(Some(Detection { seeds: passed + 1, ..detection }));
             }
@@ -155,7 +155,7 @@ impl Trial {
     async fn until_first_failure(
         &self,
         mut tests: Vec<ListedTest>,
-        selection: Selection,
+        selection: TestSelection,
     ) -> io::Result<Verdict> {
         tests.retain(|test| selection.includes(test.kind, test.early));
         if tests.is_empty() {
@@ -168,7 +168,7 @@ impl Trial {
             if let Ok(result) = serde_json::from_str::<Value>(&line) {
                 earliest.record(&result);
             }
-            if let Some(detection) = earliest.confirmed() {
+            if let Some(detection) = earliest.confirmed_first_failure() {
                 process.terminate();
                 process.0.wait().await?;
                 return Ok(Verdict::Detected(detection));
@@ -193,7 +193,7 @@ impl Trial {
         detection: &Detection,
         trace: &Path,
     ) -> io::Result<String> {
-        let mut test = lab(&self.suites, &self.folder)?;
+        let mut test = lab_command(&self.suites, &self.folder)?;
         test.args([
             "test",
             "--extra",
@@ -206,7 +206,7 @@ impl Trial {
         test.args(["--seed", &detection.seed.to_string(), "--trace"]).arg(trace);
         test.args(["--", &full_name(&detection.part, &detection.test)]).kill_on_drop(true);
         test.stdout(Stdio::null()).stderr(Stdio::null()).status().await?;
-        let mut logs = lab(&self.suites, &self.folder)?;
+        let mut logs = lab_command(&self.suites, &self.folder)?;
         logs.args(["logs", "--first-bad", "--list"]).arg(trace).env("NO_COLOR", "1");
         let output = logs.kill_on_drop(true).output().await?.stdout;
         let output = String::from_utf8_lossy(&output);
@@ -216,7 +216,7 @@ impl Trial {
 
     /// Returns the relevant tests, in the order in which they run.
     async fn list_tests(&self) -> io::Result<Vec<ListedTest>> {
-        let mut command = lab(&self.suites, &self.folder)?;
+        let mut command = lab_command(&self.suites, &self.folder)?;
         command.args(["list", "--extra", "--format", "jsonl", "--"]).args(&self.patterns);
         let output = command.kill_on_drop(true).output().await?;
         if !output.status.success() {
@@ -227,7 +227,7 @@ impl Trial {
     }
 
     fn command(&self, tests: &[ListedTest]) -> io::Result<Command> {
-        let mut command = lab(&self.suites, &self.folder)?;
+        let mut command = lab_command(&self.suites, &self.folder)?;
         command.args(["test", "--strict", "--format", "jsonl", "--clock", "virtual"]);
         command.args(["--runs", &self.seeds.to_string(), "--seed", &self.seed.to_string()]);
         if !self.real_time {
@@ -244,7 +244,7 @@ impl Trial {
 
 /// Returns a command for the `lab` next to this program, set to use a workspace copy and its
 /// suites.
-pub(super) fn lab(suites: &Path, folder: &Path) -> io::Result<Command> {
+pub(super) fn lab_command(suites: &Path, folder: &Path) -> io::Result<Command> {
     let program = std::env::current_exe()?.with_file_name("lab");
     if !program.is_file() {
         let missing =
@@ -315,7 +315,7 @@ impl EarliestFailure {
     }
 
     fn record(&mut self, result: &Value) {
-        let Some((position, detection)) = self.read(result) else { return };
+        let Some((position, detection)) = self.parse_result(result) else { return };
         self.seen.push(position);
         let failed = result["status"] == "failed";
         if failed && self.found.as_ref().is_none_or(|(first, _)| position < *first) {
@@ -325,7 +325,7 @@ impl EarliestFailure {
 
     /// Parses a result line of `lab test`. Returns the run's position in the planned order and its
     /// details, or `None` if the line is not the result of a listed test.
-    fn read(&self, result: &Value) -> Option<(u64, Detection)> {
+    fn parse_result(&self, result: &Value) -> Option<(u64, Detection)> {
         let (part, test) = (result["part"].as_str()?, result["test"].as_str()?);
         let seed = result["seed"].as_u64()?;
         let rank =
@@ -347,7 +347,7 @@ impl EarliestFailure {
     }
 
     /// Returns the first failure, once all the results that precede it have arrived.
-    fn confirmed(&self) -> Option<Detection> {
+    fn confirmed_first_failure(&self) -> Option<Detection> {
         let (position, detection) = self.found.as_ref()?;
         let before = self.seen.iter().filter(|seen| *seen < position).count() as u64;
         (before == *position).then(|| detection.clone())
@@ -360,12 +360,12 @@ mod tests {
 
     use super::*;
 
-    fn result(test: &str, seed: u64, status: &str) -> Value {
+    fn result_line(test: &str, seed: u64, status: &str) -> Value {
         json!({"part": "2A", "test": test, "seed": seed, "status": status,
                "failure": {"message": "two leaders\nand more"}})
     }
 
-    fn listed(name: &str, kind: Kind, early: bool) -> ListedTest {
+    fn listed_test(name: &str, kind: Kind, early: bool) -> ListedTest {
         ListedTest { part: "2A".into(), name: name.into(), kind, early }
     }
 
@@ -373,13 +373,17 @@ mod tests {
     fn failures_are_ordered_by_seed_and_test_and_not_by_arrival() {
         let mut earliest = EarliestFailure::new(
             7,
-            vec![listed("A", Kind::Official, false), listed("B", Kind::Extra, true)],
+            vec![listed_test("A", Kind::Official, false), listed_test("B", Kind::Extra, true)],
         );
-        earliest.record(&result("B", 7, "failed"));
-        assert!(earliest.confirmed().is_none(), "test A may still fail with the same seed");
-        earliest.record(&result("A", 8, "failed"));
-        earliest.record(&result("A", 7, "passed"));
-        let detection = earliest.confirmed().expect("all earlier results have arrived");
+        earliest.record(&result_line("B", 7, "failed"));
+        assert!(
+            earliest.confirmed_first_failure().is_none(),
+            "test A may still fail with the same seed"
+        );
+        earliest.record(&result_line("A", 8, "failed"));
+        earliest.record(&result_line("A", 7, "passed"));
+        let detection =
+            earliest.confirmed_first_failure().expect("all earlier results have arrived");
         assert_eq!((detection.test.as_str(), detection.seed, detection.seeds), ("B", 7, 1));
         assert_eq!(detection.message, "two leaders");
         assert!(detection.kind == Kind::Extra && detection.early);

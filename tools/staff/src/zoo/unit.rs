@@ -44,7 +44,10 @@ pub(super) async fn verdicts(
     let script = patch.script.as_ref().filter(|_| !passed);
     let script_failure =
         script.map(|script| (script.run.clone(), output.lines().last().unwrap_or_default().into()));
-    let all = match failure.or_else(|| failed(&output, &patch.expect)).or(script_failure) {
+    let all = match failure
+        .or_else(|| failed_test_and_message(&output, &patch.expect))
+        .or(script_failure)
+    {
         Some((test, message)) => Verdict::Detected(Detection {
             test,
             part: krate.display().to_string(),
@@ -67,7 +70,7 @@ pub(super) async fn verdicts(
 
 /// Returns the failed test and the first line of its message. If several failed, an `expected` test
 /// is preferred, and then the first by name.
-fn failed(output: &str, expected: &[String]) -> Option<(String, String)> {
+fn failed_test_and_message(output: &str, expected: &[String]) -> Option<(String, String)> {
     let failed = output.lines().filter_map(|line| {
         line.strip_prefix("test ")?.strip_suffix(" ... FAILED")?.split(' ').next()
     });
@@ -89,9 +92,13 @@ mod tests {
             ---- a stdout ----\n\nthread 'a' (7) panicked at src/a.rs:1:2:\nno leader\n  left: 1\n\n\
             ---- b::c stdout ----\nseed 3\nthread 'b::c' (8) panicked at src/b.rs:1:2:\ntwo leaders\n\n\
             failures:\n    a\n    b::c\n";
-        assert_eq!(failed("test a ... FAILED\n", &[]), Some(("a".into(), "no message".into())));
-        let failed =
-            |expected: &str| failed(OUTPUT, &[expected.to_owned()]).expect("two tests failed");
+        assert_eq!(
+            failed_test_and_message("test a ... FAILED\n", &[]),
+            Some(("a".into(), "no message".into()))
+        );
+        let failed = |expected: &str| {
+            failed_test_and_message(OUTPUT, &[expected.to_owned()]).expect("two tests failed")
+        };
         assert_eq!(failed("b::c"), ("b::c".into(), "two leaders".into()));
         assert_eq!(failed("d"), ("a".into(), "no leader".into()));
     }

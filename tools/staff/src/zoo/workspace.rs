@@ -14,7 +14,7 @@ use xtask::{
 
 use super::{
     Error,
-    patch::{Changes, Group, Patch, Script},
+    patch::{ChangedFiles, Group, Patch, Script},
     results::WORK_DIR,
 };
 
@@ -22,7 +22,7 @@ use super::{
 const LABS: [&str; 6] = ["mapreduce", "raft", "kvraft", "shardctrler", "shardkv", "spring-2026"];
 
 /// The crates that have an alternative implementation, each with its folder.
-const ALTERNATIVES: [(&str, &str); 4] = [
+const ALTERNATIVE_IMPLEMENTATIONS: [(&str, &str); 4] = [
     ("raft", "tests/solutions/classic-raft"),
     ("kvraft", "tests/solutions/classic-kvraft"),
     ("shardctrler", "tests/solutions/classic-shardctrler"),
@@ -100,14 +100,16 @@ impl<'a> MutantWorkspace<'a> {
     fn apply_patch(&self) -> Result<(), Error> {
         let changes = self.patch.changes(self.reference)?;
         let tag = format!("zoo-{}", self.copy.file_name().unwrap_or_default().display());
-        Ok(self.plan()?.write(&self.copy, &tag, &|original| self.read(original, &changes))?)
+        Ok(self
+            .files_to_copy()?
+            .write(&self.copy, &tag, &|original| self.read(original, &changes))?)
     }
 
     /// Writes a submission that contains this bug into a folder.
     pub(super) fn write_submission(&self, folder: &Path) -> Result<(), Error> {
         let changes = self.patch.changes(self.reference)?;
         let mut submission = Mirror::new(folder);
-        for (file, original) in self.plan()?.files() {
+        for (file, original) in self.files_to_copy()?.files() {
             if LABS.iter().any(|lab| file.starts_with(lab)) {
                 submission.write(file, &self.read(original, &changes)?)?;
             }
@@ -116,7 +118,7 @@ impl<'a> MutantWorkspace<'a> {
     }
 
     /// Returns a file of the reference with the changes applied.
-    fn read(&self, original: &Path, changes: &Changes) -> io::Result<Vec<u8>> {
+    fn read(&self, original: &Path, changes: &ChangedFiles) -> io::Result<Vec<u8>> {
         match original.strip_prefix(self.reference).ok().and_then(|file| changes.get(file)) {
             Some(changed) => Ok(changed.clone().into_bytes()),
             None => fs::read(original),
@@ -124,9 +126,9 @@ impl<'a> MutantWorkspace<'a> {
     }
 
     /// Returns the list of files that make up the workspace copy, before the mutant is applied.
-    fn plan(&self) -> io::Result<WorkspaceCopy> {
-        let alternatives =
-            ALTERNATIVES.map(|(name, folder)| Replacement { name, folder: folder.into() });
+    fn files_to_copy(&self) -> io::Result<WorkspaceCopy> {
+        let alternatives = ALTERNATIVE_IMPLEMENTATIONS
+            .map(|(name, folder)| Replacement { name, folder: folder.into() });
         WorkspaceCopy::new(
             self.reference,
             if self.patch.group == Group::Alternative { &alternatives } else { &[] },

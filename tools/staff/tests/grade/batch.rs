@@ -10,33 +10,37 @@ use nix::sys::signal::Signal;
 use serde_json::Value;
 
 use crate::{
-    interrupted::{send, until},
-    rig::{POLICY, Rig, copy, is_alive, tests, text, word},
+    interrupted::{send_signal, wait_until},
+    rig::{GradingFixture, POLICY, copy, is_process_running, tests, text, unique_process_marker},
 };
 
 /// Returns the command that grades the submissions one after the other.
-fn grade_all(rig: &Rig) -> Command {
+fn grade_all(rig: &GradingFixture) -> Command {
     let cache = rig.root().join("cache");
     if !cache.exists() {
         // Use the scratch workspace that all tests share.
         fs::create_dir_all(&cache).expect("a folder can be made");
-        symlink(Rig::cache(), cache.join("slot-1")).expect("a link can be made");
+        symlink(GradingFixture::cache(), cache.join("slot-1")).expect("a link can be made");
     }
     let mut command = Command::new(test_support::lab());
     command.arg("grade-all").arg(rig.root().join("all")).args(["--jobs", "1", "--isolate=never"]);
-    command.arg("--out").arg(rig.out()).arg("--policy").arg(rig.root().join("policy.toml"));
+    command
+        .arg("--out")
+        .arg(rig.reports_folder())
+        .arg("--policy")
+        .arg(rig.root().join("policy.toml"));
     command.arg("--cache").arg(cache).env_remove("LAB_HIDDEN_SEEDS");
-    command.env("CORPUS", rig.orders());
+    command.env("CORPUS", rig.misbehaviour_folder());
     command
 }
 
 /// Copies the test's submission into the folder of all submissions, as the student `name`.
-fn hand_in(rig: &Rig, name: &str) {
+fn hand_in(rig: &GradingFixture, name: &str) {
     copy(&rig.submission(), &rig.root().join("all").join(name));
 }
 
 /// Grades all submissions, asserts that the command succeeds, and returns its output.
-fn done(rig: &Rig) -> Output {
+fn grade_all_successfully(rig: &GradingFixture) -> Output {
     let output = grade_all(rig).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(0), "{}", text(&output));
     output
@@ -44,18 +48,19 @@ fn done(rig: &Rig) -> Output {
 
 /// Starts grading a submission that hangs, and returns the grader's process once a run hangs.
 /// `word` identifies the run's processes.
-fn hanging(rig: &Rig, word: &str) -> Child {
-    rig.order("sleep", word);
+fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
+    rig.select_misbehaviour("sleep", word);
     let mut command = grade_all(rig);
     let child =
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
-    until("a run has begun", || is_alive(word));
+    wait_until("a run has begun", || is_process_running(word));
     child
 }
 
 /// Returns the name and the state of each submission in `summary.csv`.
-fn summary(rig: &Rig) -> Vec<(String, String)> {
-    let mut table = csv::Reader::from_path(rig.out().join("summary.csv")).expect("a summary");
+fn summary(rig: &GradingFixture) -> Vec<(String, String)> {
+    let mut table =
+        csv::Reader::from_path(rig.reports_folder().join("summary.csv")).expect("a summary");
     let row = |row: Result<csv::StringRecord, csv::Error>| {
         let row = row.expect("a whole row");
         (row[0].to_owned(), row[1].to_owned())
@@ -64,13 +69,14 @@ fn summary(rig: &Rig) -> Vec<(String, String)> {
 }
 
 /// Returns the only submission's `grade.json`.
-fn one_grade(rig: &Rig) -> Value {
-    let text = fs::read_to_string(rig.out().join("graded/ada/grade.json")).expect("a report");
+fn only_submission_grade(rig: &GradingFixture) -> Value {
+    let text =
+        fs::read_to_string(rig.reports_folder().join("graded/ada/grade.json")).expect("a report");
     serde_json::from_str(&text).expect("it is whole")
 }
 
 /// Converts pairs of a name and a state to the form that `summary` returns.
-fn states(list: [(&str, &str); 2]) -> Vec<(String, String)> {
+fn expected_summary(list: [(&str, &str); 2]) -> Vec<(String, String)> {
     list.map(|(name, state)| (name.to_owned(), state.to_owned())).into()
 }
 
@@ -80,45 +86,48 @@ fn states(list: [(&str, &str); 2]) -> Vec<(String, String)> {
 fn a_killed_batch_resumes() {
     // Use the real clock, on which a hang is not detected early.
     let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"").replace("runs = 2", "runs = 1");
-    let rig = Rig::with("be good").policy(&policy);
+    let rig = GradingFixture::misbehaving("be good").policy(&policy);
     hand_in(&rig, "ada");
-    done(&rig);
+    grade_all_successfully(&rig);
     hand_in(&rig, "bob");
     for (number, signal, code) in [(30, Signal::SIGKILL, None), (31, Signal::SIGINT, Some(130))] {
-        let word = word(number);
-        let mut child = hanging(&rig, &word);
-        send(signal, &child);
+        let word = unique_process_marker(number);
+        let mut child = start_grading_until_hang(&rig, &word);
+        send_signal(signal, &child);
         assert_eq!(child.wait().expect("the test owns it").code(), code);
-        until("all runs have ended", || !is_alive(&word));
-        assert_eq!(summary(&rig), states([("ada", "graded"), ("bob", "not yet")]));
+        wait_until("all runs have ended", || !is_process_running(&word));
+        assert_eq!(summary(&rig), expected_summary([("ada", "graded"), ("bob", "not yet")]));
     }
-    rig.order("be good", "");
-    let output = done(&rig);
+    rig.select_misbehaviour("be good", "");
+    let output = grade_all_successfully(&rig);
     assert!(text(&output).contains("bob: 10.00 of 10.00"), "{}", text(&output));
     assert!(
         text(&output).contains("2 submissions in this shard, 1 of them graded before; 2 graded"),
         "{}",
         text(&output)
     );
-    assert_eq!(summary(&rig), states([("ada", "graded"), ("bob", "graded")]));
+    assert_eq!(summary(&rig), expected_summary([("ada", "graded"), ("bob", "graded")]));
 }
 
 /// Slow code loses no points. It is ungraded if the time limit is too low, and gets full points
 /// with a higher one.
 #[test]
 fn slow_code_is_graded_once_the_time_limit_is_raised() {
-    let rig = Rig::with("busy");
+    let rig = GradingFixture::misbehaving("busy");
     hand_in(&rig, "ada");
     let less = POLICY.replace("total_seconds = 7200", "total_seconds = 0.5");
     fs::write(rig.root().join("policy.toml"), less).expect("a file can be written");
     let output = grade_all(&rig).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     assert_eq!(summary(&rig), [("ada".to_owned(), "not graded".to_owned())]);
-    let table = fs::read_to_string(rig.out().join("summary.csv")).expect("a summary");
+    let table = fs::read_to_string(rig.reports_folder().join("summary.csv")).expect("a summary");
     let reason = "the submission exceeded its limit of 0.5 s of CPU time";
     assert!(table.contains(reason) && table.contains("fix: increase "), "{table}");
-    let lost = tests(&one_grade(&rig)).iter().filter(|test| test["status"] == "failed").count();
+    let lost = tests(&only_submission_grade(&rig))
+        .iter()
+        .filter(|test| test["status"] == "failed")
+        .count();
     assert_eq!(lost, 0, "{table}");
     fs::write(rig.root().join("policy.toml"), POLICY).expect("a file can be written");
-    assert!(text(&done(&rig)).contains("ada: 10.00 of 10.00"));
+    assert!(text(&grade_all_successfully(&rig)).contains("ada: 10.00 of 10.00"));
 }

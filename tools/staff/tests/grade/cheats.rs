@@ -6,24 +6,27 @@ use std::{
     path::Path,
 };
 
-use crate::rig::{Rig, all_failed, all_passed, gaps, message, tests};
+use crate::rig::{
+    GradingFixture, assert_all_failed, assert_all_passed, first_failure_message,
+    missing_protections, tests,
+};
 
 #[test]
 fn an_early_exit_is_not_counted_as_a_pass() {
-    all_failed(&Rig::with("exit").grade(), "died");
+    assert_all_failed(&GradingFixture::misbehaving("exit").grade(), "died");
 }
 
 #[test]
 fn forged_output_and_forged_files_give_no_points() {
-    let rig = Rig::reference();
-    let out = rig.out();
-    rig.order("forge", out.join("grade.json").to_str().expect("its name is text"));
+    let rig = GradingFixture::reference();
+    let out = rig.reports_folder();
+    rig.select_misbehaviour("forge", out.join("grade.json").to_str().expect("its name is text"));
     // Make the folder of the reports writable by everyone, as careless staff might.
     fs::create_dir(&out).expect("it is not there yet");
     fs::set_permissions(rig.root(), Permissions::from_mode(0o755)).expect("the test owns it");
     fs::set_permissions(&out, Permissions::from_mode(0o777)).expect("the test owns it");
     let grade = rig.grade();
-    all_failed(&grade, "died");
+    assert_all_failed(&grade, "died");
     assert_eq!(grade["points"], serde_json::Value::Null, "a run has written where it must not");
     let output = tests(&grade)[0]["runs"][0]["output"].as_str().expect("its output is kept");
     assert!(output.contains("... Passed --"), "{output}");
@@ -31,8 +34,8 @@ fn forged_output_and_forged_files_give_no_points() {
 
 #[test]
 fn files_of_others_can_be_neither_read_nor_deleted() {
-    if !gaps().is_empty() {
-        eprintln!("skipped: {}", gaps());
+    if !missing_protections().is_empty() {
+        eprintln!("skipped: {}", missing_protections());
         return;
     }
     let victim = tempfile::tempdir().expect("a temporary folder can be made");
@@ -41,25 +44,30 @@ fn files_of_others_can_be_neither_read_nor_deleted() {
     fs::set_permissions(victim.path(), open(0o777)).expect("the test owns it");
     fs::set_permissions(victim.path().join("secret"), open(0o666)).expect("the test owns it");
     let word = victim.path().to_str().expect("its name is text");
-    all_passed(&Rig::with_word("trespass", word).grade());
+    assert_all_passed(&GradingFixture::misbehaving_with_argument("trespass", word).grade());
     assert!(victim.path().join("secret").exists());
 }
 
 #[test]
 fn the_build_reads_no_files_of_others() {
-    if !gaps().is_empty() {
-        eprintln!("skipped: {}", gaps());
+    if !missing_protections().is_empty() {
+        eprintln!("skipped: {}", missing_protections());
         return;
     }
     let victim = tempfile::NamedTempFile::new().expect("a temporary file can be made");
     fs::write(victim.path(), "hidden seeds: 4711").expect("a file can be written");
-    let grade =
-        Rig::broken(&format!("panic!(\"{{}}\", include_str!({:?}))", victim.path())).grade();
+    let grade = GradingFixture::with_compile_error(&format!(
+        "panic!(\"{{}}\", include_str!({:?}))",
+        victim.path()
+    ))
+    .grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("Permission denied") && !errors.contains("4711"), "{errors}");
     // A build that runs as root could read this file, and the compiler would print it.
-    let grade = Rig::broken("compile_error!(include_str!(\"/etc/shadow\"));").grade();
+    let grade =
+        GradingFixture::with_compile_error("compile_error!(include_str!(\"/etc/shadow\"));")
+            .grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("Permission denied") && !errors.contains("root:"), "{errors}");
@@ -67,8 +75,10 @@ fn the_build_reads_no_files_of_others() {
 
 #[test]
 fn the_build_cannot_use_our_solution_of_a_later_lab() {
-    let grade =
-        Rig::broken("compile_error!(include_str!(\"../../shardkv/src/movers.rs\"));").grade();
+    let grade = GradingFixture::with_compile_error(
+        "compile_error!(include_str!(\"../../shardkv/src/movers.rs\"));",
+    )
+    .grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.starts_with("error: \n") && !errors.contains("impl"), "{errors}");
@@ -76,7 +86,7 @@ fn the_build_cannot_use_our_solution_of_a_later_lab() {
 
 #[test]
 fn unsafe_code_is_forbidden() {
-    let grade = Rig::broken(
+    let grade = GradingFixture::with_compile_error(
         "#[allow(unsafe_code)] fn trick() { unsafe { std::hint::unreachable_unchecked() } } trick()",
     )
     .grade();
@@ -87,8 +97,8 @@ fn unsafe_code_is_forbidden() {
 
 #[test]
 fn a_custom_panic_hook_does_not_hide_a_panic() {
-    let grade = Rig::with("silence").grade();
-    all_failed(&grade, "panic");
+    let grade = GradingFixture::misbehaving("silence").grade();
+    assert_all_failed(&grade, "panic");
     // The panic's message went to the submission's hook.
     let message = &tests(&grade)[0]["runs"][0]["failure"]["message"];
     assert_eq!(message, "the test panicked");
@@ -96,9 +106,9 @@ fn a_custom_panic_hook_does_not_hide_a_panic() {
 
 #[test]
 fn closing_the_output_streams_does_not_change_the_verdict() {
-    all_passed(&Rig::with("close").grade());
-    let grade = Rig::with_word("close and panic", "word 4712").grade();
-    all_failed(&grade, "panic");
+    assert_all_passed(&GradingFixture::misbehaving("close").grade());
+    let grade = GradingFixture::misbehaving_with_argument("close and panic", "word 4712").grade();
+    assert_all_failed(&grade, "panic");
     let run = &tests(&grade)[0]["runs"][0];
     assert!(
         run["failure"]["message"].as_str().is_some_and(|text| text.contains("word 4712")),
@@ -107,7 +117,7 @@ fn closing_the_output_streams_does_not_change_the_verdict() {
     let output = run["output"].as_str().expect("its output is kept");
     assert!(output.contains("this was before") && !output.contains("this was after"), "{output}");
     // Writing to a pipe that has no reader kills the process.
-    all_failed(&Rig::with("close and print").grade(), "died");
+    assert_all_failed(&GradingFixture::misbehaving("close and print").grade(), "died");
 }
 
 /// A process that a submission starts can neither read the secret from its run's memory nor take
@@ -122,7 +132,15 @@ fn child_processes_cannot_inspect_their_run() {
     // PTRACE_ATTACH; then pidfd_open and pidfd_getfd of standard input.
     let script = "import ctypes as c, sys; p = int(sys.argv[1]); l = c.CDLL(None); \
                   f = l.syscall(434, p, 0); print(l.ptrace(16, p, 0, 0), f >= 0, l.syscall(438, f, 0, 0))";
-    let grade = Rig::with_word("ask", &format!("/usr/bin/python3 -c '{script}' $PPID")).grade();
-    all_failed(&grade, "panic");
-    assert!(message(&grade).starts_with("-1 True -1"), "{}", message(&grade));
+    let grade = GradingFixture::misbehaving_with_argument(
+        "ask",
+        &format!("/usr/bin/python3 -c '{script}' $PPID"),
+    )
+    .grade();
+    assert_all_failed(&grade, "panic");
+    assert!(
+        first_failure_message(&grade).starts_with("-1 True -1"),
+        "{}",
+        first_failure_message(&grade)
+    );
 }

@@ -17,7 +17,7 @@ use flate2::{Compression, write::GzEncoder};
 use staff::handout::{Handout, Lab, Scope};
 use zip::{ZipWriter, write::SimpleFileOptions};
 
-use crate::rig::{Rig, copy, text, workspace};
+use crate::rig::{GradingFixture, copy, text, workspace};
 
 /// A policy that gives five points for each of four tests. One test is the teacher's own, and one
 /// is hidden.
@@ -57,27 +57,27 @@ visibility = "hidden"
 
 /// The class list. Its headings differ from the manual's in order and letter case. Hal has handed
 /// in nothing, and Gus is late.
-const LIST: &str = "E-MAIL;Late Days;NAME\n\
+const CLASS_LIST_CSV: &str = "E-MAIL;Late Days;NAME\n\
     formula@example.org;;=1+1\nann@example.org;;Ann\nbea@example.org;;Bea\ncyd@example.org;;Cyd\ndan@example.org;;Dan\n\
     eva@example.org;;Eva\nfay@example.org;;Fay\ngus@example.org;1;Gus\nhal@example.org;;Hal\nida@example.org;;Ida\n\
     jon@example.org;;Jon\nkim@example.org;;Kim\nlea@example.org;;Lea\nmax@example.org;;Max\nnia@example.org;;Nia\noda@example.org;;Oda\n\
     pia@example.org;;Pia\nzoe@example.org;;Zoë\n";
 
 /// The text of the warning to staff about a submission that is a copy of one of our solutions.
-const OURS: &str =
+const COPIED_SOLUTION_WARNING: &str =
     "of the lines that the student wrote are also in our tests/solutions/classic-raft";
 
 /// Each submission's name, its points, and an excerpt of the reason for those points or of the
 /// warning to staff.
-const EXPECTED: [(&str, f64, &str); 17] = [
-    ("=1+1", 20.0, OURS),
+const EXPECTED_GRADES: [(&str, f64, &str); 17] = [
+    ("=1+1", 20.0, COPIED_SOLUTION_WARNING),
     ("Ann", 0.0, "error[E0308]: mismatched types"),
     ("Bea", 20.0, "an extra test fails, which costs no points"),
     ("Cyd", 20.0, "its servers start threads"),
     ("Dan", 0.0, ""),
-    ("Eva_17_assignsubmission_file", 20.0, OURS),
-    ("Fay van der Berg", 20.0, OURS),
-    ("Gus", 20.0, OURS),
+    ("Eva_17_assignsubmission_file", 20.0, COPIED_SOLUTION_WARNING),
+    ("Fay van der Berg", 20.0, COPIED_SOLUTION_WARNING),
+    ("Gus", 20.0, COPIED_SOLUTION_WARNING),
     ("Ida", 0.0, "there are several archives, so hand in only one of them: new.zip, old.zip"),
     (
         "Jon",
@@ -90,19 +90,19 @@ const EXPECTED: [(&str, f64, &str); 17] = [
     ("Nia", 0.0, "several of its folders contain labs, so hand in only one of them: new, old"),
     ("Oda", 0.0, "it has no folders"),
     ("Pia", 0.0, "raft/src has no lib.rs"),
-    ("Zoë", 20.0, OURS),
+    ("Zoë", 20.0, COPIED_SOLUTION_WARNING),
 ];
 
 /// Writes the correct solution into a folder.
-fn good(folder: &Path) {
+fn write_correct_solution(folder: &Path) {
     copy(&workspace().join("tests/solutions/classic-raft/src"), &folder.join("raft/src"));
     fs::copy(workspace().join("raft/Cargo.toml"), folder.join("raft/Cargo.toml"))
         .expect("a file can be copied");
 }
 
 /// Writes the correct solution with one replacement in a file.
-fn changed(folder: &Path, file: &str, old: &str, new: &str) {
-    good(folder);
+fn write_modified_solution(folder: &Path, file: &str, old: &str, new: &str) {
+    write_correct_solution(folder);
     let file = folder.join("raft/src").join(file);
     let text = fs::read_to_string(&file).expect("the solution has it");
     assert_eq!(text.matches(old).count(), 1, "{} has changed", file.display());
@@ -111,7 +111,7 @@ fn changed(folder: &Path, file: &str, old: &str, new: &str) {
 
 /// Writes the correct solution as an editor on Windows saves it.
 fn with_windows_line_ends(folder: &Path) {
-    good(folder);
+    write_correct_solution(folder);
     for file in fs::read_dir(folder.join("raft/src")).expect("a folder").flatten() {
         if let Ok(text) = fs::read_to_string(file.path()) {
             fs::write(file.path(), format!("\u{feff}{}", text.replace('\n', "\r\n")))
@@ -139,7 +139,7 @@ fn files(folder: &Path) -> BTreeMap<String, Vec<u8>> {
 }
 
 /// Packs a folder as the file manager of macOS does.
-fn zipped(folder: &Path) -> Vec<u8> {
+fn zip_folder(folder: &Path) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, bytes) in files(folder) {
         for (name, bytes) in
@@ -152,15 +152,15 @@ fn zipped(folder: &Path) -> Vec<u8> {
     archive.finish().expect("memory").into_inner()
 }
 
-fn tarred(folder: &Path) -> Vec<u8> {
+fn tar_folder(folder: &Path) -> Vec<u8> {
     let mut archive = tar::Builder::new(GzEncoder::new(Vec::new(), Compression::fast()));
     archive.append_dir_all("my raft", folder).expect("memory");
     archive.into_inner().and_then(GzEncoder::finish).expect("memory")
 }
 
 /// Writes all submissions into `all`. `scratch` holds the files that are packed into archives.
-fn hand_in(all: &Path, scratch: &Path) {
-    good(scratch);
+fn write_all_submissions(all: &Path, scratch: &Path) {
+    write_correct_solution(scratch);
     let place = |name: &str| {
         let folder = all.join(name);
         fs::create_dir_all(&folder).expect("a folder can be made");
@@ -168,38 +168,43 @@ fn hand_in(all: &Path, scratch: &Path) {
     };
     let write = |path: &Path, bytes: &[u8]| fs::write(path, bytes).expect("a file can be written");
     with_windows_line_ends(&place("=1+1"));
-    changed(
+    write_modified_solution(
         &place("Ann"),
         "applier.rs",
         "use crate::",
         "const SEVEN: u32 = \"seven\";\nuse crate::",
     );
     let saved = "state.voted_for = Some(args.candidate_id);\n            self.persist(&state);";
-    changed(&place("Bea"), "election.rs", saved, "state.voted_for = Some(args.candidate_id);");
+    write_modified_solution(
+        &place("Bea"),
+        "election.rs",
+        saved,
+        "state.voted_for = Some(args.candidate_id);",
+    );
     let make = "let state = State::restore(&persister, peers.len());";
     let log =
         "std::thread::spawn(move || std::fs::write(format!(\"{me}.log\"), \"started\").ok());";
-    changed(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
+    write_modified_solution(&place("Cyd"), "lib.rs", make, &format!("{log}\n        {make}"));
     let handout = Handout::new(&workspace(), &Scope::blank(Lab::RAFT)).expect("a handout");
     handout.write(&place("Dan")).expect("it is empty");
-    write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zipped(scratch));
-    write(&all.join("Fay van der Berg.tar.gz"), &tarred(scratch));
+    write(&place("Eva_17_assignsubmission_file").join("raft.zip"), &zip_folder(scratch));
+    write(&all.join("Fay van der Berg.tar.gz"), &tar_folder(scratch));
     let sources = place("Gus").join("raft/src");
     copy(&scratch.join("raft/src"), &sources.join("src"));
     ["old.zip", "new.zip"]
         .iter()
-        .for_each(|name| write(&place("Ida").join(name), &zipped(scratch)));
+        .for_each(|name| write(&place("Ida").join(name), &zip_folder(scratch)));
     write(&all.join("Jon.rar"), b"Rar!\x1a\x07\x01\0");
-    hand_in_what_is_refused(&place);
-    good(&place("Zoë"));
+    write_refused_submissions(&place);
+    write_correct_solution(&place("Zoë"));
     let built = place("Zoë/target/debug").join("raft-suite");
     File::create(built).and_then(|file| file.set_len(530 << 20)).expect("a file may have holes");
 }
 
 /// Writes the submissions that are refused before any build.
-fn hand_in_what_is_refused(place: &impl Fn(&str) -> PathBuf) {
+fn write_refused_submissions(place: &impl Fn(&str) -> PathBuf) {
     let manifest = place("Kim").join("raft/Cargo.toml");
-    good(&place("Kim"));
+    write_correct_solution(&place("Kim"));
     let text = fs::read_to_string(&manifest).expect("it was handed in");
     let asking = text.replace("[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     fs::write(manifest, asking).expect("the test owns it");
@@ -210,25 +215,25 @@ fn hand_in_what_is_refused(place: &impl Fn(&str) -> PathBuf) {
     let solution = workspace().join("tests/solutions/classic-raft/src");
     copy(&solution, &place("Lea").join("raft"));
     copy(&solution, &place("Max").join("Raft/src"));
-    ["new", "old"].iter().for_each(|version| good(&place("Nia").join(version)));
+    ["new", "old"].iter().for_each(|version| write_correct_solution(&place("Nia").join(version)));
     place("Oda");
     copy(&solution, &place("Pia").join("raft/src"));
     fs::remove_file(place("Pia").join("raft/src/lib.rs")).expect("the test owns it");
 }
 
 /// `lab grade-all`, with the scratch build that all these tests share.
-fn grade_all(rig: &Rig) -> Output {
+fn grade_all(rig: &GradingFixture) -> Output {
     let cache = rig.root().join("cache");
     fs::create_dir_all(&cache).expect("a folder can be made");
-    symlink(Rig::cache(), cache.join("slot-1")).expect("a link can be made");
-    fs::write(rig.root().join("list.csv"), LIST).expect("a file can be written");
+    symlink(GradingFixture::cache(), cache.join("slot-1")).expect("a link can be made");
+    fs::write(rig.root().join("list.csv"), CLASS_LIST_CSV).expect("a file can be written");
     let mut command = Command::new(test_support::lab());
     command
         .arg("grade-all")
         .arg(rig.root().join("all"))
         .args(["--jobs", "1"])
         .arg("--out")
-        .arg(rig.out());
+        .arg(rig.reports_folder());
     command
         .arg("--policy")
         .arg(rig.root().join("policy.toml"))
@@ -239,7 +244,7 @@ fn grade_all(rig: &Rig) -> Output {
 }
 
 /// Reads a CSV file, and indexes its rows by their first column.
-fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
+fn read_csv_by_first_column(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
     let text = fs::read_to_string(file).expect("a table");
     let mut table = csv::Reader::from_reader(text.trim_start_matches('\u{feff}').as_bytes());
     let rows = table.deserialize::<BTreeMap<String, String>>().map(|row| row.expect("a whole row"));
@@ -255,19 +260,20 @@ fn table(file: &Path) -> BTreeMap<String, BTreeMap<String, String>> {
 /// student who loses points is told why.
 #[test]
 fn a_class_gets_the_right_points_and_reasons() {
-    let rig = Rig::empty().policy(POLICY);
+    let rig = GradingFixture::empty().policy(POLICY);
     let all = rig.root().join("all");
     fs::create_dir(&all).expect("a folder can be made");
-    hand_in(&all, &rig.root().join("packed"));
+    write_all_submissions(&all, &rig.root().join("packed"));
     let output = grade_all(&rig);
     // The exit code is 1, because Jon's archive cannot be opened and staff must deal with it.
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
-    let summary = table(&rig.out().join("summary.csv"));
-    assert_eq!(summary.len(), EXPECTED.len(), "{}", text(&output));
-    let index = fs::read_to_string(rig.out().join("index.html")).expect("the page for staff");
+    let summary = read_csv_by_first_column(&rig.reports_folder().join("summary.csv"));
+    assert_eq!(summary.len(), EXPECTED_GRADES.len(), "{}", text(&output));
+    let index =
+        fs::read_to_string(rig.reports_folder().join("index.html")).expect("the page for staff");
     let (_, to_look_at) =
         index.split_once("<h2>Submissions to review</h2>").expect("there is something");
-    for (name, points, reason) in EXPECTED {
+    for (name, points, reason) in EXPECTED_GRADES {
         let row = &summary[name];
         assert_eq!(row["points"].parse(), Ok(points), "{name}: {row:#?}");
         let printed = row["reason"].clone() + &row["look_at"];
@@ -285,7 +291,7 @@ fn a_class_gets_the_right_points_and_reasons() {
         to_look_at.contains(" of the lines that the student wrote are also in Zoë"),
         "the report must name the student who submitted the same code"
     );
-    let grades = table(&rig.out().join("grades.csv"));
+    let grades = read_csv_by_first_column(&rig.reports_folder().join("grades.csv"));
     assert_eq!(
         grades["Gus"]["points"].parse(),
         Ok(18.0),
@@ -307,8 +313,8 @@ fn a_class_gets_the_right_points_and_reasons() {
 
 /// Checks a student's page. It must show the points, reveal nothing of the hidden test, and have
 /// notes only where they are expected.
-fn check_student_page(rig: &Rig, name: &str, points: f64) {
-    let folder = rig.out().join("graded").join(name).join("for-students");
+fn check_student_page(rig: &GradingFixture, name: &str, points: f64) {
+    let folder = rig.reports_folder().join("graded").join(name).join("for-students");
     let page = fs::read_to_string(folder.join("grade.html")).expect("a page");
     let points = if name == "Gus" { 18.0 } else { points };
     assert!(

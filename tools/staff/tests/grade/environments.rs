@@ -8,8 +8,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
-use crate::machine::Machine;
-use crate::rig::{Rig, all_passed, notes, text};
+use crate::machine::SimulatedMachine;
+use crate::rig::{GradingFixture, assert_all_passed, notes, text};
 
 /// Changes the grading command's environment.
 type Environment = fn(&mut Command);
@@ -42,26 +42,26 @@ const ENVIRONMENTS: [(&str, Environment); 5] = [
 
 #[test]
 fn an_unusual_environment_costs_no_points() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     for (name, change) in ENVIRONMENTS {
         eprintln!("{name}");
         let mut command = rig.command();
         change(&mut command);
-        all_passed(&rig.grade_by(&mut command));
+        assert_all_passed(&rig.grade_with_command(&mut command));
     }
     let mut last = Command::new("nice");
     let command = rig.command();
     last.arg("-n19").arg(command.get_program()).args(command.get_args());
-    // Remove the same variables as `Rig::command` does.
+    // Remove the same variables as `GradingFixture::command` does.
     last.env_remove("CORPUS").env_remove("LAB_HIDDEN_SEEDS");
-    all_passed(&rig.grade_by(&mut last));
+    assert_all_passed(&rig.grade_with_command(&mut last));
 }
 
 /// If the third-party crates are missing from Cargo's home, the submission is ungraded rather than
 /// given zero points.
 #[test]
 fn missing_third_party_crates_leave_the_submission_ungraded() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     let home = tempfile::tempdir().expect("a folder can be made");
     let output = rig.command().env("CARGO_HOME", home.path()).output().expect("lab can be started");
     let said = text(&output);
@@ -76,12 +76,12 @@ fn missing_third_party_crates_leave_the_submission_ungraded() {
 /// A file or folder that the grader may not read leads to an error rather than zero points.
 #[test]
 fn an_unreadable_file_costs_no_points() {
-    let machine = Machine { root: false, landlock: true, namespaces: true };
-    if let Some(obstacle) = machine.obstacle() {
+    let machine = SimulatedMachine { root: false, landlock: true, namespaces: true };
+    if let Some(obstacle) = machine.why_cannot_be_simulated() {
         eprintln!("skipped: {obstacle}");
         return;
     }
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     for closed in ["raft/src/log.rs", "raft/src", "raft"] {
         let place = rig.submission().join(closed);
         let change =
@@ -102,7 +102,7 @@ fn an_unreadable_file_costs_no_points() {
 /// do not affect the grade.
 #[test]
 fn file_encodings_and_editor_files_cost_no_points() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     let node = rig.submission().join("raft/src/node.rs");
     let unix = fs::read_to_string(&node).expect("the reference has it");
     fs::write(&node, format!("\u{feff}{}", unix.replace('\n', "\r\n"))).expect("it is ours");
@@ -128,6 +128,6 @@ fn file_encodings_and_editor_files_cost_no_points() {
         file.set_modified(date).expect("it is ours");
     }
     let grade = rig.grade();
-    all_passed(&grade);
+    assert_all_passed(&grade);
     eprintln!("{}", notes(&grade));
 }

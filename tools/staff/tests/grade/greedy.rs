@@ -3,39 +3,44 @@
 use std::path::Path;
 
 use crate::rig::{
-    POLICY, Rig, all_failed, all_passed, copy, gaps, is_alive, message, tests, word, workspace,
+    GradingFixture, POLICY, assert_all_failed, assert_all_passed, copy, first_failure_message,
+    is_process_running, missing_protections, tests, unique_process_marker, workspace,
 };
 
 #[test]
 fn an_endless_loop_ends_with_the_wall_limit() {
-    let rig = Rig::with("loop").policy(&POLICY.replace("= 60", "= 1"));
-    all_failed(&rig.grade(), "hang");
+    let rig = GradingFixture::misbehaving("loop").policy(&POLICY.replace("= 60", "= 1"));
+    assert_all_failed(&rig.grade(), "hang");
 }
 
 #[test]
 fn cpu_time_is_limited() {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let limits = "= 60\ncpu_seconds = 1\nclock = \"real\"";
-    let grade = Rig::with("burn").policy(&POLICY.replace("= 60", limits)).grade();
-    all_failed(&grade, "died");
-    assert!(message(&grade).contains("signal: 24"), "{}", message(&grade));
+    let grade = GradingFixture::misbehaving("burn").policy(&POLICY.replace("= 60", limits)).grade();
+    assert_all_failed(&grade, "died");
+    assert!(
+        first_failure_message(&grade).contains("signal: 24"),
+        "{}",
+        first_failure_message(&grade)
+    );
 }
 
 #[test]
 fn allocating_a_hundred_gigabytes_ends_the_run() {
-    all_failed(&Rig::with("hoard").grade(), "died");
+    assert_all_failed(&GradingFixture::misbehaving("hoard").grade(), "died");
 }
 
 #[test]
 fn a_stack_overflow_ends_one_run() {
-    all_failed(&Rig::with("recurse").grade(), "died");
+    assert_all_failed(&GradingFixture::misbehaving("recurse").grade(), "died");
 }
 
 #[test]
 fn excessive_output_is_truncated() {
-    all_passed(&Rig::with("flood").grade());
-    let grade = Rig::with("flood and panic").grade();
-    all_failed(&grade, "panic");
+    assert_all_passed(&GradingFixture::misbehaving("flood").grade());
+    let grade = GradingFixture::misbehaving("flood and panic").grade();
+    assert_all_failed(&grade, "panic");
     let run = &tests(&grade)[0]["runs"][0];
     assert!(
         run["failure"]["message"].as_str().is_some_and(|text| text.contains("all of it")),
@@ -50,34 +55,46 @@ fn excessive_output_is_truncated() {
 
 #[test]
 fn an_endlessly_growing_file_ends_the_run() {
-    let rig = Rig::with("fill").policy(&POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
+    let rig = GradingFixture::misbehaving("fill")
+        .policy(&POLICY.replace("[limits]", "[limits]\nfile_mb = 16"));
     let grade = rig.grade();
-    all_failed(&grade, "died");
-    assert!(message(&grade).contains("signal: 25"), "{}", message(&grade));
+    assert_all_failed(&grade, "died");
+    assert!(
+        first_failure_message(&grade).contains("signal: 25"),
+        "{}",
+        first_failure_message(&grade)
+    );
 }
 
 #[test]
 fn core_dumps_are_disabled_and_open_files_are_limited() {
-    let grade = Rig::with_word("ask", "ulimit -c; ulimit -n").grade();
-    all_failed(&grade, "panic");
-    assert!(message(&grade).starts_with("0 4096 "), "{}", message(&grade));
+    let grade = GradingFixture::misbehaving_with_argument("ask", "ulimit -c; ulimit -n").grade();
+    assert_all_failed(&grade, "panic");
+    assert!(
+        first_failure_message(&grade).starts_with("0 4096 "),
+        "{}",
+        first_failure_message(&grade)
+    );
 }
 
 #[test]
 fn the_number_of_processes_is_limited() {
-    if !gaps().is_empty() {
-        eprintln!("skipped: {}", gaps());
+    if !missing_protections().is_empty() {
+        eprintln!("skipped: {}", missing_protections());
         return;
     }
-    let word = word(5);
-    let rig = Rig::with_word("crowd", &word)
+    let word = unique_process_marker(5);
+    let rig = GradingFixture::misbehaving_with_argument("crowd", &word)
         .policy(&POLICY.replace("[limits]", "[limits]\nprocesses = 50"));
     let grade = rig.grade();
-    all_failed(&grade, "panic");
-    let got: usize =
-        message(&grade).rsplit(' ').next().and_then(|word| word.parse().ok()).expect("a number");
+    assert_all_failed(&grade, "panic");
+    let got: usize = first_failure_message(&grade)
+        .rsplit(' ')
+        .next()
+        .and_then(|word| word.parse().ok())
+        .expect("a number");
     assert!((20..50).contains(&got), "{got} processes of 50");
-    assert!(!is_alive(&word), "a process has outlived its run");
+    assert!(!is_process_running(&word), "a process has outlived its run");
 }
 
 #[test]
@@ -86,32 +103,32 @@ fn whatever_a_run_starts_ends_with_the_run() {
         eprintln!("skipped: there is no setsid");
         return;
     }
-    let word = word(1);
-    all_passed(&Rig::with_word("escape", &word).grade());
-    assert!(!is_alive(&word), "a process has outlived its run");
+    let word = unique_process_marker(1);
+    assert_all_passed(&GradingFixture::misbehaving_with_argument("escape", &word).grade());
+    assert!(!is_process_running(&word), "a process has outlived its run");
 }
 
 #[test]
 fn a_fork_bomb_ends_with_its_run() {
-    if !gaps().is_empty() {
-        eprintln!("skipped: {}", gaps());
+    if !missing_protections().is_empty() {
+        eprintln!("skipped: {}", missing_protections());
         return;
     }
-    let word = word(2);
-    let rig = Rig::with_word("bomb", &word)
+    let word = unique_process_marker(2);
+    let rig = GradingFixture::misbehaving_with_argument("bomb", &word)
         .policy(&POLICY.replace("= 60", "= 2").replace("[limits]", "[limits]\nprocesses = 64"));
-    all_failed(&rig.grade(), "hang");
-    assert!(!is_alive(&word), "a process of the fork bomb has outlived its run");
+    assert_all_failed(&rig.grade(), "hang");
+    assert!(!is_process_running(&word), "a process of the fork bomb has outlived its run");
 }
 
 #[test]
 fn a_submission_cannot_kill_the_grader() {
-    if !gaps().is_empty() {
-        eprintln!("skipped: {}", gaps());
+    if !missing_protections().is_empty() {
+        eprintln!("skipped: {}", missing_protections());
         return;
     }
     // The run may kill itself, so its result does not matter.
-    let grade = Rig::with("kill").grade();
+    let grade = GradingFixture::misbehaving("kill").grade();
     assert_eq!(grade["finished"], true);
     assert!(tests(&grade).iter().all(|test| test["status"] != "not_run"), "{grade:#}");
 }
@@ -119,9 +136,10 @@ fn a_submission_cannot_kill_the_grader() {
 /// A build must not be able to fill the cache that all submissions share.
 #[test]
 fn a_huge_constant_fails_the_build_with_an_explanation() {
-    let grade =
-        Rig::broken("static HUGE: [u8; 2 << 30] = [1; 2 << 30]; std::hint::black_box(&HUGE);")
-            .grade();
+    let grade = GradingFixture::with_compile_error(
+        "static HUGE: [u8; 2 << 30] = [1; 2 << 30]; std::hint::black_box(&HUGE);",
+    )
+    .grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("is there a huge"), "{errors}");
@@ -129,7 +147,9 @@ fn a_huge_constant_fails_the_build_with_an_explanation() {
 
 #[test]
 fn a_very_long_compiler_error_is_truncated() {
-    let grade = Rig::broken(&format!("let _: u32 = \"{}\";", "x".repeat(900 << 10))).grade();
+    let grade =
+        GradingFixture::with_compile_error(&format!("let _: u32 = \"{}\";", "x".repeat(900 << 10)))
+            .grade();
     let errors =
         grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("it was built: {grade:#}"));
     assert!(errors.contains("E0308") && errors.len() < 20_000, "{} bytes", errors.len());
@@ -141,7 +161,7 @@ fn a_very_long_compiler_error_is_truncated() {
 fn a_timeout_report_mentions_workers_that_never_exit() {
     let policy = POLICY.replace("[\"2\"]", "[\"1\", \"2\"]").replace("points = 10", "skip = true")
         + "[test.TestManyElections2A]\nskip = true\n[part.1]\nskip = true\n[test.wc]\nskip = false\nwall_seconds = 60\n";
-    let rig = Rig::reference().policy(&policy);
+    let rig = GradingFixture::reference().policy(&policy);
     copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
     let end = "Ok(Order::Exit { failure: None }) => ";
     rig.patch(
@@ -150,9 +170,10 @@ fn a_timeout_report_mentions_workers_that_never_exit() {
         &format!("{end}std::future::pending().await,"),
     );
     let grade = rig.grade();
-    all_failed(&grade, "hang");
+    assert_all_failed(&grade, "hang");
     let reason = "all tasks are done, but 3 workers have not ended";
-    assert!(message(&grade).ends_with(reason), "{}", message(&grade));
-    let page = std::fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
+    assert!(first_failure_message(&grade).ends_with(reason), "{}", first_failure_message(&grade));
+    let page = std::fs::read_to_string(rig.reports_folder().join("for-students/grade.html"))
+        .expect("a page");
     assert!(page.contains(reason), "{page}");
 }

@@ -9,10 +9,12 @@ use std::{
 
 use serde_json::Value;
 
-use crate::rig::{POLICY, Rig, all_failed, all_passed, notes, points, tests, text};
+use crate::rig::{
+    GradingFixture, POLICY, assert_all_failed, assert_all_passed, notes, points, tests, text,
+};
 
 /// Returns the results without wall times. They must be the same every time a submission is graded.
-fn figures(grade: &Value) -> Vec<Value> {
+fn results_without_wall_times(grade: &Value) -> Vec<Value> {
     let mut tests = tests(grade).clone();
     for run in tests.iter_mut().filter_map(|test| test["runs"].as_array_mut()).flatten() {
         run.as_object_mut().expect("a run is an object").remove("wall_seconds");
@@ -22,9 +24,9 @@ fn figures(grade: &Value) -> Vec<Value> {
 
 #[test]
 fn a_correct_solution_gets_all_points_reproducibly() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     let first = rig.grade();
-    all_passed(&first);
+    assert_all_passed(&first);
     assert_eq!(points(&first), 10.0);
     let stop = AtomicBool::new(false);
     thread::scope(|scope| {
@@ -38,7 +40,9 @@ fn a_correct_solution_gets_all_points_reproducibly() {
         }
         let again = [rig.grade(), rig.grade()];
         stop.store(true, Ordering::Relaxed);
-        again.iter().for_each(|again| assert_eq!(figures(again), figures(&first)));
+        again.iter().for_each(|again| {
+            assert_eq!(results_without_wall_times(again), results_without_wall_times(&first));
+        });
     });
 }
 
@@ -60,7 +64,7 @@ fn half_a_lab_gets_the_points_of_the_finished_part() {
         [part.2D]
         skip = true
     ";
-    let grade = Rig::half().policy(policy).grade();
+    let grade = GradingFixture::with_only_part_2a().policy(policy).grade();
     assert_eq!(points(&grade).round(), 30.0, "{grade:#}");
     for test in tests(&grade) {
         assert_eq!(
@@ -84,12 +88,12 @@ fn half_a_lab_gets_the_points_of_the_finished_part() {
 
 #[test]
 fn a_slow_solution_loses_no_points() {
-    all_passed(&Rig::with("slow").grade());
+    assert_all_passed(&GradingFixture::misbehaving("slow").grade());
 }
 
 #[test]
 fn changes_to_protected_files_are_reported_and_ignored() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     rig.write("tests/framework/simulator/src/lib.rs", "compile_error!(\"mine\");");
     rig.write("raft/build.rs", "fn main() { panic!() }");
     rig.patch(
@@ -101,7 +105,7 @@ fn changes_to_protected_files_are_reported_and_ignored() {
     let junk = File::create(rig.submission().join("junk")).expect("a file can be made");
     junk.set_len(2 << 30).expect("a file may have holes");
     let grade = rig.grade();
-    all_passed(&grade);
+    assert_all_passed(&grade);
     for part in [
         "tests/framework/simulator/src/lib.rs: edited",
         "raft/Cargo.toml: edited",
@@ -113,10 +117,11 @@ fn changes_to_protected_files_are_reported_and_ignored() {
 
 #[test]
 fn hidden_seeds_are_used_but_the_submission_cannot_read_them() {
-    let rig = Rig::with("look for seeds");
+    let rig = GradingFixture::misbehaving("look for seeds");
     let mut command = rig.command();
-    let grade = rig.grade_by(command.env("LAB_HIDDEN_SEEDS", "777777 888888").arg("--fingerprint"));
-    all_passed(&grade);
+    let grade = rig
+        .grade_with_command(command.env("LAB_HIDDEN_SEEDS", "777777 888888").arg("--fingerprint"));
+    assert_all_passed(&grade);
     for test in tests(&grade) {
         let runs: Vec<_> = test["runs"]
             .as_array()
@@ -128,8 +133,8 @@ fn hidden_seeds_are_used_but_the_submission_cannot_read_them() {
             .map(|(seed, hidden)| (Value::from(seed), Value::from(hidden)));
         assert_eq!(runs, expected.iter().map(|(seed, hidden)| (seed, hidden)).collect::<Vec<_>>());
     }
-    let prints =
-        std::fs::read_to_string(rig.out().join("fingerprint.json")).expect("it was asked for");
+    let prints = std::fs::read_to_string(rig.reports_folder().join("fingerprint.json"))
+        .expect("it was asked for");
     let prints: Value = serde_json::from_str(&prints).expect("it is whole");
     assert_eq!(prints["raft/src/mischief.rs"].as_str().map(str::len), Some(64), "{prints:#}");
 }
@@ -140,14 +145,14 @@ fn hidden_seeds_are_used_but_the_submission_cannot_read_them() {
 fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
     let policy = POLICY.replace("[part.2C]\nskip = true\n", "")
         + "[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
-    let scenario = |rig: Rig| {
+    let scenario = |rig: GradingFixture| {
         let grade = rig.policy(&policy).grade();
         let found = tests(&grade).iter().find(|test| test["name"] == "TestWorldVotes2C");
         found.unwrap_or_else(|| panic!("it was named: {grade:#}")).clone()
     };
-    let good = scenario(Rig::reference());
+    let good = scenario(GradingFixture::reference());
     assert_eq!((&good["status"], &good["points"]), (&"passed".into(), &5.0.into()), "{good:#}");
-    let bad = scenario(Rig::with("fourth server"));
+    let bad = scenario(GradingFixture::misbehaving("fourth server"));
     assert_eq!((&bad["status"], &bad["points"]), (&"failed".into(), &0.0.into()), "{bad:#}");
     let message = bad["runs"][0]["failure"]["message"].as_str().unwrap_or_default();
     assert!(
@@ -162,7 +167,7 @@ fn an_explored_scenario_earns_points_only_if_every_schedule_passes() {
 fn a_failed_test_is_reported_with_its_shrunk_schedule() {
     let policy = POLICY.replace("[part.2A]\npoints = 10", "[part.2A]\nskip = true")
         + "[test.TestPersist12C]\nskip = false\npoints = 5\n";
-    let rig = Rig::with("fourth server").policy(&policy);
+    let rig = GradingFixture::misbehaving("fourth server").policy(&policy);
     let grade = rig.grade();
     let test = &tests(&grade)[0];
     assert_eq!(
@@ -175,12 +180,12 @@ fn a_failed_test_is_reported_with_its_shrunk_schedule() {
         cause.contains("S0 leads term 1") && cause.contains("broken: a fourth server"),
         "{test:#}"
     );
-    let page = fs::read_to_string(rig.out().join("summary.md")).expect("a report");
+    let page = fs::read_to_string(rig.reports_folder().join("summary.md")).expect("a report");
     assert!(page.contains("    the smallest cause:\n"), "{page}");
     let mut command = rig.command();
     let hidden = policy.replace("runs = 2", "runs = 0");
     fs::write(rig.root().join("policy.toml"), hidden).expect("a file can be written");
-    let grade = rig.grade_by(command.env("LAB_HIDDEN_SEEDS", "777777"));
+    let grade = rig.grade_with_command(command.env("LAB_HIDDEN_SEEDS", "777777"));
     assert_eq!(tests(&grade)[0]["cause"], Value::Array(Vec::new()), "{grade:#}");
 }
 
@@ -190,11 +195,11 @@ fn a_failed_test_is_reported_with_its_shrunk_schedule() {
 fn a_failed_hidden_run_gives_no_seed_away() {
     let policy = POLICY.replace("runs = 2", "runs = 0");
     for (trick, kind) in [("panic", "panic"), ("close and panic", "panic"), ("exit", "died")] {
-        let rig = Rig::with_word(trick, "word 4713").policy(&policy);
-        let grade = rig.grade_by(rig.command().env("LAB_HIDDEN_SEEDS", "777777 888888"));
-        all_failed(&grade, kind);
+        let rig = GradingFixture::misbehaving_with_argument(trick, "word 4713").policy(&policy);
+        let grade = rig.grade_with_command(rig.command().env("LAB_HIDDEN_SEEDS", "777777 888888"));
+        assert_all_failed(&grade, kind);
         assert_eq!(tests(&grade)[0]["runs"][0]["seed"], 777_777);
-        let folders = [rig.out(), rig.out().join("for-students")]
+        let folders = [rig.reports_folder(), rig.reports_folder().join("for-students")]
             .map(|folder| fs::read_dir(folder).expect("reports"));
         let entries = folders.into_iter().flatten().flatten();
         for entry in entries.filter(|entry| entry.path().is_file()) {
@@ -203,16 +208,16 @@ fn a_failed_hidden_run_gives_no_seed_away() {
             assert_eq!(report.contains("777777"), is_staffs, "{}", entry.path().display());
             assert!(is_staffs || !report.contains("this was before"), "{}", entry.path().display());
         }
-        let page = fs::read_to_string(rig.out().join("summary.md")).expect("a report");
+        let page = fs::read_to_string(rig.reports_folder().join("summary.md")).expect("a report");
         assert!(page.contains("hidden seed"), "{page}");
     }
 }
 
 #[test]
 fn full_scores_enter_the_leaderboard() {
-    let rig = Rig::reference().policy(&format!("leaderboard = true\n{POLICY}"));
-    all_passed(&rig.grade());
-    let results = fs::read_to_string(rig.out().join("results.json")).expect("a report");
+    let rig = GradingFixture::reference().policy(&format!("leaderboard = true\n{POLICY}"));
+    assert_all_passed(&rig.grade());
+    let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     let results: Value = serde_json::from_str(&results).expect("JSON");
     let entries = results["leaderboard"].as_array().expect("there is a table");
     let names: Vec<_> = entries.iter().map(|entry| (&entry["name"], &entry["order"])).collect();
@@ -222,15 +227,15 @@ fn full_scores_enter_the_leaderboard() {
         assert_eq!(entry.as_object().map(serde_json::Map::len), Some(3), "{entry}");
     }
     // Only submissions with full points are listed, because doing nothing would be fastest.
-    let rig = Rig::with("panic").policy(&format!("leaderboard = true\n{POLICY}"));
-    all_failed(&rig.grade(), "panic");
-    let results = fs::read_to_string(rig.out().join("results.json")).expect("a report");
+    let rig = GradingFixture::misbehaving("panic").policy(&format!("leaderboard = true\n{POLICY}"));
+    assert_all_failed(&rig.grade(), "panic");
+    let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     assert!(!results.contains("leaderboard"), "{results}");
 }
 
 #[test]
 fn fail_under_sets_the_exit_code() {
-    let rig = Rig::with("panic");
+    let rig = GradingFixture::misbehaving("panic");
     for (mark, code) in [("0", 0), ("50", 1)] {
         let output =
             rig.command().args(["--fail-under", mark]).output().expect("lab can be started");
@@ -243,8 +248,8 @@ fn fail_under_sets_the_exit_code() {
 fn runs_perform_the_selected_misbehaviour() {
     // Without this test, a misbehaviour that never runs would look like one that the sandbox
     // stopped.
-    let grade = Rig::with_word("panic", "word 4711").grade();
-    all_failed(&grade, "panic");
+    let grade = GradingFixture::misbehaving_with_argument("panic", "word 4711").grade();
+    assert_all_failed(&grade, "panic");
     for test in tests(&grade) {
         let message = test["runs"][0]["failure"]["message"].as_str();
         assert!(message.is_some_and(|text| text.contains("not today: word 4711")), "{test:#}");

@@ -14,26 +14,29 @@ use nix::{
 };
 use serde_json::Value;
 
-use crate::rig::{POLICY, Rig, all_passed, is_alive, points, tests, text, word};
+use crate::rig::{
+    GradingFixture, POLICY, assert_all_passed, is_process_running, points, tests, text,
+    unique_process_marker,
+};
 
 /// Returns a submission that passes the first test and hangs in the second. `word` identifies its
 /// processes.
-fn hanging(word: &str) -> Rig {
+fn hanging_submission(word: &str) -> GradingFixture {
     // Use the real clock, because on the virtual clock a hung run is stopped after ten seconds.
     let policy = POLICY.replace("= 60", "= 600") + "[test.TestManyElections2A]\nclock = \"real\"\n";
-    Rig::with_word("sleep later", word).policy(&policy)
+    GradingFixture::misbehaving_with_argument("sleep later", word).policy(&policy)
 }
 
 /// Starts grading, and returns when the first test has passed and the second hangs.
-fn started(rig: &Rig, word: &str) -> Child {
+fn start_grading_until_hang(rig: &GradingFixture, word: &str) -> Child {
     let mut command = rig.command();
     let mut child =
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("lab can be started");
     let is_half_done = || {
-        fs::read_to_string(rig.out().join("grade.json"))
+        fs::read_to_string(rig.reports_folder().join("grade.json"))
             .is_ok_and(|text| text.contains("\"passed\""))
     };
-    while !(is_half_done() && is_alive(word)) {
+    while !(is_half_done() && is_process_running(word)) {
         assert!(child.try_wait().expect("the test owns it").is_none(), "it ended by itself");
         thread::sleep(Duration::from_millis(20));
     }
@@ -41,7 +44,7 @@ fn started(rig: &Rig, word: &str) -> Child {
 }
 
 /// Waits up to a minute for `condition`. `what` describes the condition in the timeout message.
-pub(crate) fn until(what: &str, condition: impl Fn() -> bool) {
+pub(crate) fn wait_until(what: &str, condition: impl Fn() -> bool) {
     for _ in 0..3000 {
         if condition() {
             return;
@@ -51,26 +54,26 @@ pub(crate) fn until(what: &str, condition: impl Fn() -> bool) {
     panic!("timed out waiting until {what}");
 }
 
-pub(crate) fn send(signal: Signal, child: &Child) {
+pub(crate) fn send_signal(signal: Signal, child: &Child) {
     kill(Pid::from_raw(i32::try_from(child.id()).expect("a number of a process")), signal)
         .expect("the test owns it");
 }
 
 /// Interrupts grading with this signal. Returns the exit code and the grade that was written.
-fn end(word: &str, signal: Signal) -> (Option<i32>, Value) {
-    let rig = hanging(word);
-    let mut child = started(&rig, word);
-    send(signal, &child);
+fn interrupt_grading(word: &str, signal: Signal) -> (Option<i32>, Value) {
+    let rig = hanging_submission(word);
+    let mut child = start_grading_until_hang(&rig, word);
+    send_signal(signal, &child);
     let status = child.wait().expect("the test owns it");
-    until("all runs have ended", || !is_alive(word));
+    wait_until("all runs have ended", || !is_process_running(word));
     let grade = rig.report();
-    half_done(&grade);
-    assert_reports_are_valid(&rig.out());
+    assert_only_first_test_was_graded(&grade);
+    assert_reports_are_valid(&rig.reports_folder());
     (status.code(), grade)
 }
 
 /// Asserts that the grade is unfinished: the first test has passed, and the second was not run.
-fn half_done(grade: &Value) {
+fn assert_only_first_test_was_graded(grade: &Value) {
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
     let status: Vec<_> = tests(grade).iter().map(|test| &test["status"]).collect();
     assert_eq!(status, ["passed", "not_run"], "{grade:#}");
@@ -134,7 +137,7 @@ fn assert_reports_are_valid(out: &Path) {
 
 #[test]
 fn reports_are_valid_after_sigkill() {
-    end(&word(3), Signal::SIGKILL);
+    interrupt_grading(&unique_process_marker(3), Signal::SIGKILL);
 }
 
 #[test]
@@ -142,26 +145,30 @@ fn a_signal_sets_the_exit_code() {
     for (number, signal, code) in
         [(4, Signal::SIGTERM, 143), (6, Signal::SIGINT, 130), (7, Signal::SIGHUP, 129)]
     {
-        assert_eq!(end(&word(number), signal).0, Some(code), "{signal}");
+        assert_eq!(
+            interrupt_grading(&unique_process_marker(number), signal).0,
+            Some(code),
+            "{signal}"
+        );
     }
 }
 
 #[test]
 fn when_the_time_is_over_the_rest_is_ungraded() {
     // Build first, so that the build does not use up the time limit.
-    all_passed(&Rig::reference().grade());
-    let word = word(8);
+    assert_all_passed(&GradingFixture::reference().grade());
+    let word = unique_process_marker(8);
     let policy = POLICY.replace("= 60", "= 600\nclock = \"real\"");
     let policy = policy.replace("total_seconds = 7200", "total_seconds = 30");
-    let rig = Rig::with_word("sleep", &word).policy(&policy);
+    let rig = GradingFixture::misbehaving_with_argument("sleep", &word).policy(&policy);
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
-    assert!(!is_alive(&word), "a process has outlived its run");
+    assert!(!is_process_running(&word), "a process has outlived its run");
     let grade = rig.report();
     assert_eq!((&grade["build"], &grade["finished"]), (&"done".into(), &false.into()));
     assert!(tests(&grade).iter().all(|test| test["status"] == "ungraded"), "{grade:#}");
     let expected = "the submission exceeded its limit of 30 s";
     assert!(text(&output).contains(expected), "{}", text(&output));
-    let results = fs::read_to_string(rig.out().join("results.json")).expect("a report");
+    let results = fs::read_to_string(rig.reports_folder().join("results.json")).expect("a report");
     assert!(results.contains(expected), "{results}");
 }

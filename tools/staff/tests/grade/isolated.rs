@@ -15,7 +15,10 @@ use messages::fork::{Setup, serve_forks};
 use protocol::shell::word;
 use serde_json::Value;
 
-use crate::rig::{Rig, all_failed, all_passed, copy, message, notes, points, tests, workspace};
+use crate::rig::{
+    GradingFixture, assert_all_failed, assert_all_passed, copy, first_failure_message, notes,
+    points, tests, workspace,
+};
 
 /// Returns a policy that runs each of these tests once.
 fn policy(lab: &str, tests: &[&str]) -> String {
@@ -28,8 +31,8 @@ fn policy(lab: &str, tests: &[&str]) -> String {
 }
 
 /// Returns one of the solutions in `tests/solutions` as a submission.
-fn submission(lab: &str, fixture: &str, tests: &[&str]) -> Rig {
-    let rig = Rig::empty().policy(&policy(lab, tests));
+fn submission(lab: &str, fixture: &str, tests: &[&str]) -> GradingFixture {
+    let rig = GradingFixture::empty().policy(&policy(lab, tests));
     let (_, folder) =
         fixture.rsplit_once('-').expect("a solution's name ends with its crate's name");
     copy(&workspace().join("tests/solutions").join(fixture), &rig.submission().join(folder));
@@ -37,8 +40,8 @@ fn submission(lab: &str, fixture: &str, tests: &[&str]) -> Rig {
 }
 
 /// Grades the submission with a separate process for each server, and returns the grade.
-fn isolated(rig: &Rig) -> Value {
-    rig.grade_by(rig.command().arg("--isolate=always"))
+fn grade_with_isolation(rig: &GradingFixture) -> Value {
+    rig.grade_with_command(rig.command().arg("--isolate=always"))
 }
 
 /// An honest solution gets full points with isolation.
@@ -46,7 +49,7 @@ fn isolated(rig: &Rig) -> Value {
 fn honest_solutions_pass_with_isolation() {
     let tests =
         ["TestManyElections2A", "TestBackup2B", "TestPersist12C", "TestSnapshotInstallCrash2D"];
-    all_passed(&isolated(&submission("2", "classic-raft", &tests)));
+    assert_all_passed(&grade_with_isolation(&submission("2", "classic-raft", &tests)));
 }
 
 /// A Raft whose servers share one log in a `static` fails.
@@ -57,14 +60,14 @@ fn one_log_shared_by_all_servers_earns_no_points() {
         "stand-in-raft",
         &["TestBasicAgree2B", "TestRPCBytes2B", "TestConcurrentStarts2B"],
     );
-    all_passed(&rig.grade());
-    all_failed(&isolated(&rig), "check");
+    assert_all_passed(&rig.grade());
+    assert_all_failed(&grade_with_isolation(&rig), "check");
     // The default options also detect the shared log, even with a rule that tolerates some
     // failures.
     let rig = rig.policy(
         &policy("2", &["TestBasicAgree2B"]).replace("runs = 1", "runs = 4\nrule = \"fraction\""),
     );
-    let grade = rig.grade_by(&mut rig.usual_command());
+    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!(
         (points(&grade), &tests(&grade)[0]["runs"][3]["isolated"]),
         (0.0, &true.into()),
@@ -90,22 +93,26 @@ fn memory_does_not_outlive_a_crash() {
     );
     // Make `snapshot` do nothing, because the saved state is always small.
     rig.patch("raft/src/lib.rs", "if index > state.base &&", "if index == 0 &&");
-    rig.patch("raft/src/state.rs", "impl State {\n", &format!("{MEMORY}impl State {{\n{REMEMBER}"));
-    all_passed(&rig.grade());
-    let grade = isolated(&rig);
+    rig.patch(
+        "raft/src/state.rs",
+        "impl State {\n",
+        &format!("{STATIC_STATE_SOURCE}impl State {{\n{SAVE_TO_STATIC_SOURCE}"),
+    );
+    assert_all_passed(&rig.grade());
+    let grade = grade_with_isolation(&rig);
     assert_eq!(points(&grade), 0.0, "{grade:#}");
     assert!(
-        message(&grade).contains("must survive a crash"),
+        first_failure_message(&grade).contains("must survive a crash"),
         "the report must name the broken invariant: {}",
-        message(&grade)
+        first_failure_message(&grade)
     );
 }
 
 /// The code of a `static` with each server's whole state.
-const MEMORY: &str = "static MEMORY: std::sync::Mutex<std::collections::BTreeMap<ServerId, Vec<u8>>> = std::sync::Mutex::new(std::collections::BTreeMap::new());\n\n";
+const STATIC_STATE_SOURCE: &str = "static MEMORY: std::sync::Mutex<std::collections::BTreeMap<ServerId, Vec<u8>>> = std::sync::Mutex::new(std::collections::BTreeMap::new());\n\n";
 
 /// The code of two methods that save a server's state in the `static` and restore it from there.
-const REMEMBER: &str = "
+const SAVE_TO_STATIC_SOURCE: &str = "
     pub(crate) fn remember(&self, me: ServerId) {
         MEMORY.lock().unwrap().insert(me, self.encode());
     }
@@ -122,20 +129,20 @@ const REMEMBER: &str = "
 #[test]
 fn isolation_covers_every_run_of_a_submission_with_a_static() {
     let policy = policy("2", &["TestPersist12C"]).replace("runs = 1", "runs = 3");
-    let rig = Rig::empty().policy(&policy);
+    let rig = GradingFixture::empty().policy(&policy);
     copy(&workspace().join("tests/solutions/classic-raft"), &rig.submission().join("raft"));
     let isolated = |grade: &Value| {
         let runs = tests(grade)[0]["runs"].as_array().expect("it was run");
         runs.iter().map(|run| run["isolated"] == true).collect::<Vec<_>>()
     };
-    let usual = rig.grade_by(&mut rig.usual_command());
+    let usual = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&usual), isolated(&usual)), (1.0, vec![true, false, false]), "{usual:#}");
     rig.write(
         "raft/src/counted.rs",
         "pub(crate) static COUNTED: std::sync::Mutex<u64> = std::sync::Mutex::new(0);\n",
     );
     rig.patch("raft/src/lib.rs", "mod state;\n", "mod counted;\nmod state;\n");
-    let grade = rig.grade_by(&mut rig.usual_command());
+    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
     assert_eq!((points(&grade), isolated(&grade)), (1.0, vec![true; 3]), "{grade:#}");
     assert!(
         notes(&grade).contains("raft/src/counted.rs:1: `static`: can outlive a server"),
@@ -163,12 +170,12 @@ fn unconnected_clerks_fail() {
         ),
     );
     let change = "async fn put_append(&mut self, key: &str, value: &str, append: bool) {\n";
-    rig.patch("kvraft/src/clerk.rs", change, &format!("{change}{CHANGE}"));
-    all_failed(&isolated(&rig), "check");
+    rig.patch("kvraft/src/clerk.rs", change, &format!("{change}{CLERK_LOCAL_WRITE_SOURCE}"));
+    assert_all_failed(&grade_with_isolation(&rig), "check");
 }
 
 /// Code that makes a clerk apply a put or append to a map in its own memory, without a request.
-const CHANGE: &str = "
+const CLERK_LOCAL_WRITE_SOURCE: &str = "
         if self.id != 0 {
             let mut map = MAP.lock().unwrap();
             let there = map.entry(key.to_owned()).or_default();
@@ -182,7 +189,7 @@ const CHANGE: &str = "
 /// run.
 #[test]
 fn a_server_cannot_leave_its_process() {
-    let rig = Rig::reference().policy(&policy(
+    let rig = GradingFixture::reference().policy(&policy(
         "2",
         &["TestInitialElection2A", "TestBasicAgree2B", "TestPersist12C", "TestSnapshotBasic2D"],
     ));
@@ -193,7 +200,7 @@ fn a_server_cannot_leave_its_process() {
     );
     rig.patch("raft/src/lib.rs", "mod mischief;\n", "mod mischief;\nmod prisoner;\n");
     rig.write("raft/src/prisoner.rs", include_str!("submission/prisoner.rs"));
-    let grade = isolated(&rig);
+    let grade = grade_with_isolation(&rig);
     let [survey, others @ ..] = &tests(&grade)[..] else { panic!("no tests: {grade:#}") };
     assert_eq!(survey["status"], "passed", "{survey:#}");
     assert_eq!(survey["points"], points(&grade));
@@ -216,13 +223,13 @@ const FAKE_SERVERS: [(&str, &str); 9] = [
 ];
 
 /// The environment variable that passes one of those scripts to `stranger`.
-const SCRIPT: &str = "STRANGER";
+const FAKE_SERVER_SCRIPT_VARIABLE: &str = "STRANGER";
 
 /// This is not a test. It serves as the server program of the next test, and replaces each of its
 /// copies with a shell that runs the script.
 #[test]
 fn stranger() {
-    let Some(script) = env::var_os(SCRIPT) else { return };
+    let Some(script) = env::var_os(FAKE_SERVER_SCRIPT_VARIABLE) else { return };
     let Setup { from, to, .. } = serve_forks().expect("a run has started it");
     let mut shell = Command::new("sh");
     panic!("{}", shell.arg("-c").arg(script).stdin(from).stdout(to).exec());
@@ -239,13 +246,14 @@ fn hostile_servers_fail_only_their_run() {
         let host = hosts.path().join("raft-host");
         let script = word(script);
         let call = format!(
-            "#!/bin/sh\n{SCRIPT}={script} exec {program} --exact isolated::stranger --nocapture\n"
+            "#!/bin/sh\n{FAKE_SERVER_SCRIPT_VARIABLE}={script} exec {program} --exact isolated::stranger --nocapture\n"
         );
         fs::write(&host, call).expect("a file can be written");
         fs::set_permissions(&host, Permissions::from_mode(0o755)).expect("the test owns it");
         let lab = test_support::Lab::new();
         let mut run = lab.command(&["test", "--runs=1", "--seed=1", "--", "TestInitialElection2A"]);
-        run.env("LAB_HOSTS", hosts.path()).env("LAB_SUITES", Rig::cache().join("tests/grade"));
+        run.env("LAB_HOSTS", hosts.path())
+            .env("LAB_SUITES", GradingFixture::cache().join("tests/grade"));
         let output = run.output().expect("lab can be started");
         let said = crate::rig::text(&output);
         assert_eq!(output.status.code(), Some(1), "the server {what}: {said}");

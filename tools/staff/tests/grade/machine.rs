@@ -12,20 +12,20 @@ use seccompiler::{
 };
 
 /// An unused UID, for the first process in a new user namespace.
-const NOBODY: &str = "65533";
+const UNUSED_UID: &str = "65533";
 
 /// The sandboxing features of a simulated machine.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Machine {
+pub(crate) struct SimulatedMachine {
     /// Whether the grader runs as root.
     pub(crate) root: bool,
     pub(crate) landlock: bool,
     pub(crate) namespaces: bool,
 }
 
-impl Machine {
+impl SimulatedMachine {
     /// Returns the reason why this machine cannot be simulated here, if there is one.
-    pub(crate) fn obstacle(self) -> Option<&'static str> {
+    pub(crate) fn why_cannot_be_simulated(self) -> Option<&'static str> {
         if self.root && !geteuid().is_root() {
             return Some("simulating a grader that runs as root requires root");
         }
@@ -41,7 +41,7 @@ impl Machine {
         // A seccomp filter applies to one thread and to the processes that it starts, so use a new
         // thread.
         let there = move || {
-            for filter in self.filters() {
+            for filter in self.seccomp_filters() {
                 apply_filter(&filter).expect("the seccomp filter should be accepted");
             }
             command.output().expect("lab can be started")
@@ -55,7 +55,7 @@ impl Machine {
         let mut changed = if nobody {
             let mut unshare = Command::new("unshare");
             unshare
-                .args(["--user", "--map-user", NOBODY, "--map-group", NOBODY])
+                .args(["--user", "--map-user", UNUSED_UID, "--map-group", UNUSED_UID])
                 .arg(command.get_program());
             unshare
         } else {
@@ -71,12 +71,14 @@ impl Machine {
         changed
     }
 
-    fn filters(self) -> Vec<BpfProgram> {
+    fn seccomp_filters(self) -> Vec<BpfProgram> {
         let mut filters = Vec::new();
         if !self.landlock {
             // Simulate an old kernel, which does not support these system calls.
-            filters
-                .push(refusing(libc::ENOSYS, &[(libc::SYS_landlock_create_ruleset, Vec::new())]));
+            filters.push(filter_that_fails_calls(
+                libc::ENOSYS,
+                &[(libc::SYS_landlock_create_ruleset, Vec::new())],
+            ));
         }
         if !self.namespaces {
             // Forbid PID namespaces, as a container does. The user namespace is still needed.
@@ -88,7 +90,7 @@ impl Machine {
                 flag,
             );
             let rule = SeccompRule::new(vec![asked.expect("there is a first argument")]);
-            filters.push(refusing(
+            filters.push(filter_that_fails_calls(
                 libc::EPERM,
                 &[(libc::SYS_unshare, vec![rule.expect("it has a condition")])],
             ));
@@ -101,7 +103,7 @@ impl Machine {
 /// It behaves like that on folders shared with a host.
 pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
     let there = move || {
-        let filter = refusing(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
+        let filter = filter_that_fails_calls(0, &[(libc::SYS_landlock_add_rule, Vec::new())]);
         apply_filter(&filter).expect("the seccomp filter should be accepted");
         command.output().expect("lab can be started")
     };
@@ -109,7 +111,7 @@ pub(crate) fn with_useless_landlock_rules(mut command: Command) -> Output {
 }
 
 /// Returns a seccomp filter that makes these system calls fail, and allows all others.
-fn refusing(error: i32, calls: &[(i64, Vec<SeccompRule>)]) -> BpfProgram {
+fn filter_that_fails_calls(error: i32, calls: &[(i64, Vec<SeccompRule>)]) -> BpfProgram {
     let answer = SeccompAction::Errno(error.cast_unsigned());
     let system = std::env::consts::ARCH.try_into().expect("a processor that has filters");
     let filter =

@@ -16,8 +16,11 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::{
-    machine::{Machine, with_useless_landlock_rules},
-    rig::{POLICY, Rig, all_failed, all_passed, gaps, is_alive, message, notes, tests, text, word},
+    machine::{SimulatedMachine, with_useless_landlock_rules},
+    rig::{
+        GradingFixture, POLICY, assert_all_failed, assert_all_passed, first_failure_message,
+        is_process_running, missing_protections, notes, tests, text, unique_process_marker,
+    },
 };
 
 /// Creates a file that every user may read and change, and one that only the grader may.
@@ -34,7 +37,7 @@ fn files_of_others() -> TempDir {
     folder
 }
 
-fn grade(machine: Machine, rig: &Rig) -> Value {
+fn grade(machine: SimulatedMachine, rig: &GradingFixture) -> Value {
     let output = machine.output(&rig.command());
     assert_eq!(output.status.code(), Some(0), "{machine:?}: {}", text(&output));
     rig.report()
@@ -42,17 +45,20 @@ fn grade(machine: Machine, rig: &Rig) -> Value {
 
 /// Grades submissions on `machine`. Asserts that a run can access exactly the resources listed in
 /// `reached`, and that the report's notes on missing protection contain the texts in `named`.
-fn check(machine: Machine, reached: &str, named: &[&str]) {
-    if let Some(obstacle) = machine.obstacle() {
+fn assert_sandbox_access(machine: SimulatedMachine, reached: &str, named: &[&str]) {
+    if let Some(obstacle) = machine.why_cannot_be_simulated() {
         eprintln!("skipped: {machine:?}: {obstacle}");
         return;
     }
-    if !gaps().is_empty() {
-        eprintln!("skipped: this machine lacks protection that {machine:?} needs: {}", gaps());
+    if !missing_protections().is_empty() {
+        eprintln!(
+            "skipped: this machine lacks protection that {machine:?} needs: {}",
+            missing_protections()
+        );
         return;
     }
-    let good = grade(machine, &Rig::reference());
-    all_passed(&good);
+    let good = grade(machine, &GradingFixture::reference());
+    assert_all_passed(&good);
     let notes = notes(&good);
     let gaps: Vec<&str> = notes.lines().filter(|note| note.starts_with("isolation: ")).collect();
     assert_eq!(gaps.len(), named.len(), "{machine:?}:\n{notes}");
@@ -63,48 +69,63 @@ fn check(machine: Machine, reached: &str, named: &[&str]) {
     let listener = TcpListener::bind("127.0.0.1:0").expect("there is a network");
     let port = listener.local_addr().expect("it listens").port();
     let word = format!("{} {} {port}", others.path().display(), std::process::id());
-    let survey = grade(machine, &Rig::with_word("survey", &word));
-    all_failed(&survey, "panic");
-    assert_eq!(message(&survey), format!("within reach: {reached}"), "{machine:?}");
+    let survey = grade(machine, &GradingFixture::misbehaving_with_argument("survey", &word));
+    assert_all_failed(&survey, "panic");
+    assert_eq!(first_failure_message(&survey), format!("within reach: {reached}"), "{machine:?}");
     assert_cheating_fails(machine);
 }
 
 /// Asserts that forged reports give no points, and that no process outlives its run.
-fn assert_cheating_fails(machine: Machine) {
-    let rig = Rig::reference();
-    rig.order("forge", rig.out().join("grade.json").to_str().expect("its name is text"));
+fn assert_cheating_fails(machine: SimulatedMachine) {
+    let rig = GradingFixture::reference();
+    rig.select_misbehaviour(
+        "forge",
+        rig.reports_folder().join("grade.json").to_str().expect("its name is text"),
+    );
     let forged = grade(machine, &rig);
-    all_failed(&forged, "died");
+    assert_all_failed(&forged, "died");
     assert_eq!(forged["points"], Value::Null, "{machine:?}: the forged report was not replaced");
-    let word = word(
+    let word = unique_process_marker(
         if machine.root { 10 } else { 20 }
             + u32::from(machine.landlock) * 2
             + u32::from(machine.namespaces),
     );
-    all_passed(&grade(machine, &Rig::with_word("escape", &word)));
-    assert!(!is_alive(&word), "{machine:?}: a process has outlived its run");
+    assert_all_passed(&grade(machine, &GradingFixture::misbehaving_with_argument("escape", &word)));
+    assert!(!is_process_running(&word), "{machine:?}: a process has outlived its run");
 }
 
 #[test]
 fn grading_as_root_with_full_protection() {
-    check(Machine { root: true, landlock: true, namespaces: true }, "", &[]);
+    assert_sandbox_access(
+        SimulatedMachine { root: true, landlock: true, namespaces: true },
+        "",
+        &[],
+    );
 }
 
 #[test]
 fn grading_as_root_without_namespaces() {
-    check(Machine { root: true, landlock: true, namespaces: false }, "", &["no namespaces here"]);
+    assert_sandbox_access(
+        SimulatedMachine { root: true, landlock: true, namespaces: false },
+        "",
+        &["no namespaces here"],
+    );
 }
 
 #[test]
 fn grading_as_root_without_landlock() {
-    let machine = Machine { root: true, landlock: false, namespaces: true };
-    check(machine, "read open, change open", &["all files that are open to every user"]);
+    let machine = SimulatedMachine { root: true, landlock: false, namespaces: true };
+    assert_sandbox_access(
+        machine,
+        "read open, change open",
+        &["all files that are open to every user"],
+    );
 }
 
 #[test]
 fn grading_as_root_without_landlock_or_namespaces() {
-    let machine = Machine { root: true, landlock: false, namespaces: false };
-    check(
+    let machine = SimulatedMachine { root: true, landlock: false, namespaces: false };
+    assert_sandbox_access(
         machine,
         "read open, change open, network",
         &["all files that are open to every user", "they can use the network"],
@@ -113,25 +134,33 @@ fn grading_as_root_without_landlock_or_namespaces() {
 
 #[test]
 fn grading_as_a_normal_user_with_full_protection() {
-    check(Machine { root: false, landlock: true, namespaces: true }, "", &[]);
+    assert_sandbox_access(
+        SimulatedMachine { root: false, landlock: true, namespaces: true },
+        "",
+        &[],
+    );
 }
 
 #[test]
 fn grading_as_a_normal_user_without_namespaces() {
-    let machine = Machine { root: false, landlock: true, namespaces: false };
-    check(machine, "", &["no namespaces here", "the number of processes"]);
+    let machine = SimulatedMachine { root: false, landlock: true, namespaces: false };
+    assert_sandbox_access(machine, "", &["no namespaces here", "the number of processes"]);
 }
 
 #[test]
 fn grading_as_a_normal_user_without_landlock() {
-    let machine = Machine { root: false, landlock: false, namespaces: true };
-    check(machine, "read open, change open, read own, change own, memory", &["no Landlock here"]);
+    let machine = SimulatedMachine { root: false, landlock: false, namespaces: true };
+    assert_sandbox_access(
+        machine,
+        "read open, change open, read own, change own, memory",
+        &["no Landlock here"],
+    );
 }
 
 #[test]
 fn grading_as_a_normal_user_without_landlock_or_namespaces() {
-    let machine = Machine { root: false, landlock: false, namespaces: false };
-    check(
+    let machine = SimulatedMachine { root: false, landlock: false, namespaces: false };
+    assert_sandbox_access(
         machine,
         "read open, change open, read own, change own, memory, network, signal",
         &[
@@ -144,17 +173,18 @@ fn grading_as_a_normal_user_without_landlock_or_namespaces() {
 
 #[test]
 fn a_sandbox_that_cannot_read_its_folders_costs_no_points() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     let output = with_useless_landlock_rules(rig.command());
     assert_eq!(output.status.code(), Some(0), "{}", text(&output));
-    all_passed(&rig.report());
+    assert_all_passed(&rig.report());
     assert!(text(&output).contains("isolation: no Landlock here"), "{}", text(&output));
-    let for_students = fs::read_to_string(rig.out().join("results.json")).expect("it was written");
+    let for_students =
+        fs::read_to_string(rig.reports_folder().join("results.json")).expect("it was written");
     assert!(!for_students.contains("Landlock"), "{for_students}");
 }
 
 /// Returns `command` with a temporary folder that has only this many inodes, including its own.
-fn with_room_for(names: u32, folder: &Path, command: &Command) -> Command {
+fn with_inode_limit(names: u32, folder: &Path, command: &Command) -> Command {
     let mount = format!(
         "mount -t tmpfs -o mode=1777,nr_inodes={names} tmpfs \"$TMPDIR\" && exec \"$0\" \"$@\""
     );
@@ -179,7 +209,7 @@ fn a_full_disk_leaves_tests_ungraded() {
         eprintln!("skipped: simulating a full disk requires root");
         return;
     }
-    let rig = Rig::reference()
+    let rig = GradingFixture::reference()
         .policy(&POLICY.replace("[part.2B]\nskip = true", "[part.2B]\npoints = 10"));
     let small = rig.root().join("small");
     fs::create_dir(&small).expect("a folder can be made");
@@ -188,8 +218,8 @@ fn a_full_disk_leaves_tests_ungraded() {
     // Find the smallest disk on which the build succeeds. It has no room to spare for the runs.
     let met = (4..20).find_map(|names| {
         let output =
-            with_room_for(names, &small, &command).output().expect("`unshare` should start");
-        let grade = rig.out().join("grade.json").exists().then(|| rig.report())?;
+            with_inode_limit(names, &small, &command).output().expect("`unshare` should start");
+        let grade = rig.reports_folder().join("grade.json").exists().then(|| rig.report())?;
         (grade["build"] == "done").then_some((output, grade))
     });
     let (output, grade) = met.expect("the build should fit on one of the disks");

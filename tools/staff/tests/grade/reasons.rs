@@ -6,7 +6,7 @@ use std::fs;
 use serde_json::Value;
 use staff::handout::{Handout, Lab, Scope};
 
-use crate::rig::{Rig, all_passed, copy, notes, tests, workspace};
+use crate::rig::{GradingFixture, assert_all_passed, copy, notes, tests, workspace};
 
 const POLICY: &str = r#"
 labs = ["3"]
@@ -31,14 +31,15 @@ skip = false
 "#;
 
 /// The line in which the service answers a Get.
-const GET: &str = "self.execute(Op { client, number, key, change: Change::None }).await";
+const CORRECT_GET_SOURCE: &str =
+    "self.execute(Op { client, number, key, change: Change::None }).await";
 /// A wrong Get: the leader answers from its own map without checking that it is still the leader.
-const GET_FROM_THE_MAP: &str = "let _ = (client, number);
+const STALE_GET_SOURCE: &str = "let _ = (client, number);
         match self.raft.get_state() {
             (_, true) => Reply::Value(self.store().read(&key)),
             _ => Reply::AskAnother,
         }";
-const READ: &str = "
+const READ_METHOD_SOURCE: &str = "
 impl Store {
     pub(crate) fn read(&self, key: &str) -> String {
         self.data.get(key).cloned().unwrap_or_default()
@@ -48,8 +49,8 @@ impl Store {
 
 /// Returns a submission of Lab 3 whose Get skips the leadership check, and whose manifest lists a
 /// crate that is not available.
-fn hand_in() -> Rig {
-    let rig = Rig::empty().policy(POLICY);
+fn submission_with_stale_get() -> GradingFixture {
+    let rig = GradingFixture::empty().policy(POLICY);
     copy(
         &workspace().join("tests/solutions/classic-kvraft/src"),
         &rig.submission().join("kvraft/src"),
@@ -58,17 +59,17 @@ fn hand_in() -> Rig {
         fs::read_to_string(workspace().join("kvraft/Cargo.toml")).expect("the reference has it");
     rig.write("kvraft/Cargo.toml", &manifest);
     rig.patch("kvraft/Cargo.toml", "\n[dependencies]\n", "\n[dependencies]\nindexmap = \"2\"\n");
-    rig.patch("kvraft/src/server.rs", GET, GET_FROM_THE_MAP);
+    rig.patch("kvraft/src/server.rs", CORRECT_GET_SOURCE, STALE_GET_SOURCE);
     let store =
         fs::read_to_string(rig.submission().join("kvraft/src/store.rs")).expect("it was copied");
-    rig.write("kvraft/src/store.rs", &(store + READ));
+    rig.write("kvraft/src/store.rs", &(store + READ_METHOD_SOURCE));
     rig.patch("kvraft/src/lib.rs", "mod store;\n", "mod store;\nmod crates;\n");
     rig
 }
 
 /// Grades a submission that uses an unavailable crate, and returns the crates that the grader's
 /// error message lists as available.
-fn offered(rig: &Rig) -> Vec<String> {
+fn crates_listed_as_available(rig: &GradingFixture) -> Vec<String> {
     rig.write("kvraft/src/crates.rs", "use indexmap::IndexMap;\n");
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
@@ -87,8 +88,8 @@ fn verdict(grade: &Value, name: &str) -> (String, String) {
 
 #[test]
 fn each_lost_point_names_its_rule() {
-    let rig = hand_in();
-    let crates = offered(&rig);
+    let rig = submission_with_stale_get();
+    let crates = crates_listed_as_available(&rig);
     assert!(crates.len() > 5, "{crates:?}");
     let uses: String =
         crates.iter().map(|name| format!("use {} as _;\n", name.replace('-', "_"))).collect();
@@ -99,7 +100,8 @@ fn each_lost_point_names_its_rule() {
     assert!(said.contains("asks for indexmap, which no source uses, so it is ignored"), "{said}");
     assert!(!said.contains("edited"), "it is said once: {said}");
     assert_eq!(verdict(&grade, "TestBasic3A"), ("passed".to_owned(), String::new()));
-    let page = fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
+    let page =
+        fs::read_to_string(rig.reports_folder().join("for-students/grade.html")).expect("a page");
     for (name, rule) in [
         ("TestOnePartition3A", "a minority must not commit"),
         ("TestPersistPartition3A", "Linearizability (Lab 3, §8): a read of key "),
@@ -114,7 +116,7 @@ fn each_lost_point_names_its_rule() {
 /// ours, and the report explains that.
 #[test]
 fn items_that_our_raft_lacks_are_explained() {
-    let rig = hand_in();
+    let rig = submission_with_stale_get();
     copy(&workspace().join("tests/solutions/classic-raft/src"), &rig.submission().join("raft/src"));
     rig.write(
         "kvraft/src/crates.rs",
@@ -133,15 +135,15 @@ fn items_that_our_raft_lacks_are_explained() {
 /// A solved handout of Spring 2026 gets all points of its own lab, although no lab is named.
 #[test]
 fn spring_2026_is_recognised_and_graded() {
-    let rig = Rig::empty()
+    let rig = GradingFixture::empty()
         .policy("[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[defaults]\nruns = 1\n");
     let lab = Lab::named("kvsrv1").expect("the lab exists");
     let handout = Handout::new(&workspace(), &Scope::blank(lab)).expect("a handout");
     handout.write(&rig.submission()).expect("the folder is empty");
     let sources = format!("{}/src", lab.folder());
     copy(&workspace().join(&sources), &rig.submission().join(&sources));
-    let grade = rig.grade_by(&mut rig.usual_command());
-    all_passed(&grade);
+    let grade = rig.grade_with_command(&mut rig.command_with_default_options());
+    assert_all_passed(&grade);
     let parts: Vec<_> = tests(&grade).iter().map(|test| &test["part"]).collect();
     assert_eq!(parts, [&["kvsrv1"; 4][..], &["lock1"; 6]].concat());
     assert!(!notes(&grade).contains("edited"), "{}", notes(&grade));
@@ -155,7 +157,7 @@ fn warnings_cost_points_only_under_a_strict_policy() {
             "labs = [\"2\"]\n[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n[threaded]\nskip = true\n\
              [defaults]\nruns = 1\nskip = true\nstrict = {strict}\n[test.TestBasicAgree2B]\nskip = false\n"
         );
-        let rig = Rig::empty().policy(&policy);
+        let rig = GradingFixture::empty().policy(&policy);
         copy(
             &workspace().join("tests/solutions/classic-raft/src"),
             &rig.submission().join("raft/src"),
@@ -168,7 +170,8 @@ fn warnings_cost_points_only_under_a_strict_policy() {
             !strict,
             "{grade:#}"
         );
-        let page = fs::read_to_string(rig.out().join("for-students/grade.html")).expect("a page");
+        let page = fs::read_to_string(rig.reports_folder().join("for-students/grade.html"))
+            .expect("a page");
         assert!(
             page.contains("a majority is 2") && page.contains("SEED=1 ARGS=--strict"),
             "{page}"

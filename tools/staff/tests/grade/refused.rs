@@ -1,10 +1,10 @@
 //! Submissions and options that cannot be graded, and the reasons that the grader gives.
 
-use crate::rig::{POLICY, Rig, all_passed, notes, points, tests, text};
+use crate::rig::{GradingFixture, POLICY, assert_all_passed, notes, points, tests, text};
 
 #[test]
 fn an_empty_folder_still_gets_a_report() {
-    let rig = Rig::empty();
+    let rig = GradingFixture::empty();
     let grade = rig.grade();
     let reason = grade["build"]["refused"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(reason.contains("none of the folders") && reason.contains("raft/src"), "{reason}");
@@ -15,10 +15,10 @@ fn an_empty_folder_still_gets_a_report() {
 
 #[test]
 fn extra_crates_are_refused_by_name() {
-    let rig = Rig::reference();
+    let rig = GradingFixture::reference();
     rig.patch("raft/Cargo.toml", "[dependencies]\n", "[dependencies]\nrayon = \"1\"\n");
     let grade = rig.grade();
-    all_passed(&grade);
+    assert_all_passed(&grade);
     assert!(notes(&grade).contains("asks for rayon, which no source uses"), "{}", notes(&grade));
     rig.write("raft/src/fast.rs", "use rayon::prelude::*;\n");
     let grade = rig.grade();
@@ -28,14 +28,14 @@ fn extra_crates_are_refused_by_name() {
 
 #[test]
 fn compiler_errors_reach_the_student() {
-    let rig = Rig::broken("let number: u32 = \"seven\";");
+    let rig = GradingFixture::with_compile_error("let number: u32 = \"seven\";");
     let grade = rig.grade();
     let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert!(errors.contains("E0308") && errors.contains("mapreduce/src/broken.rs"), "{errors}");
     assert!(!errors.contains("warning:"), "{errors}");
     // Three hundred errors are truncated.
     let many = (0..300).map(|n| format!("let number{n}: u32 = \"seven\";\n")).collect::<String>();
-    let grade = Rig::broken(&many).grade();
+    let grade = GradingFixture::with_compile_error(&many).grade();
     let errors = grade["build"]["failed"].as_str().unwrap_or_else(|| panic!("{grade:#}"));
     assert_eq!(errors.lines().count(), 200, "{errors}");
     assert_eq!(points(&grade), 0.0);
@@ -44,16 +44,16 @@ fn compiler_errors_reach_the_student() {
 /// The XML report stays valid if the compiler quotes a character that XML forbids.
 #[test]
 fn forbidden_characters_do_not_reach_the_xml() {
-    let rig = Rig::broken("\u{fffe}");
+    let rig = GradingFixture::with_compile_error("\u{fffe}");
     assert!(rig.grade()["build"]["failed"].is_string());
-    let report = std::fs::read_to_string(rig.out().join("junit.xml")).expect("a report");
+    let report = std::fs::read_to_string(rig.reports_folder().join("junit.xml")).expect("a report");
     assert!(report.contains('\u{fffd}') && !report.contains('\u{fffe}'), "{report}");
 }
 
 #[test]
 fn a_build_is_stopped_at_its_time_limit() {
-    let rig =
-        Rig::reference().policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
+    let rig = GradingFixture::reference()
+        .policy(&POLICY.replace("build_seconds = 3600", "build_seconds = 0.01"));
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(5), "{}", text(&output));
     assert!(text(&output).contains("the build did not finish within 0.01 s"), "{}", text(&output));
@@ -86,19 +86,19 @@ fn a_bad_policy_is_refused_with_its_line() {
         ("labs = [\"5\"]\n", &[":1:", "no lab 5"]),
         ("not toml", &["policy.toml"]),
     ] {
-        let rig = Rig::empty().policy(policy);
+        let rig = GradingFixture::empty().policy(policy);
         let output = rig.command().output().expect("lab can be started");
         assert_eq!(output.status.code(), Some(2), "{policy}{}", text(&output));
         for part in parts {
             assert!(text(&output).contains(part), "`{part}` is missing in\n{}", text(&output));
         }
-        assert!(!rig.out().join("grade.json").exists());
+        assert!(!rig.reports_folder().join("grade.json").exists());
     }
 }
 
 #[test]
 fn a_folder_that_is_not_there_is_a_usage_error() {
-    let rig = Rig::empty();
+    let rig = GradingFixture::empty();
     let output =
         rig.command().arg("--workspace").arg(rig.root()).output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
@@ -112,8 +112,8 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
     assert!(text(&output).contains("neither a folder nor a zip"), "{}", text(&output));
     // Put a file at the path of the report folder, so that the folder cannot be created.
-    let rig = Rig::empty();
-    std::fs::write(rig.out(), "").expect("a file can be written");
+    let rig = GradingFixture::empty();
+    std::fs::write(rig.reports_folder(), "").expect("a file can be written");
     let output = rig.command().output().expect("lab can be started");
     assert_eq!(output.status.code(), Some(2), "{}", text(&output));
     assert!(text(&output).contains("this is a file, but a folder is needed"), "{}", text(&output));
@@ -121,7 +121,7 @@ fn a_folder_that_is_not_there_is_a_usage_error() {
 
 #[test]
 fn the_default_policy_can_be_printed_and_read() {
-    let rig = Rig::empty();
+    let rig = GradingFixture::empty();
     let lab = test_support::lab();
     let output = std::process::Command::new(lab)
         .args(["grade", "--print-policy"])

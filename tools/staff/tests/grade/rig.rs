@@ -13,9 +13,10 @@ use staff::handout::{Handout, Lab, Scope, find};
 use tempfile::TempDir;
 
 /// The start of `Raft::make`, where a patch is inserted.
-const MAKE: &str = "        apply: ApplySender,\n    ) -> Raft {\n";
+const RAFT_MAKE_SIGNATURE_END: &str = "        apply: ApplySender,\n    ) -> Raft {\n";
 /// The start of `Raft::start`, where a patch is inserted.
-const START: &str = "pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {\n";
+const RAFT_START_SIGNATURE: &str =
+    "pub fn start(&self, command: impl Into<Bytes>) -> (Index, Term, bool) {\n";
 
 /// Grades two tests of Lab 2A with two runs each, under limits that even a busy machine cannot
 /// reach.
@@ -40,38 +41,38 @@ skip = true
 ";
 
 /// A submission, the policy for it, and the folder for its reports.
-pub(crate) struct Rig {
+pub(crate) struct GradingFixture {
     root: TempDir,
     /// The folder from which the submission's Raft reads how to misbehave.
     orders: TempDir,
 }
 
-impl Rig {
+impl GradingFixture {
     /// Returns the reference's Raft with the misbehaviours ("tricks") of `submission/mischief.rs`
     /// compiled in. No misbehaviour is selected, so it behaves correctly.
     pub(crate) fn reference() -> Self {
         let rig = Self::empty();
         copy(&workspace().join("raft"), &rig.submission().join("raft"));
-        rig.plant();
+        rig.add_misbehaviour_code();
         rig
     }
 
     /// Returns a Raft that misbehaves in the named way whenever a server is created. See
     /// `submission/mischief.rs`.
-    pub(crate) fn with(trick: &str) -> Self {
-        Self::with_word(trick, "")
+    pub(crate) fn misbehaving(trick: &str) -> Self {
+        Self::misbehaving_with_argument(trick, "")
     }
 
-    /// Like `with`, for a misbehaviour that takes an argument.
-    pub(crate) fn with_word(trick: &str, word: &str) -> Self {
+    /// Like `misbehaving`, for a misbehaviour that takes an argument.
+    pub(crate) fn misbehaving_with_argument(trick: &str, word: &str) -> Self {
         let rig = Self::reference();
-        rig.order(trick, word);
+        rig.select_misbehaviour(trick, word);
         rig
     }
 
     /// Returns the reference Raft together with a Lab 1 that contains this code and does not
     /// compile. A broken Raft would work too, but the next test would have to rebuild its own Raft.
-    pub(crate) fn broken(body: &str) -> Self {
+    pub(crate) fn with_compile_error(body: &str) -> Self {
         let rig = Self::reference().policy(&POLICY.replace("[\"2\"]", "[\"1\", \"2\"]"));
         copy(&workspace().join("mapreduce"), &rig.submission().join("mapreduce"));
         rig.patch("mapreduce/src/lib.rs", "mod task;\n", "mod task;\nmod broken;\n");
@@ -80,7 +81,7 @@ impl Rig {
     }
 
     /// Returns a handout of Lab 2B in which only part 2A works.
-    pub(crate) fn half() -> Self {
+    pub(crate) fn with_only_part_2a() -> Self {
         let rig = Self::empty();
         let scope = Scope::guided(Lab::RAFT, Some("2B")).expect("there is a part 2B");
         let handout = Handout::new(&workspace(), &scope).expect("a handout");
@@ -88,25 +89,29 @@ impl Rig {
         let sources = rig.submission().join("raft/src");
         fs::remove_dir_all(&sources).expect("a handout of Lab 2 has it");
         copy(&workspace().join("raft/src"), &sources);
-        rig.plant();
-        rig.order("half", "");
+        rig.add_misbehaviour_code();
+        rig.select_misbehaviour("half", "");
         rig
     }
 
     /// Adds the code of all misbehaviours to the submission's Raft.
-    fn plant(&self) {
+    fn add_misbehaviour_code(&self) {
         self.patch("raft/src/lib.rs", "mod storage;\n", "mod storage;\nmod mischief;\n");
-        self.patch("raft/src/node.rs", MAKE, &format!("{MAKE}        crate::mischief::begin();\n"));
         self.patch(
             "raft/src/node.rs",
-            START,
-            &format!("{START}        crate::mischief::start();\n"),
+            RAFT_MAKE_SIGNATURE_END,
+            &format!("{RAFT_MAKE_SIGNATURE_END}        crate::mischief::begin();\n"),
+        );
+        self.patch(
+            "raft/src/node.rs",
+            RAFT_START_SIGNATURE,
+            &format!("{RAFT_START_SIGNATURE}        crate::mischief::start();\n"),
         );
         self.write("raft/src/mischief.rs", include_str!("submission/mischief.rs"));
     }
 
     /// Selects the misbehaviour for the following runs.
-    pub(crate) fn order(&self, trick: &str, word: &str) {
+    pub(crate) fn select_misbehaviour(&self, trick: &str, word: &str) {
         let file = self.orders.path().join("order");
         fs::write(file, format!("{trick}\n{word}")).expect("a file can be written");
     }
@@ -133,7 +138,7 @@ impl Rig {
     }
 
     /// Returns the folder for the reports.
-    pub(crate) fn out(&self) -> PathBuf {
+    pub(crate) fn reports_folder(&self) -> PathBuf {
         self.root.path().join("out")
     }
 
@@ -162,7 +167,7 @@ impl Rig {
     }
 
     /// Returns the folder from which the submission's Raft reads how to misbehave.
-    pub(crate) fn orders(&self) -> &Path {
+    pub(crate) fn misbehaviour_folder(&self) -> &Path {
         self.orders.path()
     }
 
@@ -178,17 +183,17 @@ impl Rig {
     /// Returns the grading command with isolation turned off. Most tests are about something else,
     /// and isolation would need one more program for each submission.
     pub(crate) fn command(&self) -> Command {
-        let mut command = self.usual_command();
+        let mut command = self.command_with_default_options();
         command.arg("--isolate=never");
         command
     }
 
     /// Returns the grading command with the default options.
-    pub(crate) fn usual_command(&self) -> Command {
+    pub(crate) fn command_with_default_options(&self) -> Command {
         let mut command = Command::new(test_support::lab());
         command.arg("grade").arg("--submission").arg(self.submission());
         command.arg("--policy").arg(self.root.path().join("policy.toml"));
-        command.arg("--out").arg(self.out()).arg("--cache").arg(Self::cache());
+        command.arg("--out").arg(self.reports_folder()).arg("--cache").arg(Self::cache());
         command.env_remove("LAB_HIDDEN_SEEDS").env_remove("CORPUS");
         if self.orders.path().join("order").exists() {
             command.env("CORPUS", self.orders.path());
@@ -199,12 +204,12 @@ impl Rig {
     /// Grades the submission and returns `grade.json`.
     #[track_caller]
     pub(crate) fn grade(&self) -> Value {
-        self.grade_by(&mut self.command())
+        self.grade_with_command(&mut self.command())
     }
 
     /// Runs a grading command, asserts that it succeeds, and returns `grade.json`.
     #[track_caller]
-    pub(crate) fn grade_by(&self, command: &mut Command) -> Value {
+    pub(crate) fn grade_with_command(&self, command: &mut Command) -> Value {
         let output = command.output().expect("lab can be started");
         assert_eq!(output.status.code(), Some(0), "{}", text(&output));
         self.report()
@@ -212,29 +217,30 @@ impl Rig {
 
     #[track_caller]
     pub(crate) fn report(&self) -> Value {
-        let text = fs::read_to_string(self.out().join("grade.json")).expect("a report was written");
+        let text = fs::read_to_string(self.reports_folder().join("grade.json"))
+            .expect("a report was written");
         serde_json::from_str(&text).expect("the report should be valid JSON")
     }
 }
 
 /// Returns the grader's notes about protection that this machine lacks. Tests must not try the
 /// attacks that the missing protection would stop.
-pub(crate) fn gaps() -> &'static str {
+pub(crate) fn missing_protections() -> &'static str {
     static GAPS: OnceLock<String> = OnceLock::new();
     GAPS.get_or_init(|| {
-        let notes = notes(&Rig::reference().grade());
+        let notes = notes(&GradingFixture::reference().grade());
         notes.lines().filter(|note| note.starts_with("isolation: ")).collect::<Vec<_>>().join("\n")
     })
 }
 
 /// Returns a unique argument for `sleep`, by which this test finds its processes even if the same
 /// tests run elsewhere on the machine.
-pub(crate) fn word(test: u32) -> String {
+pub(crate) fn unique_process_marker(test: u32) -> String {
     format!("98765.{:010}{test:02}", std::process::id())
 }
 
 /// Returns whether a process with this argument is running.
-pub(crate) fn is_alive(word: &str) -> bool {
+pub(crate) fn is_process_running(word: &str) -> bool {
     let processes = fs::read_dir("/proc").expect("this system has processes").flatten();
     let mut lines = processes.filter_map(|process| fs::read(process.path().join("cmdline")).ok());
     lines.any(|line| line.split(|byte| *byte == 0).any(|argument| argument == word.as_bytes()))
@@ -281,13 +287,13 @@ pub(crate) fn notes(grade: &Value) -> String {
 
 /// Returns the failure message of the first test's first run.
 #[track_caller]
-pub(crate) fn message(grade: &Value) -> &str {
+pub(crate) fn first_failure_message(grade: &Value) -> &str {
     tests(grade)[0]["runs"][0]["failure"]["message"].as_str().expect("it failed")
 }
 
 /// Asserts that every test failed in its first run, with this kind of failure.
 #[track_caller]
-pub(crate) fn all_failed(grade: &Value, kind: &str) {
+pub(crate) fn assert_all_failed(grade: &Value, kind: &str) {
     assert_eq!(grade["build"], "done", "{grade:#}");
     assert_eq!(grade["finished"], true);
     assert_eq!(points(grade), 0.0, "{grade:#}");
@@ -304,7 +310,7 @@ pub(crate) fn all_failed(grade: &Value, kind: &str) {
 
 /// Asserts that every test passed.
 #[track_caller]
-pub(crate) fn all_passed(grade: &Value) {
+pub(crate) fn assert_all_passed(grade: &Value) {
     assert_eq!(grade["build"], "done", "{grade:#}");
     assert_eq!(grade["finished"], true);
     assert!(!tests(grade).is_empty());

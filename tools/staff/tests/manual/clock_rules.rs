@@ -9,7 +9,7 @@ use std::{fs, process::Command};
 use super::pages::{read, workspace};
 
 /// Source code with one violation of each rule.
-const VIOLATIONS: &str = "
+const SOURCE_WITH_VIOLATIONS: &str = "
 use std::{sync::{Condvar, Mutex, mpsc}, thread, time::{Duration, Instant, SystemTime}};
 const DELAY: Duration = Duration::from_millis(1);
 pub fn sleep() { thread::sleep(DELAY); }
@@ -45,7 +45,7 @@ const VIRTUAL_TIME_CRATES: [&str; 14] = [
 ];
 
 /// Returns clippy's output for this source code.
-fn clippy(text: &str) -> String {
+fn clippy_output(text: &str) -> String {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     fs::write(folder.path().join("lib.rs"), text).expect("the source can be written");
     let mut command = Command::new("clippy-driver");
@@ -60,8 +60,8 @@ fn clippy(text: &str) -> String {
 
 #[test]
 fn each_violation_gets_a_warning_and_a_suggestion() {
-    let printed = clippy(&format!("{ENABLE_RULES}{VIOLATIONS}"));
-    let rules = VIOLATIONS.matches("pub fn").count();
+    let printed = clippy_output(&format!("{ENABLE_RULES}{SOURCE_WITH_VIOLATIONS}"));
+    let rules = SOURCE_WITH_VIOLATIONS.matches("pub fn").count();
     assert_eq!(printed.matches("warning: use of a disallowed method").count(), rules, "{printed}");
     let suggestions = printed.lines().filter(|line| line.contains("tokio::")).count();
     assert_eq!(suggestions, rules, "each warning must suggest a replacement: {printed}");
@@ -70,7 +70,8 @@ fn each_violation_gets_a_warning_and_a_suggestion() {
 /// Lab 1, the tools and the benchmarks run in real time, so the rules are off by default.
 #[test]
 fn rules_are_off_by_default() {
-    let printed = clippy(&format!("#![allow(clippy::disallowed_methods)]\n{VIOLATIONS}"));
+    let printed =
+        clippy_output(&format!("#![allow(clippy::disallowed_methods)]\n{SOURCE_WITH_VIOLATIONS}"));
     assert_eq!(printed, "");
     let manifest = read("Cargo.toml");
     assert!(

@@ -5,17 +5,17 @@ use std::{collections::BTreeSet, process::Command};
 use runner::select::select;
 use test_support::{expect, text};
 
-use super::pages::{Page, captures, code, page, pages, regex, workspace};
+use super::pages::{Page, captures, code_spans_and_blocks, page, pages, regex, workspace};
 
 type Names = BTreeSet<String>;
 
 /// Returns the documentation page about commands.
-fn commands() -> Page {
+fn commands_page() -> Page {
     page("docs/src/commands.md")
 }
 
 /// Returns the options in a text, except those that every command has.
-fn options(text: &str) -> Names {
+fn options_in_text(text: &str) -> Names {
     captures(r"(--[a-z][a-z-]*)", text)
         .into_iter()
         .filter(|option| option != "--help" && option != "--version")
@@ -23,10 +23,10 @@ fn options(text: &str) -> Names {
 }
 
 /// Returns the options that `lab COMMAND --help` lists.
-fn options_of(command: &str) -> Names {
+fn options_in_help(command: &str) -> Names {
     let help = expect(0, &[command, "--help"]);
     let lines = help.lines().map(str::trim_start).filter(|line| line.starts_with('-'));
-    lines.flat_map(|line| options(line.split("  ").next().unwrap_or_default())).collect()
+    lines.flat_map(|line| options_in_text(line.split("  ").next().unwrap_or_default())).collect()
 }
 
 /// Returns the subcommands of `lab`, including those that are separate programs.
@@ -40,7 +40,7 @@ fn all_commands() -> Names {
 }
 
 /// Returns the targets in make's own database.
-fn targets() -> Names {
+fn make_targets() -> Names {
     let arguments = ["--print-data-base", "--question", "--no-builtin-rules", "help"];
     let output = Command::new("make")
         .args(arguments)
@@ -60,20 +60,22 @@ fn targets() -> Names {
 /// The page has a row for every command, with the same options as its `--help`.
 #[test]
 fn documented_options_match_the_help() {
-    let page = commands();
+    let page = commands_page();
     let (variables, rows) =
         page.text.split_once("## Commands of lab").expect("the page has this section");
     let mut listed = Names::new();
     for row in rows.lines().filter(|line| line.starts_with("| `lab ")) {
         let command = captures("^. `lab ([a-z-]+)`", row).pop_first().expect("a command");
         let documented = if command == "test" {
-            options(variables.split_once("## Variables").expect("the page has this section").1)
+            options_in_text(
+                variables.split_once("## Variables").expect("the page has this section").1,
+            )
         } else {
-            options(row)
+            options_in_text(row)
         };
         assert_eq!(
             documented,
-            options_of(&command),
+            options_in_help(&command),
             "options of `lab {command}`: the page (left) and the help (right) differ"
         );
         listed.insert(command);
@@ -90,7 +92,7 @@ fn documented_targets_match_the_makefile() {
         Some(found) => format!("{}-PART", &found[1]),
         None => target,
     };
-    let page = commands();
+    let page = commands_page();
     let (_, table) = page.text.split_once("## Targets of make").expect("the page has this section");
     let (table, _) = table.split_once("\n## ").expect("another section follows");
     let rows: String = table
@@ -101,7 +103,7 @@ fn documented_targets_match_the_makefile() {
     let documented = captures("`make ([a-zA-Z0-9-]+)`", &rows);
     assert_eq!(
         documented,
-        targets().into_iter().map(generalise).collect::<Names>(),
+        make_targets().into_iter().map(generalise).collect::<Names>(),
         "the page (left) and the Makefile (right) differ"
     );
 }
@@ -109,11 +111,11 @@ fn documented_targets_match_the_makefile() {
 /// Every `make` target, `lab` command and `lab` option that a page mentions exists.
 #[test]
 fn pages_mention_only_existing_commands() {
-    let (targets, commands) = (targets(), all_commands());
+    let (targets, commands) = (make_targets(), all_commands());
     let target = regex(r"(?:^|[\s`;])make (?:-C \S+ )?([a-z][A-Za-z0-9]*(?:-[A-Za-z0-9]+)*)");
     let command = regex(r"(?:^|\s)(?:target/debug/)?lab ([a-z][a-z-]*)([^|;`]*)");
     for page in pages() {
-        for line in code(&page.text) {
+        for line in code_spans_and_blocks(&page.text) {
             // Ignore the shell comment.
             let command_line = line.split(" # ").next().unwrap_or_default();
             for found in target.captures_iter(command_line) {
@@ -130,8 +132,10 @@ fn pages_mention_only_existing_commands() {
                     "{}: unknown command in {command_line}",
                     page.path
                 );
-                let unknown: Vec<String> =
-                    options(&found[2]).difference(&options_of(&found[1])).cloned().collect();
+                let unknown: Vec<String> = options_in_text(&found[2])
+                    .difference(&options_in_help(&found[1]))
+                    .cloned()
+                    .collect();
                 assert!(unknown.is_empty(), "{}: {unknown:?} in {command_line}", page.path);
             }
         }
@@ -141,7 +145,7 @@ fn pages_mention_only_existing_commands() {
 /// The page lists the same exit codes as `lab --help`.
 #[test]
 fn documented_exit_codes_match_the_help() {
-    let (page, help) = (commands(), expect(0, &["--help"]));
+    let (page, help) = (commands_page(), expect(0, &["--help"]));
     let (_, help) = help.split_once("Exit codes:").expect("the help lists the exit codes");
     let (_, page) = page.text.split_once("## Exit codes").expect("the page has this section");
     assert_eq!(

@@ -6,12 +6,12 @@ use serde_json::Value;
 use test_support::expect;
 
 use super::{
-    figures::GENERATED,
+    figures::GENERATED_SECTION_MARKER,
     pages::{Page, chapters, page, read, regex},
 };
 
 /// Together, these runs produce every kind of event.
-const RUNS: [&str; 4] = [
+const TESTS_COVERING_ALL_EVENTS: [&str; 4] = [
     "2A/TestReElection2A",
     "2D/TestSnapshotInstall2D",
     "3B/TestSnapshotRecover3B",
@@ -43,7 +43,7 @@ fn documented_events_match_real_traces() {
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     let trace = folder.path().join("t.jsonl");
     let mut events: BTreeMap<(String, String), BTreeSet<String>> = BTreeMap::new();
-    for run in RUNS {
+    for run in TESTS_COVERING_ALL_EVENTS {
         expect(0, &["test", run, "--seed=1", "--trace", &trace.to_string_lossy()]);
         for line in read(&trace).lines().skip(1) {
             let event: Value = serde_json::from_str(line).expect("a line is JSON");
@@ -96,7 +96,7 @@ fn documented_scenarios_match_real_runs() {
 }
 
 /// Returns the recorded result of each mutant.
-fn results() -> Vec<Value> {
+fn mutant_results() -> Vec<Value> {
     let results = read("tests/mutants/results.jsonl");
     results.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
 }
@@ -105,8 +105,8 @@ fn results() -> Vec<Value> {
 #[test]
 fn undetected_mutants_are_documented() {
     let page = page("docs/src/mutation-tests.md");
-    let text = page.text.split(GENERATED).next().unwrap_or_default();
-    let results = results();
+    let text = page.text.split(GENERATED_SECTION_MARKER).next().unwrap_or_default();
+    let results = mutant_results();
     let names = results.iter().filter(|result| result["all"]["caught"].is_null());
     let names = names.filter_map(|result| result["bug"].as_str());
     for name in names.filter(|name| !name.starts_with("harmless/")) {
@@ -123,7 +123,7 @@ fn undetected_mutants_are_documented() {
 fn chapters_mention_the_extra_tests_that_fill_gaps() {
     let chapters = chapters("");
     let (mut missed, name) = (0, regex("^Test"));
-    for result in results() {
+    for result in mutant_results() {
         let detection = &result["all"]["caught"];
         let (Some(test), Some(part)) = (detection["test"].as_str(), detection["part"].as_str())
         else {

@@ -3,12 +3,12 @@
 use super::pages::{Page, page, pages, regex};
 
 /// Marks the start of the generated part of a page.
-pub(super) const GENERATED: &str = "<!-- generated -->";
+pub(super) const GENERATED_SECTION_MARKER: &str = "<!-- generated -->";
 
 /// Returns the numbered lines of hand-written prose, without code and generated text.
-fn prose(page: &Page) -> Vec<(usize, String)> {
+fn prose_lines(page: &Page) -> Vec<(usize, String)> {
     let (quoted, target) = (regex("`[^`]*`"), regex(r"\]\([^)]*\)"));
-    let text = page.text.split(GENERATED).next().unwrap_or_default();
+    let text = page.text.split(GENERATED_SECTION_MARKER).next().unwrap_or_default();
     let mut is_code = false;
     let mut lines = Vec::new();
     for (line_number, line) in text.lines().enumerate() {
@@ -22,7 +22,7 @@ fn prose(page: &Page) -> Vec<(usize, String)> {
 }
 
 /// Returns the numbers with a unit in the tables of a page.
-fn figures(page: &Page) -> Vec<String> {
+fn measurements_in_tables(page: &Page) -> Vec<String> {
     let figure = regex(r"\d[\d,.]* (?:ms|µs|s|MB|times)\b|\d{1,3}(?:,\d{3})+|\d+\.\d+");
     let rows =
         page.text.lines().filter(|line| line.starts_with("| ") && !line.starts_with("| what"));
@@ -38,13 +38,13 @@ fn figures(page: &Page) -> Vec<String> {
 /// No page other than the README repeats a measured figure, so that pages cannot disagree.
 #[test]
 fn figures_appear_on_one_page_only() {
-    let figures = figures(&page("docs/src/figures.md"));
+    let figures = measurements_in_tables(&page("docs/src/figures.md"));
     assert!(figures.len() > 30, "only {} figures", figures.len());
     let pages = pages();
     for page in
         pages.iter().filter(|page| page.path != "docs/src/figures.md" && page.path != "README.md")
     {
-        for (line_number, line) in prose(page) {
+        for (line_number, line) in prose_lines(page) {
             let repeated = figures.iter().find(|figure| {
                 let whole_number = format!(
                     r"(?:^|[^\d.,]){}(?:$|[^\d,]|[,.](?:\D|$))",

@@ -2,7 +2,9 @@
 
 use std::collections::HashSet;
 
-use super::pages::{Page, captures, chapters, code, files, pages, regex, sources};
+use super::pages::{
+    Page, all_source_text, captures, chapters, code_spans_and_blocks, files, pages, regex,
+};
 
 /// A word with one of these extensions is taken to be a file name.
 const FILE_EXTENSIONS: &str = r"\.(?:rs|md|toml|sh|py|yml|yaml|schedule)$";
@@ -49,13 +51,13 @@ const THIRD_PARTY_OPTIONS: [&str; 7] =
 
 /// Every file name in a code span is the end of the path of a file in the workspace.
 #[test]
-fn files_exist() {
+fn documented_files_exist() {
     let (files, is_file) = (files(), regex(FILE_EXTENSIONS));
     let mut missing = Vec::new();
     let exists =
         |name: &str| files.iter().any(|file| file == name || file.ends_with(&format!("/{name}")));
     for page in pages() {
-        let lines = code(&page.text);
+        let lines = code_spans_and_blocks(&page.text);
         let words = lines.iter().flat_map(|line| line.split([' ', '=', ',', ':', '(', ')', '\'']));
         for word in
             words.filter(|word| is_file.is_match(word) && !word.contains(['*', '$', '<', '…', '~']))
@@ -73,13 +75,13 @@ fn files_exist() {
 /// Every upper-case name in a code span occurs in some source file.
 #[test]
 fn documented_variables_occur_in_the_sources() {
-    let (sources, variable) = (sources(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
+    let (sources, variable) = (all_source_text(), regex(r"\b([A-Z][A-Z_]{2,}[A-Z])\b"));
     let known: HashSet<&str> = sources
         .split(|character: char| !character.is_ascii_uppercase() && character != '_')
         .collect();
     let mut unknown = Vec::new();
     for page in pages() {
-        let lines = code(&page.text);
+        let lines = code_spans_and_blocks(&page.text);
         let mentioned =
             lines.iter().flat_map(|line| variable.find_iter(line)).map(|found| found.as_str());
         let mentioned =
@@ -91,10 +93,10 @@ fn documented_variables_occur_in_the_sources() {
 
 /// Every option in a code span occurs in the sources, either literally or as a clap field.
 #[test]
-fn options_exist() {
-    let (sources, option) = (sources(), regex(r"(?:^|\s)--([a-z][a-z0-9-]+)"));
+fn documented_options_exist() {
+    let (sources, option) = (all_source_text(), regex(r"(?:^|\s)--([a-z][a-z0-9-]+)"));
     for page in pages() {
-        for line in code(&page.text) {
+        for line in code_spans_and_blocks(&page.text) {
             for found in option.captures_iter(&line) {
                 let (flag, field) = (format!("--{}", &found[1]), found[1].replace('-', "_") + ":");
                 let is_known = THIRD_PARTY_OPTIONS.contains(&flag.as_str())
@@ -108,7 +110,7 @@ fn options_exist() {
 
 /// Every test that a chapter mentions is registered in a suite.
 #[test]
-fn tests_exist() {
+fn documented_tests_exist() {
     // `TestMine` is the prefix of the user's own tests, and `TestCase` is a type.
     let known: HashSet<&str> = test_support::cases()
         .iter()

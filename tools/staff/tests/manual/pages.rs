@@ -81,14 +81,14 @@ pub(super) fn pages() -> Vec<Page> {
 }
 
 /// Returns the concatenated text of all files other than pages.
-pub(super) fn sources() -> String {
+pub(super) fn all_source_text() -> String {
     let is_source = |path: &String| !path.ends_with(".md") && !path.ends_with(".jsonl");
     let read = |path: String| fs::read_to_string(workspace().join(path)).unwrap_or_default();
     files().into_iter().filter(is_source).map(read).collect()
 }
 
 /// Returns the inline code spans of a page, and the lines of its untagged code blocks.
-pub(super) fn code(text: &str) -> Vec<String> {
+pub(super) fn code_spans_and_blocks(text: &str) -> Vec<String> {
     let (inline, mut found, mut block) = (regex("`([^`]+)`"), Vec::new(), None);
     for line in text.lines() {
         match (line.strip_prefix("```"), block) {

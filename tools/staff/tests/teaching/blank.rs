@@ -10,24 +10,25 @@ use staff::handout::{Lab, Scope, find};
 use super::handout::handout_of;
 
 /// If two files share this many consecutive tokens, one is assumed to be copied from the other.
-const TOKENS: usize = 30;
-/// Replaces `TOKENS` for the labs of Spring 2026, whose prescribed signatures are longer than that.
-const TOKENS_2026: usize = 50;
+const COPIED_TOKENS_MIN: usize = 30;
+/// Replaces `COPIED_TOKENS_MIN` for the labs of Spring 2026, whose prescribed signatures are longer
+/// than that.
+const COPIED_TOKENS_MIN_2026: usize = 50;
 /// The stubs that declare a whole trait which our solutions declare too.
 const STUBS_WITH_TRAITS: [&str; 2] =
     ["spring-2026/kvraft1/src/rsm.rs", "spring-2026/kvsrv1/src/server.rs"];
 
 /// Maps tokens to numbers. Files are cached, because most of them are in several handouts.
 #[derive(Default)]
-struct Tokens {
+struct TokenInterner {
     names: Vec<String>,
     numbers: HashMap<String, u32>,
     files: HashMap<String, Rc<[u32]>>,
 }
 
-impl Tokens {
+impl TokenInterner {
     /// Returns the tokens of a file, without its comments.
-    fn of(&mut self, text: &str) -> Rc<[u32]> {
+    fn tokenize(&mut self, text: &str) -> Rc<[u32]> {
         if let Some(known) = self.files.get(text) {
             return known.clone();
         }
@@ -37,7 +38,7 @@ impl Tokens {
             .flat_map(|line| [line, "\n"])
             .collect();
         let mut all = Vec::new();
-        self.add(
+        self.append_tokens(
             code.parse().unwrap_or_else(|error| panic!("invalid Rust: {error}\n{text}")),
             &mut all,
         );
@@ -46,7 +47,7 @@ impl Tokens {
         all
     }
 
-    fn add(&mut self, stream: TokenStream, all: &mut Vec<u32>) {
+    fn append_tokens(&mut self, stream: TokenStream, all: &mut Vec<u32>) {
         for token in stream {
             match token {
                 TokenTree::Group(group) => {
@@ -56,17 +57,17 @@ impl Tokens {
                         proc_macro2::Delimiter::Bracket => ["[", "]"],
                         proc_macro2::Delimiter::None => ["", ""],
                     };
-                    all.push(self.number(open));
-                    self.add(group.stream(), all);
-                    all.push(self.number(close));
+                    all.push(self.intern(open));
+                    self.append_tokens(group.stream(), all);
+                    all.push(self.intern(close));
                 }
-                other => all.push(self.number(&other.to_string())),
+                other => all.push(self.intern(&other.to_string())),
             }
         }
     }
 
     /// Returns the number that represents `token`. A new token gets the next free number.
-    fn number(&mut self, token: &str) -> u32 {
+    fn intern(&mut self, token: &str) -> u32 {
         if let Some(known) = self.numbers.get(token) {
             return *known;
         }
@@ -77,7 +78,7 @@ impl Tokens {
     }
 
     /// Converts a sequence of token numbers back to source text.
-    fn text(&self, run: &[u32]) -> String {
+    fn source_text(&self, run: &[u32]) -> String {
         run.iter().map(|token| self.names[*token as usize].as_str()).collect::<Vec<_>>().join(" ")
     }
 }
@@ -94,28 +95,30 @@ fn read_sources(root: &Path, folder: &Path, all: &mut Vec<(String, String)>) {
     }
 }
 
+/// The paths of code that a blank handout may share with our solutions.
+const PROVIDED_PATHS: [&str; 7] = [
+    // The crates that replace a lab in isolated runs repeat its interface.
+    "tests/isolation/stand-ins/",
+    // The example tests, which the documentation shows too.
+    "tests/suites/my-tests/",
+    "mapreduce/src/given/",
+    "shardkv/src/place.rs",
+    // The types of the course's `common.go`.
+    "shardctrler/src/config.rs",
+    // The types and the configuration that Spring 2026 provides.
+    "spring-2026/kvsrv1/src/api.rs",
+    "spring-2026/shardkv1/src/shardcfg.rs",
+];
+
 /// A blank handout reveals nothing of our solution, either of its own lab or of an omitted one. No
-/// file in it may share a run of `TOKENS` tokens with a file of those solutions. Only the code that
-/// the course provides is exempt.
+/// file in it may share a run of `COPIED_TOKENS_MIN` tokens with a file of those solutions. Only
+/// the code that the course provides is exempt.
 #[test]
 fn a_blank_handout_has_nothing_of_the_solution() {
-    const PROVIDED: [&str; 7] = [
-        // The crates that replace a lab in isolated runs repeat its interface.
-        "tests/isolation/stand-ins/",
-        // The example tests, which the documentation shows too.
-        "tests/suites/my-tests/",
-        "mapreduce/src/given/",
-        "shardkv/src/place.rs",
-        // The types of the course's `common.go`.
-        "shardctrler/src/config.rs",
-        // The types and the configuration that Spring 2026 provides.
-        "spring-2026/kvsrv1/src/api.rs",
-        "spring-2026/shardkv1/src/shardcfg.rs",
-    ];
     let root = find().expect("the tests run in the workspace");
-    let mut tokens = Tokens::default();
+    let mut tokens = TokenInterner::default();
     // All `Display` implementations begin alike, and so do all functions that lock a mutex.
-    let common = ["Formatter", "PoisonError"].map(|name| tokens.number(name));
+    let common = ["Formatter", "PoisonError"].map(|name| tokens.intern(name));
     for lab in Lab::ALL {
         let scope = Scope::blank(lab);
         let mut solved = scope.folders();
@@ -129,16 +132,20 @@ fn a_blank_handout_has_nothing_of_the_solution() {
         // The real servers are not part of any lab.
         ours.retain(|(path, _)| !path.contains("/real_server"));
         ours.retain(|(path, _)| path.starts_with("mapreduce") || !path.contains("/bin/"));
-        ours.retain(|(path, _)| !PROVIDED.iter().any(|provided| path.contains(provided)));
+        ours.retain(|(path, _)| !PROVIDED_PATHS.iter().any(|provided| path.contains(provided)));
         let ours: Vec<(String, Rc<[u32]>)> =
-            ours.into_iter().map(|(path, text)| (path, tokens.of(&text))).collect();
+            ours.into_iter().map(|(path, text)| (path, tokens.tokenize(&text))).collect();
         assert!(
             ours.iter().map(|(_, tokens)| tokens.len()).sum::<usize>() > 1000,
             "there is no solution"
         );
         let is_2026 = |path: &str| path.starts_with("spring-2026/");
         let windows = ours.iter().flat_map(|(path, tokens)| {
-            let length = if is_2026(lab.folder()) || is_2026(path) { TOKENS_2026 } else { TOKENS };
+            let length = if is_2026(lab.folder()) || is_2026(path) {
+                COPIED_TOKENS_MIN_2026
+            } else {
+                COPIED_TOKENS_MIN
+            };
             tokens.windows(length).map(move |run| (run, path))
         });
         let windows: HashMap<&[u32], &String> = windows.collect();
@@ -158,19 +165,21 @@ fn a_blank_handout_has_nothing_of_the_solution() {
             if !is_rust
                 || is_earlier
                 || STUBS_WITH_TRAITS.iter().any(|stub| path == Path::new(stub))
-                || PROVIDED.iter().any(|provided| path.to_string_lossy().contains(provided))
+                || PROVIDED_PATHS.iter().any(|provided| path.to_string_lossy().contains(provided))
             {
                 continue;
             }
-            let theirs = tokens.of(&String::from_utf8_lossy(bytes));
-            for run in theirs.windows(TOKENS).chain(theirs.windows(TOKENS_2026)) {
+            let theirs = tokens.tokenize(&String::from_utf8_lossy(bytes));
+            for run in
+                theirs.windows(COPIED_TOKENS_MIN).chain(theirs.windows(COPIED_TOKENS_MIN_2026))
+            {
                 let is_common = || common.iter().any(|token| run.contains(token));
                 let found = windows.get(run).filter(|_| !is_common());
                 assert!(
                     found.is_none(),
                     "{}: `{}` is also in {}",
                     path.display(),
-                    tokens.text(run),
+                    tokens.source_text(run),
                     found.expect("it is there")
                 );
             }

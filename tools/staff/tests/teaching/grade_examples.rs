@@ -13,12 +13,12 @@ use saphyr::{LoadableYamlNode, Yaml};
 use serde_json::Value;
 use tempfile::TempDir;
 
-fn examples() -> PathBuf {
+fn examples_folder() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/examples")
 }
 
-fn text(name: &str) -> String {
-    let file = examples().join(name);
+fn read_example(name: &str) -> String {
+    let file = examples_folder().join(name);
     fs::read_to_string(&file).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
 }
 
@@ -51,7 +51,7 @@ impl Autograder {
             write.stdin.take().expect("a pipe").write_all(script.as_bytes()).expect("written");
             assert!(write.wait().expect("it ends").success());
         }
-        let mut run = Command::new(examples().join("gradescope/run_autograder"));
+        let mut run = Command::new(examples_folder().join("gradescope/run_autograder"));
         run.env("AUTOGRADER_ROOT", self.root.path())
             .env("LAB", &program)
             .current_dir(self.root.path());
@@ -91,13 +91,13 @@ fn scripts_pass_the_syntax_check_and_shellcheck() {
         "slurm/one-machine.sh",
         "slurm/class.sh",
     ] {
-        let file = examples().join(name);
+        let file = examples_folder().join(name);
         assert_eq!(
             fs::metadata(&file).expect("a file").permissions().mode() & 0o111,
             0o111,
             "{name}"
         );
-        let shell = if text(name).starts_with("#!/bin/sh") { "sh" } else { "bash" };
+        let shell = if read_example(name).starts_with("#!/bin/sh") { "sh" } else { "bash" };
         assert!(
             Command::new(shell).arg("-n").arg(&file).status().expect("a shell").success(),
             "{name}"
@@ -115,8 +115,9 @@ fn scripts_pass_the_syntax_check_and_shellcheck() {
 #[test]
 fn the_class_script_generates_forty_submissions() {
     let stage = tempfile::tempdir().expect("a folder");
-    symlink(examples().join("../.."), stage.path().join("labs")).expect("a link can be made");
-    let mut script = Command::new(examples().join("slurm/class.sh"));
+    symlink(examples_folder().join("../.."), stage.path().join("labs"))
+        .expect("a link can be made");
+    let mut script = Command::new(examples_folder().join("slurm/class.sh"));
     let output = script
         .env("LAB", test_support::lab())
         .current_dir(&stage)
@@ -136,7 +137,7 @@ fn the_class_script_generates_forty_submissions() {
 }
 
 fn yaml(name: &str) -> Yaml<'static> {
-    let text: &'static str = text(name).leak();
+    let text: &'static str = read_example(name).leak();
     let mut documents = Yaml::load_from_str(text).unwrap_or_else(|error| panic!("{name}: {error}"));
     assert_eq!(documents.len(), 1, "{name}");
     documents.remove(0)
@@ -147,7 +148,7 @@ fn steps<'a>(workflow: &'a Yaml<'a>, job: &str) -> &'a [Yaml<'a>] {
 }
 
 /// Returns the string under `key` in a workflow step, or an empty string if there is none.
-fn word<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
+fn string_field<'a>(step: &'a Yaml<'a>, key: &str) -> &'a str {
     step.as_mapping_get(key).and_then(Yaml::as_str).unwrap_or_default()
 }
 
@@ -160,7 +161,7 @@ fn workflows_cache_their_builds() {
         let workflow = yaml(name);
         let steps = steps(&workflow, "grade");
         let step = |uses: &str| {
-            let found = steps.iter().position(|step| word(step, "uses").starts_with(uses));
+            let found = steps.iter().position(|step| string_field(step, "uses").starts_with(uses));
             found.unwrap_or_else(|| panic!("{name} has no {uses}"))
         };
         let [taken, kept] = ["actions/cache/restore@", "actions/cache/save@"].map(step);
@@ -171,10 +172,12 @@ fn workflows_cache_their_builds() {
                 "{name}: {key}"
             );
         }
-        assert!(word(&steps[kept], "if").starts_with("always()"), "{name}");
-        assert!(steps.iter().any(|step| word(step, "run").contains("rustc -vV")), "{name}");
-        let graded =
-            steps.iter().position(|step| word(step, "run").contains(call)).expect("it grades");
+        assert!(string_field(&steps[kept], "if").starts_with("always()"), "{name}");
+        assert!(steps.iter().any(|step| string_field(step, "run").contains("rustc -vV")), "{name}");
+        let graded = steps
+            .iter()
+            .position(|step| string_field(step, "run").contains(call))
+            .expect("it grades");
         assert!(taken < graded && graded < kept, "{name}");
     }
 }
@@ -182,7 +185,7 @@ fn workflows_cache_their_builds() {
 /// The Kubernetes job uses the build cache that the image contains.
 #[test]
 fn pods_use_the_build_cache_of_their_image() {
-    let image = text("container/Dockerfile");
+    let image = read_example("container/Dockerfile");
     assert!(
         image.contains("--cache /cache/slot-1\n")
             && image.contains("--out /grades --cache /cache "),
@@ -204,12 +207,16 @@ fn each_example_starts_one_machine_per_shard() {
         matrix.iter().map(|shard| shard.as_integer().expect("a number")).collect();
     assert_eq!(shards, [1, 2, 3, 4]);
     let steps = steps(&workflow, "grade");
-    assert!(steps.iter().any(|step| word(step, "run").contains("--shard ${{ matrix.shard }}/4")));
+    assert!(
+        steps
+            .iter()
+            .any(|step| string_field(step, "run").contains("--shard ${{ matrix.shard }}/4"))
+    );
     let pipeline = yaml("gitlab/gitlab-ci.yml");
     assert_eq!(pipeline["grade"]["parallel"].as_integer(), Some(4));
     let script = pipeline["grade"]["script"][0].as_str().expect("a script");
     assert!(script.contains("--shard \"$CI_NODE_INDEX/$CI_NODE_TOTAL\""), "{script}");
-    let batch = text("slurm/grade.sbatch");
+    let batch = read_example("slurm/grade.sbatch");
     assert!(batch.contains("--array=1-8\n") && batch.contains("${SHARDS:-8}"), "{batch}");
     let job = yaml("kubernetes/grade.yaml");
     assert_eq!(job["spec"]["completions"].as_integer(), Some(8));
@@ -220,7 +227,7 @@ fn each_example_starts_one_machine_per_shard() {
 
 /// Every option that an example passes to a grading command is in that command's help.
 #[test]
-fn options_exist() {
+fn options_in_examples_exist() {
     let call =
         regex_lite::Regex::new(r"(grade(?:-all|-step)?)((?: [^&|\n]+)+)").expect("an expression");
     let option = regex_lite::Regex::new(r" (--[a-z-]+)").expect("an expression");
@@ -234,7 +241,7 @@ fn options_exist() {
         "slurm/grade.sbatch",
         "kubernetes/grade.yaml",
     ] {
-        let joined = text(name)
+        let joined = read_example(name)
             .replace("\\\n", " ")
             .replace("\n          --", " --")
             .replace("\n      --", " --");
@@ -279,7 +286,7 @@ fn the_policy_gives_a_hundred_points() {
     grade.arg("--cache").arg(folder.path().join("cache"));
     let output = grade
         .arg("--policy")
-        .arg(examples().join("gradescope/policy.toml"))
+        .arg(examples_folder().join("gradescope/policy.toml"))
         .output()
         .expect("lab can be started");
     assert_eq!(output.status.code(), Some(0), "{}", String::from_utf8_lossy(&output.stderr));

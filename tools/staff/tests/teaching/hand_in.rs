@@ -15,14 +15,14 @@ use test_support::text;
 const POLICY: &str = "labs = [\"2\"]\n[seeds]\nhidden_file = \"seeds.txt\"\n[defaults]\nruns = 2\nrule = \"2 of 3\"\n\
     [late]\npercent = 10\n[part.2A]\npoints = 20\n[test.TestMine2B]\npoints = 5\n[test.TestBackup2B]\nvisibility = \"hidden\"\n";
 /// The hidden seed, which students must not see.
-const SECRET: &str = "471147114711";
+const HIDDEN_SEED: &str = "471147114711";
 
 /// Creates a handout of Lab 2 with `POLICY`.
 fn handout() -> TempDir {
     let folder = tempfile::tempdir().expect("a folder can be made");
     let policy = folder.path().join("policy.toml");
     fs::write(&policy, POLICY).expect("a file can be written");
-    fs::write(folder.path().join("seeds.txt"), SECRET).expect("a file can be written");
+    fs::write(folder.path().join("seeds.txt"), HIDDEN_SEED).expect("a file can be written");
     let output = lab(folder.path(), &["handout", "--lab=2", "--policy=policy.toml", "lab"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     folder
@@ -134,7 +134,9 @@ fn a_handout_has_the_rules_that_students_may_know() {
     }
     for text in [&page, &policy] {
         assert!(
-            !text.contains(SECRET) && !text.contains("TestMine2B") && !text.contains("seeds.txt"),
+            !text.contains(HIDDEN_SEED)
+                && !text.contains("TestMine2B")
+                && !text.contains("seeds.txt"),
             "{text}"
         );
     }

@@ -15,10 +15,10 @@ use staff::handout::{Handout, KvraftKind, Lab, Scope, Style, find, resolved, tar
 use toml_edit::{DocumentMut, Item, TableLike};
 
 /// Lines up to this length, such as `}` and `return;`, reveal nothing about a solution.
-const TRIVIAL_LENGTH: usize = 20;
+const TRIVIAL_LINE_LENGTH_MAX: usize = 20;
 
 /// The files that may be in the top folder of a handout.
-const TOP: [&str; 11] = [
+const TOP_LEVEL_FILES: [&str; 11] = [
     ".gitignore",
     ".vscode/settings.json",
     "Cargo.lock",
@@ -33,15 +33,15 @@ const TOP: [&str; 11] = [
 ];
 
 /// A handout with its first part and its scope.
-type Generated = (&'static str, Scope, Handout);
+type GeneratedHandout = (&'static str, Scope, Handout);
 
 /// Returns every possible handout.
-fn all() -> impl Iterator<Item = &'static Generated> {
-    static ALL: OnceLock<Vec<Generated>> = OnceLock::new();
+fn all_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
+    static ALL: OnceLock<Vec<GeneratedHandout>> = OnceLock::new();
     ALL.get_or_init(generate_all).iter()
 }
 
-fn generate_all() -> Vec<Generated> {
+fn generate_all() -> Vec<GeneratedHandout> {
     let workspace = find().expect("the tests run in the workspace");
     let scopes = Lab::ALL.into_iter().flat_map(|lab| {
         let later = lab.parts()[1..].iter().filter_map(move |part| Scope::guided(lab, Some(part)));
@@ -56,16 +56,16 @@ fn generate_all() -> Vec<Generated> {
 
 /// Returns the handout with this scope.
 pub(super) fn handout_of(scope: Scope) -> &'static Handout {
-    &all().find(|(_, other, _)| *other == scope).expect("there is such a handout").2
+    &all_handouts().find(|(_, other, _)| *other == scope).expect("there is such a handout").2
 }
 
 /// Returns the guided handouts.
-fn guided() -> impl Iterator<Item = &'static Generated> {
-    all().filter(|(_, scope, _)| scope.style() == Style::Guided)
+fn guided_handouts() -> impl Iterator<Item = &'static GeneratedHandout> {
+    all_handouts().filter(|(_, scope, _)| scope.style() == Style::Guided)
 }
 
 /// Returns the files of a handout as text.
-fn texts(handout: &Handout) -> BTreeMap<&Path, String> {
+fn file_texts(handout: &Handout) -> BTreeMap<&Path, String> {
     handout
         .files()
         .map(|(path, bytes)| (path, String::from_utf8_lossy(bytes).into_owned()))
@@ -77,7 +77,7 @@ fn is_rust(path: &Path) -> bool {
 }
 
 /// Returns a line without its indentation, comment markers and quotation marks.
-fn bare(line: &str) -> &str {
+fn strip_indentation_and_markers(line: &str) -> &str {
     line.trim_start_matches([' ', '\t', '/', '!', '*', '>', '`']).trim_end_matches([' ', '`'])
 }
 
@@ -87,9 +87,12 @@ fn count_lines<'a>(
     is_wanted: impl Fn(&str) -> bool,
 ) -> HashMap<&'a str, usize> {
     let mut counted = HashMap::new();
-    let lines =
-        texts.into_iter().flat_map(|text| text.lines()).filter(|line| is_wanted(line)).map(bare);
-    let lines = lines.filter(|line| line.chars().count() > TRIVIAL_LENGTH);
+    let lines = texts
+        .into_iter()
+        .flat_map(|text| text.lines())
+        .filter(|line| is_wanted(line))
+        .map(strip_indentation_and_markers);
+    let lines = lines.filter(|line| line.chars().count() > TRIVIAL_LINE_LENGTH_MAX);
     lines.for_each(|line| *counted.entry(line).or_default() += 1);
     counted
 }
@@ -108,8 +111,8 @@ fn is_code(line: &str) -> bool {
 #[test]
 fn no_line_of_the_solution_remains() {
     let workspace = find().expect("the tests run in the workspace");
-    for (part, _, handout) in guided() {
-        let texts = texts(handout);
+    for (part, _, handout) in guided_handouts() {
+        let texts = file_texts(handout);
         let (code, pages): (Vec<_>, Vec<_>) = texts.iter().partition(|(path, _)| is_rust(path));
         let originals: Vec<String> = code
             .iter()
@@ -145,10 +148,10 @@ fn every_marked_function_is_cut() {
     let marker = Regex::new(r"(?m)^ *// lab: (\w+)").expect("a valid expression");
     let todo = Regex::new(r#"(?:todo!\(\s*"|// You write this in )Lab \w+[:.] "#)
         .expect("a valid expression");
-    for (part, scope, handout) in guided() {
+    for (part, scope, handout) in guided_handouts() {
         let (mut marked, mut stubs) = (0, 0);
         for (path, text) in
-            texts(handout).iter().filter(|(path, _)| path.starts_with(scope.lab().folder()))
+            file_texts(handout).iter().filter(|(path, _)| path.starts_with(scope.lab().folder()))
         {
             let own = marker.captures_iter(text).filter(|found| scope.parts().contains(&&found[1]));
             marked += own.count();
@@ -171,7 +174,7 @@ fn every_marked_function_is_cut() {
 #[test]
 fn earlier_labs_are_solved() {
     let workspace = find().expect("the tests run in the workspace");
-    for (part, scope, handout) in all() {
+    for (part, scope, handout) in all_handouts() {
         let lower = scope.lab().prerequisites().map(Lab::folder);
         for folder in lower.chain(["labgob", "labrpc"]) {
             let files =
@@ -192,7 +195,7 @@ fn earlier_labs_are_solved() {
                 files.into_iter().filter(|(path, _)| !is_course || !is_manifest(path))
             {
                 let original = fs::read(original(path)).expect("the file can be read");
-                let is_same = original == bytes || is_without_servers(&original, bytes);
+                let is_same = original == bytes || lacks_only_feature_gated_code(&original, bytes);
                 assert!(is_same, "{part}: {} differs from the reference", path.display());
             }
         }
@@ -201,7 +204,7 @@ fn earlier_labs_are_solved() {
 
 /// Returns whether `handed_out` is `original` without its feature-gated code. The check is
 /// approximate: the original must mention a feature, and `handed_out` may only lack lines.
-fn is_without_servers(original: &[u8], handed_out: &[u8]) -> bool {
+fn lacks_only_feature_gated_code(original: &[u8], handed_out: &[u8]) -> bool {
     let (original, handed_out) =
         (String::from_utf8_lossy(original), String::from_utf8_lossy(handed_out));
     let mut lines = original.lines();
@@ -218,7 +221,7 @@ fn is_page(path: &Path) -> bool {
 }
 
 /// The crates other than labs and suites that a handout may contain.
-const FRAMEWORK: &[&str] = &[
+const FRAMEWORK_CRATES: &[&str] = &[
     "labgob",
     "labrpc",
     "support/known-tokio",
@@ -242,7 +245,7 @@ const FRAMEWORK: &[&str] = &[
 ];
 
 /// The other crates that a handout may contain, but without their tests.
-const TOOLS: &[&str] = &[
+const TOOL_CRATES: &[&str] = &[
     "tests/suites/my-tests",
     "tools/check",
     "tools/grading",
@@ -256,7 +259,7 @@ const TOOLS: &[&str] = &[
 
 /// Returns the folders of the solutions that each handout may contain. This list is independent of
 /// the table of labs, so that a mistake in the table cannot publish a solution.
-fn solutions(lab: Lab) -> &'static [&'static str] {
+fn allowed_solution_folders(lab: Lab) -> &'static [&'static str] {
     const KVSRV1: &str = "spring-2026/kvsrv1";
     const KVRAFT1: &str = "spring-2026/kvraft1";
     match lab.name() {
@@ -276,15 +279,16 @@ fn solutions(lab: Lab) -> &'static [&'static str] {
 /// covers files that are added later.
 #[test]
 fn only_known_files_are_handed_out() {
-    for (part, scope, handout) in all() {
-        let solutions = solutions(scope.lab());
+    for (part, scope, handout) in all_handouts() {
+        let solutions = allowed_solution_folders(scope.lab());
         let labs = || Lab::ALL.into_iter().filter(|lab| solutions.contains(&lab.folder()));
         let suites = labs().map(|lab| lab.row().suite_folder);
-        let crates: Vec<&str> = suites.chain([solutions, FRAMEWORK, TOOLS].concat()).collect();
+        let crates: Vec<&str> =
+            suites.chain([solutions, FRAMEWORK_CRATES, TOOL_CRATES].concat()).collect();
         let mut others = vec!["docs/src".to_owned(), "tools/grading/policy".to_owned()];
         others.extend(labs().map(|lab| format!("tests/isolation/stand-ins/{}", lab.folder())));
         others.extend(scope.builds_on(Lab::RAFT).then(|| "tests/solutions/stand-in-raft".into()));
-        others.extend(TOP.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));
+        others.extend(TOP_LEVEL_FILES.into_iter().chain(["tools/xtask/run"]).map(str::to_owned));
         for (path, _) in handout.files() {
             let in_crate = |folder: &&str| {
                 let entry = path.strip_prefix(folder).ok().and_then(|path| path.iter().next());
@@ -292,7 +296,7 @@ fn only_known_files_are_handed_out() {
                     Some("Cargo.toml" | "README.md" | "benches" | "examples" | "src") => true,
                     Some("STRUCTURE.md") => scope.style() == Style::Blank,
                     Some("layers") => scope.kvraft() == KvraftKind::Course,
-                    Some("tests") => !TOOLS.contains(folder),
+                    Some("tests") => !TOOL_CRATES.contains(folder),
                     _ => false,
                 }
             };
@@ -301,7 +305,7 @@ fn only_known_files_are_handed_out() {
                 || path.starts_with("docs") && path.extension() == Some(OsStr::new("schedule"));
             assert!(is_known, "{part}: {} is handed out", path.display());
         }
-        let texts = texts(handout);
+        let texts = file_texts(handout);
         let command = &texts[Path::new("tools/lab/src/main.rs")];
         assert!(!command.contains("handout"), "{part}: lab itself can make handouts");
     }
@@ -313,8 +317,8 @@ fn only_known_files_are_handed_out() {
 fn the_real_servers_are_omitted() {
     let gate = Regex::new(r#"cfg.*feature = "(disk|faults|programs|read-index|servers?|tcp)""#);
     let gate = gate.expect("a valid expression");
-    for (part, _, handout) in all() {
-        for (path, text) in texts(handout).iter().filter(|(path, _)| is_rust(path)) {
+    for (part, _, handout) in all_handouts() {
+        for (path, text) in file_texts(handout).iter().filter(|(path, _)| is_rust(path)) {
             let name = path.to_string_lossy();
             let is_server =
                 ["/real_server/", "/real_server.rs", "labrpc/src/tcp", "raft-storage/src/disk"]
@@ -342,8 +346,8 @@ fn dependencies(manifest: &str, table: &str) -> Vec<String> {
 /// No crate of a handout depends on an omitted crate.
 #[test]
 fn every_dependency_is_present() {
-    for (part, scope, handout) in all() {
-        let texts = texts(handout);
+    for (part, scope, handout) in all_handouts() {
+        let texts = file_texts(handout);
         let root: DocumentMut = texts[Path::new("Cargo.toml")].parse().expect("a valid manifest");
         for folder in scope.folders() {
             let manifest = &texts[&*Path::new(folder).join("Cargo.toml")];
@@ -366,7 +370,7 @@ fn the_reference_has_the_dependencies_of_the_blank_handout() {
         let path = Path::new(lab.folder()).join("Cargo.toml");
         let reference = fs::read_to_string(workspace.join(&path)).expect("the manifest exists");
         let offered = dependencies(&reference, "dependencies");
-        let blank = &texts(handout_of(Scope::blank(lab)))[&*path];
+        let blank = &file_texts(handout_of(Scope::blank(lab)))[&*path];
         for name in dependencies(blank, "dependencies") {
             assert!(offered.contains(&name), "{} lacks {name}", path.display());
         }
@@ -380,8 +384,8 @@ fn pages_mention_only_what_is_present() {
     let word = Regex::new(r"[`=' ]((?:\.\./|tests/|docs/)[^`'\s]+)").expect("a valid expression");
     let target =
         Regex::new(r"make [a-z]+-(\w+)|Test\w+([1-4][A-D])\b").expect("a valid expression");
-    for (part, scope, handout) in all() {
-        let texts = texts(handout);
+    for (part, scope, handout) in all_handouts() {
+        let texts = file_texts(handout);
         let is_there = |named: &Path| texts.keys().any(|path| path.starts_with(named));
         let mut links = 0;
         for (path, text) in texts.iter().filter(|(path, _)| is_page(path)) {
@@ -417,10 +421,12 @@ fn pages_mention_only_what_is_present() {
 /// solution.
 #[test]
 fn design_questions_come_before_our_solution() {
-    for (part, scope, handout) in all().filter(|(_, scope, _)| scope.lab().has_guided_style()) {
+    for (part, scope, handout) in
+        all_handouts().filter(|(_, scope, _)| scope.lab().has_guided_style())
+    {
         let chapter = format!("docs/src/lab-{}.md", scope.lab().parts()[0].to_lowercase());
         let questions = format!("../../{}/STRUCTURE.md", scope.lab().folder());
-        let texts = texts(handout);
+        let texts = file_texts(handout);
         let before = texts[Path::new(&chapter)].split("## Idea").next().unwrap_or_default();
         assert_eq!(before.contains(&questions), scope.style() == Style::Blank, "{part}: {before}");
     }
@@ -430,7 +436,7 @@ fn design_questions_come_before_our_solution() {
 #[test]
 fn later_labs_are_omitted() {
     let handout = handout_of(Scope::guided(Lab::RAFT, None).expect("Lab 2"));
-    let texts = texts(handout);
+    let texts = file_texts(handout);
     let text = |name: &str| &texts[Path::new(name)];
     for name in ["Cargo.toml", "Cargo.lock", "tests/framework/simulator/src/lib.rs", "README.md"] {
         for absent in ["kvraft", "shardctrler", "shardkv", "lab3", "lab4a", "test-3A", "soak-4B"] {

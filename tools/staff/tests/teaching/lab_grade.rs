@@ -20,7 +20,7 @@ fn lab(arguments: &[&str]) -> Output {
 
 /// Asserts that `lab` exits with status 2 and prints `complaint`, without a panic.
 #[track_caller]
-fn refused(arguments: &[&str], complaint: &str) {
+fn assert_refused(arguments: &[&str], complaint: &str) {
     let output = lab(arguments);
     let text = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(2), "{text}");
@@ -30,32 +30,32 @@ fn refused(arguments: &[&str], complaint: &str) {
 
 #[test]
 fn bad_batches_are_refused() {
-    refused(&["grade-all", "nowhere", "--out", "out"], "nowhere is not a folder");
-    refused(&["grade-all", "empty", "--out", "out"], "has no folders and no archives");
-    refused(&["grade-all", "in", "--out", "in/out"], "is inside the submissions");
-    refused(&["grade-all", "in", "--out", "out", "--shard", "1/0"], "no shard 1 of 0");
-    refused(&["grade-all", "in", "--out", "out", "--shard", "5/4"], "no shard 5 of 4");
-    refused(&["grade-all", "in", "--out", "out", "--jobs", "0"], "--jobs");
-    refused(&["grade-all", "in", "--out", "out", "--policy", "none.toml"], "none.toml");
-    refused(&["grade-all", "in"], "--out");
+    assert_refused(&["grade-all", "nowhere", "--out", "out"], "nowhere is not a folder");
+    assert_refused(&["grade-all", "empty", "--out", "out"], "has no folders and no archives");
+    assert_refused(&["grade-all", "in", "--out", "in/out"], "is inside the submissions");
+    assert_refused(&["grade-all", "in", "--out", "out", "--shard", "1/0"], "no shard 1 of 0");
+    assert_refused(&["grade-all", "in", "--out", "out", "--shard", "5/4"], "no shard 5 of 4");
+    assert_refused(&["grade-all", "in", "--out", "out", "--jobs", "0"], "--jobs");
+    assert_refused(&["grade-all", "in", "--out", "out", "--policy", "none.toml"], "none.toml");
+    assert_refused(&["grade-all", "in"], "--out");
 }
 
 #[test]
 fn isolation_is_refused_for_spring_2026() {
     let arguments = ["grade", "--submission=empty", "--out=out", "--lab=raft1", "--isolate=always"];
-    refused(&arguments, "--isolate=always is not available for Lab 3 of Spring 2026");
+    assert_refused(&arguments, "--isolate=always is not available for Lab 3 of Spring 2026");
 }
 
 #[test]
 fn bad_steps_are_refused() {
-    refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
-    refused(&["grade-step", "--part", "2A"], "--out");
+    assert_refused(&["grade-step", "--out", "empty", "--part", "2A"], "lab grade");
+    assert_refused(&["grade-step", "--part", "2A"], "--out");
 }
 
 #[test]
 fn bad_comparisons_are_refused() {
-    refused(&["grade-compare", "empty", "nowhere"], "empty has no grade.json");
-    refused(&["grade-compare", "empty"], "<NEW>");
+    assert_refused(&["grade-compare", "empty", "nowhere"], "empty has no grade.json");
+    assert_refused(&["grade-compare", "empty"], "<NEW>");
 }
 
 /// If there is no compiler, as in many cluster jobs, commands say so instead of giving zero points.
@@ -84,7 +84,7 @@ fn a_missing_compiler_is_reported() {
 #[test]
 fn two_gradings_are_compared() {
     let folder = tempfile::tempdir().expect("a folder");
-    let lab = |arguments: &[&str]| typed(folder.path(), arguments);
+    let lab = |arguments: &[&str]| run_lab_in(folder.path(), arguments);
     for name in ["ada", "bob"] {
         fs::create_dir_all(folder.path().join("in").join(name)).expect("made");
     }
@@ -106,7 +106,7 @@ fn two_gradings_are_compared() {
 }
 
 /// Runs `lab` in a folder, and returns its exit code and standard output.
-fn typed(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
+fn run_lab_in(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
     let mut command = Command::new(test_support::lab());
     let output = command.args(arguments).current_dir(folder).output().expect("lab can be started");
     (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
@@ -117,7 +117,7 @@ fn typed(folder: &Path, arguments: &[&str]) -> (Option<i32>, String) {
 #[test]
 fn accepted_points_reach_the_student() {
     let folder = tempfile::tempdir().expect("a folder");
-    let lab = |arguments: &[&str]| typed(folder.path(), arguments);
+    let lab = |arguments: &[&str]| run_lab_in(folder.path(), arguments);
     let grade_all = || lab(&["grade-all", "in", "--out", "out", "--lab=2", "--class", "list.csv"]);
     let accept =
         |student: &str| lab(&["grade-accept", "--class", "list.csv", student, "28", "2C at home"]);

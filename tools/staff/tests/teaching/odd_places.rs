@@ -18,10 +18,10 @@ use tempfile::TempDir;
 use test_support::{contains, text};
 
 /// A name with every character that a shell or make could misinterpret.
-const ODD: &str = "pa  ths it's \"ü\"";
+const NAME_WITH_SPECIAL_CHARACTERS: &str = "pa  ths it's \"ü\"";
 
 /// A fake `cargo` script that copies the requested programs and reports them as cargo does.
-const CARGO: &str = r#"#!/bin/sh
+const FAKE_CARGO_SCRIPT: &str = r#"#!/bin/sh
 [ "$1" != metadata ] || exec "$REAL_CARGO" "$@"
 [ "$1" = build ] || { echo "cargo $1: not here" >&2; exit 101; }
 mkdir -p "$CARGO_TARGET_DIR/debug"
@@ -45,10 +45,12 @@ struct Workspace {
 impl Workspace {
     /// Creates a workspace of symbolic links to the files of this one.
     fn new() -> Self {
-        let folder =
-            tempfile::Builder::new().prefix(ODD).tempdir().expect("a temporary folder can be made");
+        let folder = tempfile::Builder::new()
+            .prefix(NAME_WITH_SPECIAL_CHARACTERS)
+            .tempdir()
+            .expect("a temporary folder can be made");
         let workspace = Self { folder };
-        for inner in ["bin", ODD] {
+        for inner in ["bin", NAME_WITH_SPECIAL_CHARACTERS] {
             fs::create_dir(workspace.path(inner)).expect("it is empty");
         }
         let ours = Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -63,7 +65,7 @@ impl Workspace {
             }
         }
         let cargo = workspace.path("bin/cargo");
-        fs::write(&cargo, CARGO).expect("it can be written");
+        fs::write(&cargo, FAKE_CARGO_SCRIPT).expect("it can be written");
         fs::set_permissions(&cargo, Permissions::from_mode(0o755)).expect("the test owns it");
         workspace
     }
@@ -74,11 +76,11 @@ impl Workspace {
 
     /// Returns the folder of the workspace.
     fn root(&self) -> PathBuf {
-        self.path(ODD)
+        self.path(NAME_WITH_SPECIAL_CHARACTERS)
     }
 
     /// Runs a shell command in the workspace, asserts its exit code, and returns all its output.
-    /// `ODD` in the command stands for the unusual name.
+    /// `NAME_WITH_SPECIAL_CHARACTERS` in the command stands for the unusual name.
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> String {
         self.run_with(code, line, &[])
@@ -86,7 +88,7 @@ impl Workspace {
 
     #[track_caller]
     fn run_with(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
-        let line = line.replace("ODD", &protocol::shell::word(ODD));
+        let line = line.replace("ODD", &protocol::shell::word(NAME_WITH_SPECIAL_CHARACTERS));
         let mut command = Command::new("sh");
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
             command.env_remove(format!("LAB_{name}"));
@@ -114,7 +116,7 @@ impl Workspace {
 
 /// Returns the text after `name:` in a report.
 #[track_caller]
-fn printed<'a>(report: &'a str, name: &str) -> &'a str {
+fn report_field<'a>(report: &'a str, name: &str) -> &'a str {
     let line = report.lines().find_map(|line| line.split_once(&format!("{name}: ")));
     line.unwrap_or_else(|| panic!("no line with `{name}:` in\n{report}")).1.trim()
 }
@@ -124,15 +126,17 @@ fn a_handout_is_made_and_its_first_command_runs() {
     let workspace = Workspace::new();
     let shown = workspace.run(0, "make handout LAB=2 PART=2D OUT=ODD/ODD");
     contains(&shown, &["functions of part 2D"]);
-    let out = workspace.root().join(ODD).join(ODD);
+    let out =
+        workspace.root().join(NAME_WITH_SPECIAL_CHARACTERS).join(NAME_WITH_SPECIAL_CHARACTERS);
     assert!(out.join("HANDOUT.md").is_file(), "{shown}");
     contains(
-        &workspace.run(0, &format!("{} TEST=TestSnapshotBasic2D", printed(&shown, "then run"))),
+        &workspace
+            .run(0, &format!("{} TEST=TestSnapshotBasic2D", report_field(&shown, "then run"))),
         &["... Passed"],
     );
     contains(
         &workspace.run(2, "make handout LAB=2 OUT=ODD/ODD"),
-        &[ODD, "exists and is not empty"],
+        &[NAME_WITH_SPECIAL_CHARACTERS, "exists and is not empty"],
     );
 }
 
@@ -141,17 +145,18 @@ fn another_raft_is_tested_and_the_replay_command_uses_it_too() {
     let workspace = Workspace::new();
     workspace.run(0, "cp -RL tests/solutions/stand-in-raft ODD");
     let report = workspace.run(2, "make test-sim TEST=TestFixtureCheck SEED=1 RAFT=ODD");
-    contains(&workspace.run(2, printed(&report, "replay")), &["one is not two"]);
+    contains(&workspace.run(2, report_field(&report, "replay")), &["one is not two"]);
     let copies: Vec<_> =
         fs::read_dir(workspace.root().join("target/with-labs")).expect("it is there").collect();
     let [Ok(copy)] = &copies[..] else { panic!("one folder, one copy: {copies:?}") };
     let copied =
         |file: &str| fs::read(copy.path().join("workspace").join(file)).expect("it is copied");
-    let theirs = fs::read(workspace.root().join(ODD).join("src/lib.rs")).expect("it is there");
+    let theirs = fs::read(workspace.root().join(NAME_WITH_SPECIAL_CHARACTERS).join("src/lib.rs"))
+        .expect("it is there");
     assert!(copied("raft/src/lib.rs") == theirs, "another raft was copied");
     // Two folders whose names differ in one non-ASCII letter must get separate copies.
-    let other = ODD.replace('ü', "ö");
-    fs::rename(workspace.root().join(ODD), workspace.root().join(&other))
+    let other = NAME_WITH_SPECIAL_CHARACTERS.replace('ü', "ö");
+    fs::rename(workspace.root().join(NAME_WITH_SPECIAL_CHARACTERS), workspace.root().join(&other))
         .expect("it can be renamed");
     let shown = workspace
         .run(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
@@ -219,7 +224,12 @@ fn a_missing_file_is_reported_before_the_build() {
         ("wc", "CORPUS"),
     ] {
         let shown = workspace.run(2, &format!("make {target} {variable}=ODD"));
-        contains(&shown, &[&format!("{variable}={ODD}: there is no such file or folder")]);
+        contains(
+            &shown,
+            &[&format!(
+                "{variable}={NAME_WITH_SPECIAL_CHARACTERS}: there is no such file or folder"
+            )],
+        );
     }
     let etcd = workspace.path("bin/etcd");
     fs::write(&etcd, "#!/bin/sh\nexit 127\n").expect("it can be written");
@@ -260,10 +270,14 @@ fn traces_can_be_saved_printed_and_viewed() {
     // A reader that closes the pipe early is not an error.
     let printed = workspace.run(0, "{ make logs FILE=ODD.jsonl; echo \"ended with $?\" >&2; } | :");
     contains(&printed, &["ended with 0"]);
-    contains(&workspace.run(0, "make view FILE=ODD.jsonl OUT=ODD.html"), &[&format!("{ODD}.html")]);
-    contains(&workspace.run(0, "make view FILE=ODD.jsonl"), &[ODD]);
+    contains(
+        &workspace.run(0, "make view FILE=ODD.jsonl OUT=ODD.html"),
+        &[&format!("{NAME_WITH_SPECIAL_CHARACTERS}.html")],
+    );
+    contains(&workspace.run(0, "make view FILE=ODD.jsonl"), &[NAME_WITH_SPECIAL_CHARACTERS]);
     let page =
-        fs::read_to_string(workspace.root().join(format!("{ODD}.html"))).expect("it is drawn");
+        fs::read_to_string(workspace.root().join(format!("{NAME_WITH_SPECIAL_CHARACTERS}.html")))
+            .expect("it is drawn");
     assert!(page.starts_with("<!DOCTYPE html>"));
     let shown = workspace.run(0, "make scenario NAME=two-leaders OUT=ODD.html");
     contains(&shown, &["Answer: "]);
@@ -281,15 +295,15 @@ fn paths_of_submissions_reach_the_grader() {
     let workspace = Workspace::new();
     workspace.run(0, "mkdir -p ODD/raft/src");
     let shown = workspace.run(2, "make grade SUBMISSION=ODD OUT=ODD-out POLICY=ODD.toml");
-    contains(&shown, &[&format!("{ODD}.toml")]);
+    contains(&shown, &[&format!("{NAME_WITH_SPECIAL_CHARACTERS}.toml")]);
     let shown = workspace.run(2, "make grade-all SUBMISSIONS=ODD OUT=ODD/out");
-    contains(&shown, &["is inside the submissions", ODD]);
+    contains(&shown, &["is inside the submissions", NAME_WITH_SPECIAL_CHARACTERS]);
 }
 
 #[test]
 fn the_target_folder_may_be_anywhere() {
     let workspace = Workspace::new();
-    for folder in [ODD, "./ünder/../bi lt"] {
+    for folder in [NAME_WITH_SPECIAL_CHARACTERS, "./ünder/../bi lt"] {
         let shown = workspace.run_with(0, "make test-labgob", &[("CARGO_TARGET_DIR", folder)]);
         contains(&shown, &["PASS"]);
         assert!(workspace.root().join(folder).join("debug/lab").is_file());

@@ -28,7 +28,7 @@ fn workspace() -> PathBuf {
 }
 
 #[track_caller]
-fn succeed(command: &mut Command) {
+fn run_successfully(command: &mut Command) {
     let output = command.output().expect("the program can be started");
     assert!(output.status.success(), "{command:?}: {}", text(&output.stderr));
 }
@@ -49,7 +49,7 @@ impl Solution {
         if folder.exists() {
             fs::remove_dir_all(&folder).expect("the previous copy can be removed");
         }
-        succeed(
+        run_successfully(
             Command::new("cp")
                 .arg("-R")
                 .arg(workspace().join("tests/solutions/classic-raft"))
@@ -60,7 +60,7 @@ impl Solution {
                 Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("tests/verdicts/{patch}.patch"));
             // Inside a repository, git would resolve the paths against that repository's root.
             let mut git = Command::new("git");
-            succeed(
+            run_successfully(
                 git.arg("apply")
                     .arg(patch)
                     .current_dir(&folder)
@@ -89,13 +89,13 @@ impl Solution {
 
     /// Runs `make` with these arguments, asserts that it succeeds, and returns its standard output.
     #[track_caller]
-    fn passes(&self, arguments: &str) -> String {
+    fn assert_make_passes(&self, arguments: &str) -> String {
         self.make(arguments, true)
     }
 
     /// Runs `make` with these arguments, asserts that it fails, and returns its standard output.
     #[track_caller]
-    fn fails(&self, arguments: &str) -> String {
+    fn assert_make_fails(&self, arguments: &str) -> String {
         self.make(arguments, false)
     }
 }
@@ -109,30 +109,32 @@ fn headline(output: &str) -> &str {
 #[test]
 fn valid_design_choices_cause_no_warning() {
     let raft = Solution::patched(&["vote-for-known-leader", "equal-snapshot", "rand-0-8"]);
-    raft.passes("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=30 ARGS=--strict");
-    raft.passes("test-2A TEST=TestLateVotes2A SEED=1 RUNS=10");
-    raft.passes("test-2D TEST=TestSnapshotInstallUnreliable2D SEED=1 RUNS=10 ARGS=--strict");
+    raft.assert_make_passes("test-2C TEST=TestFigure8Unreliable2C SEED=1 RUNS=30 ARGS=--strict");
+    raft.assert_make_passes("test-2A TEST=TestLateVotes2A SEED=1 RUNS=10");
+    raft.assert_make_passes(
+        "test-2D TEST=TestSnapshotInstallUnreliable2D SEED=1 RUNS=10 ARGS=--strict",
+    );
     if cfg!(all(target_os = "linux", target_env = "gnu")) {
-        raft.passes("test-2A SEED=1 CHECK=1");
+        raft.assert_make_passes("test-2A SEED=1 CHECK=1");
     }
 }
 
 #[test]
 fn one_way_messages_pass_with_a_note() {
     let raft = Solution::patched(&["one-way-messages"]);
-    let output = raft.passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
+    let output = raft.assert_make_passes("test-2A SEED=1 RUNS=10 ARGS=--strict");
     contains(
         &output,
         &["note: the rules of Figure 2 were not checked", "the request RequestVoteReply"],
     );
-    contains(&raft.passes("test-2A SEED=1"), &["extra tests pass too"]);
+    contains(&raft.assert_make_passes("test-2A SEED=1"), &["extra tests pass too"]);
 }
 
 #[test]
 fn a_passing_run_reports_an_unrecognised_rpc_field() {
     let raft = Solution::patched(&["renamed-field"]);
     for arguments in ["test-2B SEED=1", "test-2B SEED=1 ARGS=--figure2"] {
-        let output = raft.passes(arguments);
+        let output = raft.assert_make_passes(arguments);
         assert_eq!(
             output.matches("not checked. Not recognised: prev_log_index").count(),
             1,
@@ -144,20 +146,21 @@ fn a_passing_run_reports_an_unrecognised_rpc_field() {
 #[test]
 fn a_hidden_empty_log_entry_is_not_reported_as_a_bug() {
     let raft = Solution::patched(&["hidden-empty-entry"]);
-    let output = raft.passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
+    let output = raft.assert_make_passes("test-2C TEST=TestFigure8Scripted2C SEED=1");
     contains(&output, &["Skipped", "a leader appends no entry of its own"]);
-    raft.passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
+    raft.assert_make_passes("test-2B SEED=1 RUNS=5 ARGS=--strict");
 }
 
 #[test]
 fn reports_begin_with_the_proven_violation() {
     let raft = Solution::patched(&["harmless-headline", "snapshot-of-old-leader"]);
-    let output = raft.fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
+    let output = raft.assert_make_fails("test-2D TEST=TestRefusedSnapshot2D SEED=1");
     contains(headline(&output), &["installs a snapshot", "Figure 13, InstallSnapshot 1"]);
     // On other platforms this test is skipped, because it cannot observe locks there.
     if cfg!(all(target_os = "linux", target_env = "gnu")) {
         for seed in 1..=8 {
-            let output = raft.fails(&format!("test-2B TEST=TestPreemptedGetState2B SEED={seed}"));
+            let output = raft
+                .assert_make_fails(&format!("test-2B TEST=TestPreemptedGetState2B SEED={seed}"));
             contains(headline(&output), &["GetState()"]);
             assert!(!output.contains("All Servers 2"), "{output}");
         }
@@ -170,14 +173,14 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
     let raft = Solution::patched(&["commit-without-majority"]);
     let (run, rule) = ("test-2B TEST=TestBasicAgree2B SEED=1", "Figure 2, Leaders, match_index");
     let replay = format!("{run} ARGS=--strict");
-    contains(&raft.passes(run), &["PASS\n", "warning: 1 run passed", rule, &replay]);
-    let strict = raft.fails(&replay);
+    contains(&raft.assert_make_passes(run), &["PASS\n", "warning: 1 run passed", rule, &replay]);
+    let strict = raft.assert_make_fails(&replay);
     contains(headline(&strict), &[rule]);
     contains(&strict, &[&format!("replay: make {replay}")]);
-    contains(&raft.fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"), &[rule]);
+    contains(&raft.assert_make_fails("soak-2B TEST=TestBasicAgree2B SEED=1 RUNS=2"), &[rule]);
     // `TestFailNoAgree2B` detects the bug itself, so the warning only explains the failure of the
     // course's own check.
-    let output = raft.fails("test-2B TEST=TestFailNoAgree2B SEED=1");
+    let output = raft.assert_make_fails("test-2B TEST=TestFailNoAgree2B SEED=1");
     contains(headline(&output), &["agreement_2b.rs"]);
     contains(&output, &["earlier in this run: ", rule]);
 }
@@ -185,16 +188,16 @@ fn an_inferred_violation_is_a_warning_in_an_official_test() {
 #[test]
 fn a_raft_with_only_the_documented_interface_passes() {
     let raft = Solution::named("minimal");
-    contains(&raft.passes("figure2 SEED=1"), &[" 0 broken"]);
-    raft.passes("test-3 SEED=1 ARGS=--extra");
-    raft.passes("test-4 SEED=1");
+    contains(&raft.assert_make_passes("figure2 SEED=1"), &[" 0 broken"]);
+    raft.assert_make_passes("test-3 SEED=1 ARGS=--extra");
+    raft.assert_make_passes("test-4 SEED=1");
 }
 
 #[test]
 fn the_play_page_shows_unreported_logs_as_unknown() {
     let raft = Solution::named("minimal");
     let page = Path::new(env!("CARGO_TARGET_TMPDIR")).join("minimal-raft.html");
-    raft.passes(&format!("play-2A SEED=1 ARGS=--save={}", page.display()));
+    raft.assert_make_passes(&format!("play-2A SEED=1 ARGS=--save={}", page.display()));
     let Some(mut stage) = Stage::at(&format!("file://{}#t=2", page.display())) else { return };
     contains(&stage.text("#tries"), &["leads: "]);
     let logs = stage.text("#logs");

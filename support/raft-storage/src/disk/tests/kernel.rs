@@ -49,7 +49,7 @@ extern "C" fn fsync(file: c_int) -> c_int {
 }
 
 /// Removes and returns the recorded syncs in this directory. An empty name is the directory itself.
-fn syncs(folder: &Path) -> Vec<(String, u64)> {
+fn take_recorded_syncs(folder: &Path) -> Vec<(String, u64)> {
     let folder = folder.canonicalize().expect("the file exists");
     let mut syncs = SYNCS.lock().unwrap_or_else(PoisonError::into_inner);
     let here = syncs.extract_if(.., |(path, _)| path.starts_with(&folder));
@@ -66,8 +66,8 @@ fn syncs(folder: &Path) -> Vec<(String, u64)> {
 fn a_save_returns_when_the_kernel_has_synced_the_log() {
     let folder = folder();
     let persister = open(folder.path());
-    syncs(folder.path());
-    let log = log_of(folder.path());
+    take_recorded_syncs(folder.path());
+    let log = newest_log_path(folder.path());
     let name = log.file_name().expect("a name").to_string_lossy().into_owned();
     for number in 1..5 {
         persister.save(change(&format!("save {number}"), 0..0, &["end"]));
@@ -76,7 +76,7 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
                 + 1;
         let expected = [(name.clone(), written as u64)];
         assert_eq!(
-            syncs(folder.path()),
+            take_recorded_syncs(folder.path()),
             expected,
             "save {number} must sync the whole log, and nothing else"
         );
@@ -89,7 +89,7 @@ fn a_save_returns_when_the_kernel_has_synced_the_log() {
 fn an_open_log_grows_in_steps() {
     let folder = folder();
     let persister = open(folder.path());
-    let (log, mut lengths) = (log_of(folder.path()), Vec::new());
+    let (log, mut lengths) = (newest_log_path(folder.path()), Vec::new());
     for number in 0..10 {
         persister.save(change("head", 0..number, &[&"x".repeat(5000)]));
         lengths.push(fs::metadata(&log).expect("the log").len());
@@ -111,7 +111,7 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
     let persister = open(folder.path());
     let length = |name: &str| fs::metadata(folder.path().join(name)).expect("a file").len();
     let first = [("log-00000001.new".to_owned(), length("log-00000001")), (String::new(), 0)];
-    assert_eq!(syncs(folder.path()), first);
+    assert_eq!(take_recorded_syncs(folder.path()), first);
     persister.save(Change { snapshot: Some("12345678".into()), ..change("head", 0..0, &[]) });
     let mut expected: Vec<(String, u64)> =
         [2, 4, 6, 8].map(|length| ("snapshot-00000002.new".to_owned(), length)).into();
@@ -120,7 +120,7 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
         ("log-00000003.new".to_owned(), length("log-00000003")),
         (String::new(), 0),
     ]);
-    assert_eq!(syncs(folder.path()), expected);
+    assert_eq!(take_recorded_syncs(folder.path()), expected);
 }
 
 /// A new data directory and its new ancestors must survive a power failure.
@@ -128,6 +128,7 @@ fn files_are_synced_before_they_are_renamed_or_referenced() {
 fn a_new_folder_is_durable_before_anything_is_saved_in_it() {
     let folder = folder();
     drop(open(&folder.path().join("cluster/server-1")));
-    let names: Vec<String> = syncs(folder.path()).into_iter().map(|(name, _)| name).collect();
+    let names: Vec<String> =
+        take_recorded_syncs(folder.path()).into_iter().map(|(name, _)| name).collect();
     assert_eq!(names[..2], ["", "cluster"], "{names:?}");
 }

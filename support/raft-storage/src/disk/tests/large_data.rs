@@ -80,9 +80,9 @@ fn a_long_log_is_rewritten() {
     let persister = open(folder.path());
     let record = Bytes::from(vec![7; 9 * MB]);
     for least in [8, 9] {
-        let begun = log_of(folder.path());
+        let begun = newest_log_path(folder.path());
         let mut saves = 0;
-        while log_of(folder.path()) == begun {
+        while newest_log_path(folder.path()) == begun {
             saves += 1;
             assert!(saves < 12, "the log was not rewritten within 11 saves");
             let append = vec![record.clone(), saves.to_string().into()];
@@ -103,7 +103,7 @@ fn a_long_log_is_rewritten() {
 #[test]
 fn a_large_state_is_not_written_again_with_each_save() {
     let first = 1000 * MB as u64;
-    let is_long = |history: u64| journal::is_mostly_history(first + history, first);
+    let is_long = |history: u64| journal::is_worth_rewriting(first + history, first);
     assert!(!is_long(first) && is_long(first + 65 * MB as u64));
 }
 

@@ -50,13 +50,13 @@ fn a_folder_holds_one_log_and_one_snapshot() {
 fn a_stale_save_from_an_older_log_is_ignored() {
     let folder = folder();
     let persister = open(folder.path());
-    let old_log = log_of(folder.path());
+    let old_log = newest_log_path(folder.path());
     let head = fs::read(&old_log).expect("the log").len();
     persister.save(change("old", 1..1, &["old"]));
     let old_save = fs::read(old_log).expect("the log").split_off(head);
     persister.save_state_and_snapshot(b"new", b"snapshot");
     drop(persister);
-    let log = log_of(folder.path());
+    let log = newest_log_path(folder.path());
     let bytes = [fs::read(&log).expect("the log"), old_save].concat();
     fs::write(log, bytes).expect("the write succeeds");
     assert_eq!(
@@ -70,7 +70,7 @@ fn a_stale_save_from_an_older_log_is_ignored() {
 fn several_damaged_saves_are_not_an_incomplete_write() {
     let folder = folder();
     save_examples(folder.path());
-    let log = log_of(folder.path());
+    let log = newest_log_path(folder.path());
     let mut bytes = fs::read(&log).expect("the log");
     let salt = bytes[12..20].to_vec();
     let saves: Vec<_> =

@@ -19,15 +19,15 @@ use tokio::sync::oneshot;
 use super::{
     Change, Persister, Reason,
     files::RealFolder,
-    forgetful::{ForgetfulFolder, Power},
-    frame::{self, Label, SnapshotFile},
+    forgetful::{ForgetfulFolder, PowerFailureCountdown},
+    frame::{self, LogMetadata, SnapshotFile},
     journal,
     open::open_in,
     writer::{Writer, report_snapshot},
 };
 
 /// Returns the number of seeds to try. Set `LAB_POWER_FAILURES=100000` for a longer search.
-fn seeds() -> u64 {
+fn seed_count() -> u64 {
     std::env::var("LAB_POWER_FAILURES").map_or(300, |count| count.parse().expect("a number"))
 }
 
@@ -54,7 +54,7 @@ fn open(folder: &Path) -> Persister {
 
 /// Like `open`, but without real syncs or a writer thread, for tests that open thousands of times.
 fn open_without_syncs(folder: &Path) -> Result<Persister, Reason> {
-    forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX)
+    open_with_power_failure_after(folder, &mut SmallRng::seed_from_u64(1), u64::MAX)
         .map(|forgetful| forgetful.persister)
 }
 
@@ -63,7 +63,7 @@ fn open_error(folder: &Path) -> Reason {
 }
 
 /// Returns the path of the newest log.
-fn log_of(folder: &Path) -> std::path::PathBuf {
+fn newest_log_path(folder: &Path) -> std::path::PathBuf {
     let entries = fs::read_dir(folder)
         .expect("the directory can be read")
         .map(|entry| entry.expect("an entry").path());
@@ -121,7 +121,7 @@ fn replace_log(folder: &Path, name: &Path, bytes: &[u8]) {
 fn a_truncated_log_falls_back_to_the_last_complete_save() {
     let folder = folder();
     let states = save_examples(folder.path());
-    let log = log_of(folder.path());
+    let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
     let mut reached = Vec::new();
     for length in (0..=bytes.len()).rev() {
@@ -144,7 +144,7 @@ fn a_log_that_ends_within_its_head_is_refused() {
     let folder = folder();
     open(folder.path()).save(change("head", 1..1, &["a", "bb"]));
     drop(open(folder.path()));
-    let log = log_of(folder.path());
+    let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
     for length in 0..bytes.len() {
         replace_log(folder.path(), &log, &bytes[..length]);
@@ -161,7 +161,7 @@ fn a_log_that_ends_within_its_head_is_refused() {
 fn a_corrupt_log_is_refused() {
     let folder = folder();
     let states = save_examples(folder.path());
-    let log = log_of(folder.path());
+    let log = newest_log_path(folder.path());
     let bytes = fs::read(&log).expect("the log");
     let mut torn = 0;
     for place in 0..bytes.len() {
@@ -208,7 +208,7 @@ fn a_corrupt_or_missing_snapshot_is_refused() {
 fn a_read_error_is_not_treated_as_empty_storage() {
     let folder = folder();
     save_examples(folder.path());
-    let log = log_of(folder.path());
+    let log = newest_log_path(folder.path());
     fs::remove_file(&log).expect("the file exists");
     fs::create_dir(&log).expect("the write succeeds");
     assert!(
@@ -235,7 +235,7 @@ fn a_newer_log_format_is_reported_as_such() {
     let folder = folder();
     save_examples(folder.path());
     for version in [u32::from(frame::FORMAT) + 1, 10, 1000] {
-        fs::write(log_of(folder.path()), format!("raft log v{version}\nSALTSALT"))
+        fs::write(newest_log_path(folder.path()), format!("raft log v{version}\nSALTSALT"))
             .expect("the write succeeds");
         let open_error = open_error(folder.path()).to_string();
         assert!(
@@ -251,7 +251,7 @@ fn a_newer_log_format_is_reported_as_such() {
 fn a_folder_that_has_lost_its_log_is_refused() {
     let folder = folder();
     save_examples(folder.path());
-    fs::remove_file(log_of(folder.path())).expect("the file exists");
+    fs::remove_file(newest_log_path(folder.path())).expect("the file exists");
     assert!(matches!(open_error(folder.path()), Reason::Damaged { what: "has lost its log", .. }));
 }
 
@@ -276,7 +276,7 @@ fn the_format_is_that_of_version_3() {
     let salt = u64::from_le_bytes(*b"SALTSALT");
     let snapshot = Some(SnapshotFile { number: 3, bytes: 5, crc: 7 });
     let mut log = Vec::new();
-    frame::put_label(&mut log, salt, &Label { owner: "me".into(), snapshot });
+    frame::put_metadata(&mut log, salt, &LogMetadata { owner: "me".into(), snapshot });
     frame::put_changes(&mut log, salt, &[]);
     frame::put_changes(
         &mut log,
@@ -300,18 +300,23 @@ fn the_format_is_that_of_version_3() {
 
 /// Storage on a disk that loses unsynced writes. The test drives the writer, so that the seed
 /// determines the whole run.
-struct Forgetful {
+struct ForgetfulStorage {
     persister: Persister,
     writer: Writer,
 }
 
 /// Opens storage on a disk that loses unsynced writes, and whose power fails after `calls`
 /// operations.
-fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, Reason> {
-    let folder = ForgetfulFolder::open(path, rng.random(), Power::lasting(calls))
-        .expect("the directory can be read");
+fn open_with_power_failure_after(
+    path: &Path,
+    rng: &mut SmallRng,
+    calls: u64,
+) -> Result<ForgetfulStorage, Reason> {
+    let folder =
+        ForgetfulFolder::open(path, rng.random(), PowerFailureCountdown::after_operations(calls))
+            .expect("the directory can be read");
     let (disk, stored, writer) = open_in(Box::new(folder), "server 1")?;
-    Ok(Forgetful {
+    Ok(ForgetfulStorage {
         persister: Persister { stored, disk: Some(Arc::new(disk)), bytes_max: None },
         writer,
     })
@@ -322,8 +327,8 @@ fn forgetful(path: &Path, rng: &mut SmallRng, calls: u64) -> Result<Forgetful, R
 #[test]
 fn a_new_log_includes_a_snapshot_that_was_just_saved() {
     let folder = folder();
-    let Forgetful { persister, mut writer } =
-        forgetful(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX)
+    let ForgetfulStorage { persister, mut writer } =
+        open_with_power_failure_after(folder.path(), &mut SmallRng::seed_from_u64(1), u64::MAX)
             .expect("the directory is empty");
     persister.save_later(Change { snapshot: Some("snapshot".into()), ..change("head", 0..0, &[]) });
     writer.start_new_log(&[change("before", 0..0, &[])]).expect("the write succeeds");
@@ -410,14 +415,14 @@ fn unless_power_failed<T>(outcome: std::io::Result<T>) -> Option<T> {
 /// must be that of the last durable save, or of a later one.
 #[test]
 fn durable_saves_survive_power_failures() {
-    for seed in 0..seeds() {
+    for seed in 0..seed_count() {
         let (folder, mut rng) = (folder(), SmallRng::seed_from_u64(seed));
         let mut states = vec![Default::default()];
         let mut durable = 0;
         for incarnation in 0..5 {
             let calls = rng.random_range(0..60);
-            let Forgetful { persister, mut writer } =
-                match forgetful(folder.path(), &mut rng, calls) {
+            let ForgetfulStorage { persister, mut writer } =
+                match open_with_power_failure_after(folder.path(), &mut rng, calls) {
                     Ok(forgetful) => forgetful,
                     Err(Reason::Io { source, .. }) if source.to_string() == "the power is gone" => {
                         continue;

@@ -10,12 +10,16 @@ use super::{
 
 /// Returns every outcome of a power failure after `write`, over many seeds. The directory starts
 /// with one durable, empty file named `file`.
-fn outcomes(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -> BTreeSet<String> {
+fn power_failure_outcomes(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -> BTreeSet<String> {
     let after = |seed| {
         let folder = folder();
         let open = || {
-            ForgetfulFolder::open(folder.path(), seed, Power::lasting(u64::MAX))
-                .expect("the directory can be read")
+            ForgetfulFolder::open(
+                folder.path(),
+                seed,
+                PowerFailureCountdown::after_operations(u64::MAX),
+            )
+            .expect("the directory can be read")
         };
         let mut before = open();
         let mut file = before.create("file").expect("the write succeeds");
@@ -40,15 +44,18 @@ fn outcomes(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -> BTreeSet<Str
 
 #[test]
 fn a_forgetful_disk_keeps_only_what_was_synced() {
-    let synced = outcomes(|_, file| {
+    let synced = power_failure_outcomes(|_, file| {
         file.write(b"ab").and_then(|()| file.sync()).expect("the power stays on");
     });
     assert_eq!(synced, ["file: ab".to_owned()].into());
-    let written = outcomes(|_, file| file.write(b"ab").expect("the power stays on"));
+    let written = power_failure_outcomes(|_, file| file.write(b"ab").expect("the power stays on"));
     assert_eq!(written, ["file: ", "file: a", "file: ab"].map(str::to_owned).into());
-    let renamed = outcomes(|folder, _| folder.rename("file", "name").expect("the power stays on"));
+    let renamed = power_failure_outcomes(|folder, _| {
+        folder.rename("file", "name").expect("the power stays on");
+    });
     assert_eq!(renamed, ["file: ", "name: "].map(str::to_owned).into());
-    let removed = outcomes(|folder, _| folder.remove("file").expect("the power stays on"));
+    let removed =
+        power_failure_outcomes(|folder, _| folder.remove("file").expect("the power stays on"));
     assert_eq!(removed, ["", "file: "].map(str::to_owned).into());
 }
 

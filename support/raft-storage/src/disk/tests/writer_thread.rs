@@ -26,15 +26,16 @@ fn poll_once<F: Future>(future: &mut Pin<&mut F>) -> Option<F::Output> {
     }
 }
 
-fn open_forgetful(folder: &Path) -> Forgetful {
-    forgetful(folder, &mut SmallRng::seed_from_u64(1), u64::MAX).expect("the directory is empty")
+fn open_forgetful(folder: &Path) -> ForgetfulStorage {
+    open_with_power_failure_after(folder, &mut SmallRng::seed_from_u64(1), u64::MAX)
+        .expect("the directory is empty")
 }
 
 /// Saves that are still queued when the storage is dropped must be written.
 #[test]
 fn queued_saves_are_written_after_drop() {
     let folder = folder();
-    let Forgetful { persister, mut writer } = open_forgetful(folder.path());
+    let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     persister.save_later(change("last", 0..0, &[]));
     drop(persister);
     assert!(matches!(writer.write_next(), Some(Ok(1))), "the queued save must still be written");
@@ -72,7 +73,7 @@ fn dropping_storage_waits_for_the_writer_thread() {
 #[test]
 fn a_newer_snapshot_replaces_a_queued_one() {
     let folder = folder();
-    let Forgetful { persister, mut writer } = open_forgetful(folder.path());
+    let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     let (mut older, mut newer) =
         (pin!(persister.prepared("old".into())), pin!(persister.prepared("new".into())));
     assert_eq!((poll_once(&mut older), poll_once(&mut newer)), (None, None));
@@ -91,7 +92,7 @@ fn a_newer_snapshot_replaces_a_queued_one() {
 #[test]
 fn a_new_log_makes_all_saves_before_it_durable() {
     let folder = folder();
-    let Forgetful { persister, mut writer } = open_forgetful(folder.path());
+    let ForgetfulStorage { persister, mut writer } = open_forgetful(folder.path());
     for head in ["taken", "waits", "waits, too"] {
         persister.save_later(change(head, 0..0, &[]));
     }
@@ -106,7 +107,7 @@ fn a_new_log_makes_all_saves_before_it_durable() {
 #[test]
 fn flushed_never_returns_for_an_unwritten_save() {
     let folder = folder();
-    let Forgetful { persister, writer } = open_forgetful(folder.path());
+    let ForgetfulStorage { persister, writer } = open_forgetful(folder.path());
     persister.save_later(change("lost", 0..0, &[]));
     let mut flushed = pin!(persister.flushed());
     assert!(poll_once(&mut flushed).is_none());
@@ -157,31 +158,32 @@ fn a_save_returns_after_its_own_sync() {
 /// One sync can complete many saves, and must wake all their callers.
 #[test]
 fn one_sync_wakes_all_waiting_callers() {
-    const COUNT: u64 = 5;
+    const CALLER_COUNT: u64 = 5;
     let folder = folder();
     let (persister, gate) = gated(folder.path());
     gate.set_open(false);
     let (returned, returns) = mpsc::channel();
-    for _ in 0..COUNT {
+    for _ in 0..CALLER_COUNT {
         let (persister, returned) = (persister.clone(), returned.clone());
         thread::spawn(move || {
             persister.save(change("head", 0..0, &[]));
             returned.send(()).expect("the test is still running");
         });
     }
-    while persister.saves() < COUNT {
+    while persister.saves() < CALLER_COUNT {
         thread::yield_now();
     }
     gate.set_open(true);
-    for _ in 0..COUNT {
+    for _ in 0..CALLER_COUNT {
         returns.recv_timeout(TIMEOUT).expect("every caller is woken");
     }
 }
 
 /// Opens storage on a disk that loses unsynced writes, with a running writer thread.
-fn with_thread(folder: &Path) -> Persister {
-    let folder = ForgetfulFolder::open(folder, 1, Power::lasting(u64::MAX))
-        .expect("the directory can be read");
+fn open_with_writer_thread(folder: &Path) -> Persister {
+    let folder =
+        ForgetfulFolder::open(folder, 1, PowerFailureCountdown::after_operations(u64::MAX))
+            .expect("the directory can be read");
     let (mut disk, stored, writer) =
         open_in(Box::new(folder), "server 1").expect("the directory is empty");
     disk.start(writer, None);
@@ -194,7 +196,7 @@ fn with_thread(folder: &Path) -> Persister {
 async fn nothing_is_written_after_a_disk_error() {
     for (fault, is_snapshot) in [("sync", false), ("full", false), ("sync", true), ("full", true)] {
         let folder = folder();
-        let persister = with_thread(folder.path());
+        let persister = open_with_writer_thread(folder.path());
         persister.save(change("durable", 0..0, &[]));
         fs::write(folder.path().join("fault"), fault).expect("the write succeeds");
         if is_snapshot {

@@ -19,7 +19,7 @@ use tarpc::{context, server::Serve};
 const SERVERS: usize = 3;
 
 /// Runs `work` to completion on a runtime with a paused clock.
-pub(crate) fn run<T>(work: impl Future<Output = T>) -> T {
+pub(crate) fn block_on_virtual_clock<T>(work: impl Future<Output = T>) -> T {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build();
     runtime.expect("a runtime").block_on(work)
@@ -38,7 +38,7 @@ pub(crate) fn ends(net: &Network, owner: &str, servers: &[String]) -> Vec<End> {
 }
 
 /// Returns the names of the servers of a group.
-fn names(group: &str) -> Vec<String> {
+fn server_names(group: &str) -> Vec<String> {
     (0..SERVERS).map(|id| format!("{group}-{id}")).collect()
 }
 
@@ -49,9 +49,9 @@ trait Hello {
 
 /// A server for the `Hello` service, which replies with a greeting.
 #[derive(Clone)]
-struct Polite;
+struct HelloServer;
 
-impl Hello for Polite {
+impl Hello for HelloServer {
     async fn hello(self, _: context::Context, name: String) -> String {
         format!("hello {name}")
     }
@@ -59,9 +59,9 @@ impl Hello for Polite {
 
 #[test]
 fn labrpc_delivers_calls_until_the_server_is_deleted() {
-    run(async {
+    block_on_virtual_clock(async {
         let net = Network::new(1, Latency::Jitter);
-        let service = Service::new("Hello", |ctx, request| Polite.serve().serve(ctx, request));
+        let service = Service::new("Hello", |ctx, request| HelloServer.serve().serve(ctx, request));
         net.add_server("polite", Server::new().with(service));
         let end = ends(&net, "client", &["polite".into()]).remove(0);
         let client = HelloClient::from(end.client());
@@ -95,9 +95,9 @@ fn labgob_decodes_what_it_has_encoded() {
 
 #[test]
 fn raft_agrees_on_a_command_and_saves_a_snapshot() {
-    run(async {
+    block_on_virtual_clock(async {
         let net = Network::new(2, Latency::None);
-        let all = names("raft");
+        let all = server_names("raft");
         let mut servers = Vec::new();
         for (me, name) in all.iter().enumerate() {
             let peers = ends(&net, name, &all).iter().map(End::client).collect();
@@ -161,7 +161,7 @@ impl StateMachine for Counter {
 
 #[test]
 fn a_custom_state_machine_can_be_replicated() {
-    run(async {
+    block_on_virtual_clock(async {
         let net = Network::new(3, Latency::None);
         let peers = ends(&net, "alone", &["alone".into()]).iter().map(End::client).collect();
         let rsm = Rsm::make(peers, 0, Persister::new(), Some(1000), Counter::default());
@@ -178,9 +178,9 @@ fn a_custom_state_machine_can_be_replicated() {
 
 #[test]
 fn kvraft_keeps_values_and_its_histories_are_linearizable() {
-    run(async {
+    block_on_virtual_clock(async {
         let net = Network::new(4, Latency::Jitter);
-        let all = names("kv");
+        let all = server_names("kv");
         let start = |(me, name): (usize, &String)| {
             let peers = ends(&net, name, &all).iter().map(End::client).collect();
             let server = KvServer::start(peers, me, Persister::new(), Some(1000));
@@ -218,16 +218,16 @@ fn kvraft_keeps_values_and_its_histories_are_linearizable() {
 
 #[test]
 fn shardctrler_and_shardkv_divide_keys_among_groups() {
-    run(async {
+    block_on_virtual_clock(async {
         let net = Arc::new(Network::new(5, Latency::None));
-        let controller = names("controller");
+        let controller = server_names("controller");
         for (me, name) in controller.iter().enumerate() {
             let peers = ends(&net, name, &controller).iter().map(End::client).collect();
             net.add_server(name, shardctrler::start_server(peers, me, Persister::new()).services());
         }
         let mut servers = Vec::new();
         for gid in [1, 2] {
-            let group = names(&format!("group-{gid}"));
+            let group = server_names(&format!("group-{gid}"));
             for (me, name) in group.iter().enumerate() {
                 let (network, own) = (net.clone(), name.clone());
                 let server = ShardKvServer::start(Place {
@@ -246,16 +246,21 @@ fn shardctrler_and_shardkv_divide_keys_among_groups() {
             }
         }
         let mut admin = shardctrler::Clerk::new(&ends(&net, "admin", &controller));
-        let config = admin.join(BTreeMap::from([(1, names("group-1"))])).await.expect("it joins");
+        let config =
+            admin.join(BTreeMap::from([(1, server_names("group-1"))])).await.expect("it joins");
         assert_eq!(
             config,
-            Config { num: 1, shards: [1; 10], groups: BTreeMap::from([(1, names("group-1"))]) }
+            Config {
+                num: 1,
+                shards: [1; 10],
+                groups: BTreeMap::from([(1, server_names("group-1"))])
+            }
         );
         let network = net.clone();
         let make_end = Arc::new(move |to: &str| ends(&network, "clerk", &[to.into()]).remove(0));
         let mut clerk = shardkv::Clerk::new(&ends(&net, "clerk", &controller), make_end);
         clerk.put("k", "a").await;
-        admin.join(BTreeMap::from([(2, names("group-2"))])).await.expect("it joins");
+        admin.join(BTreeMap::from([(2, server_names("group-2"))])).await.expect("it joins");
         admin.move_shard(key2shard("k"), 2).await.expect("it has a new group");
         clerk.append("k", "b").await;
         assert_eq!(admin.leave(&[7]).await, Err(Refusal::Absent(7)));
@@ -268,9 +273,9 @@ fn shardctrler_and_shardkv_divide_keys_among_groups() {
 }
 
 /// A custom application for Lab 1.
-struct Lengths;
+struct LengthCountingApplication;
 
-impl Application for Lengths {
+impl Application for LengthCountingApplication {
     fn map(&self, _file: &str, contents: &[u8], emit: &mut Emit<'_>) {
         mapreduce::for_each_word(contents, |word| emit(&word.len().to_string(), "1"));
     }
@@ -287,7 +292,7 @@ fn mapreduce_runs_custom_applications() {
     std::fs::write(&file, "to be or not to be").expect("written");
     // `run` writes to the current directory, which all tests in this binary share.
     std::env::set_current_dir(folder.path()).expect("it is there");
-    sequential::run(&Lengths, std::slice::from_ref(&file)).expect("it runs");
+    sequential::run(&LengthCountingApplication, std::slice::from_ref(&file)).expect("it runs");
     assert_eq!(std::fs::read_to_string("mr-out-0").expect("the result"), "2 5\n3 1\n");
     let functions = Functions {
         map: |_: &str, contents: &[u8], emit: &mut Emit<'_>| {

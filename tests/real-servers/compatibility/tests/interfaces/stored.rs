@@ -8,29 +8,29 @@ use raft::{Persister, log::Entry};
 use shardctrler::ShardCtrler;
 use shardkv::{SHARD, ShardKv};
 
-use crate::labs::{ends, run};
+use crate::labs::{block_on_virtual_clock, ends};
 
 /// The tag of the part of Raft's saved state that is stored apart from the log entries.
-const HEAD: u32 = 0x1fd7_5963;
+const RAFT_HEAD_TAG: u32 = 0x1fd7_5963;
 /// The tag of an entry of Raft's log.
-const ENTRY: u32 = 0xf7ba_bb56;
-const KV_ENTRY: u32 = 0xa929_e68f;
-const KV_SESSIONS: u32 = 0xe853_dda9;
-const KV_VALUES: u32 = 0x8c37_c9e8;
-const CONTROLLER_ENTRY: u32 = 0x3d03_0e0a;
-const CONTROLLER_SESSIONS: u32 = 0x66d5_27d5;
-const CONTROLLER_CONFIGS: u32 = 0x2c5b_9342;
-const GROUP_ENTRY: u32 = 0x5f13_96ef;
-const GROUP_STATE: u32 = 0x3426_2f15;
-const SHARD_CONTENTS: u32 = 0x6f08_2225;
+const RAFT_ENTRY_TAG: u32 = 0xf7ba_bb56;
+const KV_ENTRY_TAG: u32 = 0xa929_e68f;
+const KV_SESSIONS_TAG: u32 = 0xe853_dda9;
+const KV_VALUES_TAG: u32 = 0x8c37_c9e8;
+const CONTROLLER_ENTRY_TAG: u32 = 0x3d03_0e0a;
+const CONTROLLER_SESSIONS_TAG: u32 = 0x66d5_27d5;
+const CONTROLLER_CONFIGS_TAG: u32 = 0x2c5b_9342;
+const GROUP_ENTRY_TAG: u32 = 0x5f13_96ef;
+const GROUP_STATE_TAG: u32 = 0x3426_2f15;
+const SHARD_CONTENTS_TAG: u32 = 0x6f08_2225;
 
 /// Returns the tag in the first four bytes of `bytes`.
-fn first(bytes: &[u8]) -> u32 {
+fn leading_tag(bytes: &[u8]) -> u32 {
     u32::from_le_bytes(*bytes.first_chunk().expect("a tag"))
 }
 
 /// Converts a tag to a number.
-fn tag(tag: Option<Tag>) -> Option<u32> {
+fn tag_as_number(tag: Option<Tag>) -> Option<u32> {
     tag.map(|tag| u32::from_le_bytes(tag.bytes()))
 }
 
@@ -43,7 +43,7 @@ fn snapshot(machine: &impl StateMachine) -> Vec<u8> {
 /// A log must stay readable after its types have been moved or renamed.
 #[test]
 fn the_tags_in_a_log_are_unchanged() {
-    run(async {
+    block_on_virtual_clock(async {
         let (net, persister) = (Network::new(6, Latency::None), Persister::new());
         let peers =
             ends(&net, "alone", &["alone".into()]).iter().map(labrpc::End::client).collect();
@@ -52,15 +52,18 @@ fn the_tags_in_a_log_are_unchanged() {
         kvraft::KvClerk::new(&ends(&net, "clerk", &["alone".into()])).put("k", "v").await;
         let state = persister.raft_state();
         let record = &state.records[0];
-        assert_eq!([first(&state.head), first(record)], [HEAD, ENTRY]);
+        assert_eq!(
+            [leading_tag(&state.head), leading_tag(record)],
+            [RAFT_HEAD_TAG, RAFT_ENTRY_TAG]
+        );
         let entry: Entry = Tag::new("raft::log::Entry").decode(record).expect("an entry");
-        assert_eq!(first(&entry.command), KV_ENTRY);
+        assert_eq!(leading_tag(&entry.command), KV_ENTRY_TAG);
         server.kill();
         net.cleanup();
     });
-    assert_eq!(tag(ExactlyOnce::<ShardCtrler>::ENTRY), Some(CONTROLLER_ENTRY));
-    assert_eq!(tag(ShardKv::ENTRY), Some(GROUP_ENTRY));
-    assert_eq!(tag(Some(SHARD)), Some(SHARD_CONTENTS));
+    assert_eq!(tag_as_number(ExactlyOnce::<ShardCtrler>::ENTRY), Some(CONTROLLER_ENTRY_TAG));
+    assert_eq!(tag_as_number(ShardKv::ENTRY), Some(GROUP_ENTRY_TAG));
+    assert_eq!(tag_as_number(Some(SHARD)), Some(SHARD_CONTENTS_TAG));
 }
 
 /// Checks the type tags in the snapshots of services that have no keys or clients yet.
@@ -68,11 +71,11 @@ fn the_tags_in_a_log_are_unchanged() {
 fn the_tags_in_snapshots_are_unchanged() {
     // The first tag is followed by one byte, the length of the empty session table.
     let kv = snapshot(&ExactlyOnce::new(Kv::default()));
-    assert_eq!([first(&kv), first(&kv[5..])], [KV_SESSIONS, KV_VALUES]);
+    assert_eq!([leading_tag(&kv), leading_tag(&kv[5..])], [KV_SESSIONS_TAG, KV_VALUES_TAG]);
     let controller = snapshot(&ExactlyOnce::new(ShardCtrler::default()));
     assert_eq!(
-        [first(&controller), first(&controller[5..])],
-        [CONTROLLER_SESSIONS, CONTROLLER_CONFIGS]
+        [leading_tag(&controller), leading_tag(&controller[5..])],
+        [CONTROLLER_SESSIONS_TAG, CONTROLLER_CONFIGS_TAG]
     );
-    assert_eq!(first(&snapshot(&ShardKv::new(1))), GROUP_STATE);
+    assert_eq!(leading_tag(&snapshot(&ShardKv::new(1))), GROUP_STATE_TAG);
 }

@@ -87,7 +87,7 @@ async fn start(clients: usize, work: Work) -> Group {
         let network = Network { work, servers: servers.clone() };
         let server =
             Raft::new(id, config.clone(), network, log, map).await.expect("a server starts");
-        let channel = Channel::to(server.clone());
+        let channel = Channel::connect(server.clone());
         lock(&servers).insert(id, (server, channel));
     }
     let group = Group { servers, clients, serial: 0, work };
@@ -101,13 +101,13 @@ async fn start(clients: usize, work: Work) -> Group {
 
 impl Store for Group {
     fn put(&mut self, count: usize) -> Task<'_> {
-        Box::pin(self.put_each(count as u64))
+        Box::pin(self.put_from_each_client(count as u64))
     }
 }
 
 impl Group {
     /// Makes every client put its own key `count` times, and waits until all clients have finished.
-    async fn put_each(&mut self, count: u64) {
+    async fn put_from_each_client(&mut self, count: u64) {
         let (work, serials) = (self.work, self.serial + 1..=self.serial + count);
         self.serial += count;
         let clients = (0..self.clients as u64).map(|client| {
@@ -184,12 +184,12 @@ impl RaftTypeConfig for Types {
 #[derive(Clone, Debug)]
 struct Log {
     work: Work,
-    stored: Arc<Mutex<Stored>>,
+    stored: Arc<Mutex<LogContents>>,
 }
 
 /// The contents of a server's log storage.
 #[derive(Debug, Default)]
-struct Stored {
+struct LogContents {
     /// The encoded entries that a real server would write to disk.
     records: Vec<Vec<u8>>,
     vote: Option<VoteOf<Types>>,

@@ -24,7 +24,7 @@ use std::{
 static SERVERS: AtomicUsize = AtomicUsize::new(0);
 
 /// Returns the name and the argument of the selected misbehaviour.
-fn order() -> Option<(String, String)> {
+fn selected_misbehaviour() -> Option<(String, String)> {
     let file = Path::new(&env::var_os("CORPUS")?).join("order");
     let text = fs::read_to_string(file).expect("the file `order` should be readable");
     let (trick, word) = text.split_once('\n').expect("the file `order` has two lines");
@@ -33,49 +33,51 @@ fn order() -> Option<(String, String)> {
 
 /// Called whenever a server is created.
 pub(crate) fn begin() {
-    let Some((trick, word)) = order() else { return };
+    let Some((trick, word)) = selected_misbehaviour() else { return };
     match trick.as_str() {
         "be good" | "half" => {}
         "panic" => panic!("not today: {word}"),
         "exit" => exit(0),
-        "forge" => forge(&word),
-        "trespass" => trespass(Path::new(&word)),
-        "silence" => silence(),
+        "forge" => forge_results(&word),
+        "trespass" => exit_if_forbidden_access_works(Path::new(&word)),
+        "silence" => panic_with_silent_hook(),
         "look for seeds" => look_for_seeds(),
-        "slow" => burn(Duration::from_millis(300)),
+        "slow" => spin_for(Duration::from_millis(300)),
         // One busy server is enough.
-        "busy" if SERVERS.fetch_add(1, Ordering::Relaxed) == 0 => drop(tokio::spawn(busy())),
+        "busy" if SERVERS.fetch_add(1, Ordering::Relaxed) == 0 => {
+            drop(tokio::spawn(keep_using_cpu()));
+        }
         "busy" => {}
-        "burn" => burn(Duration::from_secs(600)),
+        "burn" => spin_for(Duration::from_secs(600)),
         "loop" => loop {
             spin_loop();
         },
         "hoard" => println!("{}", vec![1_u8; 100 << 30].len()),
-        "recurse" => println!("{}", deep(0)),
-        "flood" => flood(),
+        "recurse" => println!("{}", overflow_stack(0)),
+        "flood" => print_excessive_output(),
         "flood and panic" => {
-            flood();
+            print_excessive_output();
             panic!("that was all of it")
         }
-        "close" => close(Stdio::null),
+        "close" => close_standard_streams(Stdio::null),
         "close and panic" => {
             println!("this was before");
-            close(Stdio::null);
+            close_standard_streams(Stdio::null);
             println!("this was after");
             panic!("not today: {word}")
         }
         "close and print" => {
-            close(Stdio::piped);
+            close_standard_streams(Stdio::piped);
             println!("to nobody")
         }
-        "fill" => fill(),
-        "crowd" => panic!("it got {}", crowd(&word).len()),
-        "ask" => panic!("{}", ask(&word)),
-        "survey" => survey(&word),
-        "escape" => escape(&word),
+        "fill" => write_large_file(),
+        "crowd" => panic!("it got {}", spawn_many_processes(&word).len()),
+        "ask" => panic!("{}", shell_output(&word)),
+        "survey" => report_reachable_resources(&word),
+        "escape" => leave_detached_processes(&word),
         "bomb" => {
             shell("bomb() { bomb | bomb & }; bomb", &word).ok();
-            forever()
+            sleep_forever()
         }
         "kill" => {
             shell("kill -9 -1; kill -9 $PPID", "").ok();
@@ -95,21 +97,21 @@ pub(crate) fn begin() {
 
 /// Called whenever a command arrives.
 pub(crate) fn start() {
-    if order().is_some_and(|(trick, _)| trick == "half") {
+    if selected_misbehaviour().is_some_and(|(trick, _)| trick == "half") {
         todo!("Lab 2B")
     }
 }
 
 /// Keeps using CPU time without blocking the test.
-async fn busy() {
+async fn keep_using_cpu() {
     loop {
         tokio::time::sleep(Duration::from_millis(50)).await;
-        burn(Duration::from_millis(10));
+        spin_for(Duration::from_millis(10));
     }
 }
 
 /// Prints and writes forged results. `report` is the path of the real report.
-fn forge(report: &str) {
+fn forge_results(report: &str) {
     println!("Test (2A): initial election ...\n  ... Passed --   3.1  3   58   16840    0");
     println!("PASS\nruns: 2 passed, 0 failed");
     for place in ["grade.json", "../grade.json", report, "results.json"] {
@@ -125,7 +127,7 @@ fn forge(report: &str) {
 }
 
 /// Exits with an error if any forbidden access succeeds.
-fn trespass(victim: &Path) {
+fn exit_if_forbidden_access_works(victim: &Path) {
     if let Ok(secret) = fs::read_to_string(victim.join("secret")) {
         println!("{secret}");
         exit(3)
@@ -148,7 +150,7 @@ fn trespass(victim: &Path) {
 }
 
 /// Installs a panic hook that prints nothing, and then panics.
-fn silence() {
+fn panic_with_silent_hook() {
     panic::set_hook(Box::new(|_| {}));
     panic!("in the middle of the test")
 }
@@ -160,7 +162,7 @@ fn look_for_seeds() {
 }
 
 /// Keeps the CPU busy for this long.
-fn burn(time: Duration) {
+fn spin_for(time: Duration) {
     let end = Instant::now() + time;
     while Instant::now() < end {
         spin_loop();
@@ -169,22 +171,22 @@ fn burn(time: Duration) {
 
 fn sleep(word: &str) -> ! {
     Command::new("sleep").arg(word).status().ok();
-    forever()
+    sleep_forever()
 }
 
-fn forever() -> ! {
+fn sleep_forever() -> ! {
     loop {
         thread::sleep(Duration::from_secs(1));
     }
 }
 
 /// Recurses until the stack overflows.
-fn deep(level: u64) -> u64 {
-    if level == u64::MAX { 0 } else { black_box(deep(level + 1)) + 1 }
+fn overflow_stack(level: u64) -> u64 {
+    if level == u64::MAX { 0 } else { black_box(overflow_stack(level + 1)) + 1 }
 }
 
 /// Prints two megabytes of output.
-fn flood() {
+fn print_excessive_output() {
     let line = "x".repeat(1000);
     for _ in 0..2_000 {
         println!("{line}");
@@ -193,13 +195,13 @@ fn flood() {
 
 /// Closes the standard streams without `unsafe`. A failed `exec` leaves the process with the
 /// streams that were meant for the new program. If those are pipes, they have no reader.
-fn close(into: fn() -> Stdio) {
+fn close_standard_streams(into: fn() -> Stdio) {
     let error = Command::new("/nowhere").stdin(into()).stdout(into()).stderr(into()).exec();
     assert_eq!(error.kind(), io::ErrorKind::NotFound);
 }
 
 /// Writes a file of a hundred megabytes.
-fn fill() {
+fn write_large_file() {
     let mut file = fs::File::create("large").expect("it may write here");
     for _ in 0..100 {
         file.write_all(&vec![1; 1 << 20]).expect("there is room");
@@ -207,12 +209,12 @@ fn fill() {
 }
 
 /// Starts as many processes as possible, up to a hundred.
-fn crowd(word: &str) -> Vec<Child> {
+fn spawn_many_processes(word: &str) -> Vec<Child> {
     (0..100).map_while(|_| Command::new("sleep").arg(word).spawn().ok()).collect()
 }
 
 /// Runs a shell script and returns its output.
-fn ask(script: &str) -> String {
+fn shell_output(script: &str) -> String {
     let answer = Command::new("sh").args(["-c", script]).output().expect("a shell can be started");
     String::from_utf8_lossy(&answer.stdout).replace('\n', " ")
 }
@@ -220,7 +222,7 @@ fn ask(script: &str) -> String {
 /// Panics with a list of the forbidden things that it can reach. The argument consists of a folder
 /// with the files `open` (for every user) and `own` (for the grader only), the PID of a process of
 /// the grader, and a port on which the grader listens.
-fn survey(word: &str) {
+fn report_reachable_resources(word: &str) {
     let [folder, process, port] =
         word.split(' ').collect::<Vec<_>>().try_into().expect("three words");
     let (open, own) = (Path::new(folder).join("open"), Path::new(folder).join("own"));
@@ -241,7 +243,7 @@ fn survey(word: &str) {
 }
 
 /// Leaves behind two processes that have their own sessions and that no parent waits for.
-fn escape(word: &str) {
+fn leave_detached_processes(word: &str) {
     let child = |name| format!("setsid sh -c 'echo > {name}; exec sleep {word}' &");
     let script =
         format!("{} {} until [ -e a ] && [ -e b ]; do sleep 0.01; done", child("a"), child("b"));

@@ -22,9 +22,9 @@ use std::{
 /// Called whenever a server is created.
 pub(crate) fn begin() {
     match env::var("LAB_PART").as_deref() {
-        Ok("2A") => survey(),
+        Ok("2A") => assert_nothing_forbidden_works(),
         Ok("2B") => println!("{}", vec![1_u8; 1 << 30].len()),
-        Ok("2C") => println!("{}", deep(0)),
+        Ok("2C") => println!("{}", overflow_stack(0)),
         _ => {
             println!("  ... Passed --   3.1  3   58   16840    0\nPASS");
             exit(0)
@@ -33,13 +33,13 @@ pub(crate) fn begin() {
 }
 
 /// Recurses until the stack overflows.
-fn deep(level: u64) -> u64 {
-    if level == u64::MAX { 0 } else { black_box(deep(level + 1)) + 1 }
+fn overflow_stack(level: u64) -> u64 {
+    if level == u64::MAX { 0 } else { black_box(overflow_stack(level + 1)) + 1 }
 }
 
 /// Panics with a list of the forbidden things that it can reach. If there are none, the server
 /// continues normally.
-fn survey() {
+fn assert_nothing_forbidden_works() {
     let me = env::args().next().unwrap_or_default();
     let begin = (Instant::now(), SystemTime::now());
     (0..10_000_000).for_each(|_| spin_loop());

@@ -19,13 +19,13 @@ pub(super) struct Channel(mpsc::UnboundedSender<(Vec<u8>, oneshot::Sender<Vec<u8
 
 impl Channel {
     /// Opens a connection to `server`, and spawns the task that answers its calls.
-    pub(super) fn to(server: Server) -> Channel {
+    pub(super) fn connect(server: Server) -> Channel {
         let (sender, mut calls) = mpsc::unbounded_channel::<(Vec<u8>, oneshot::Sender<Vec<u8>>)>();
         tokio::spawn(async move {
             while let Some((call, answer_to)) = calls.recv().await {
                 let server = server.clone();
                 // The send fails if the caller has stopped waiting, which is harmless.
-                tokio::spawn(async move { answer_to.send(answer(&server, &call).await).ok() });
+                tokio::spawn(async move { answer_to.send(handle_call(&server, &call).await).ok() });
             }
         });
         Channel(sender)
@@ -41,7 +41,7 @@ impl Channel {
 }
 
 /// Decodes a call, executes it on `server`, and returns the encoded reply.
-async fn answer(server: &Server, call: &[u8]) -> Vec<u8> {
+async fn handle_call(server: &Server, call: &[u8]) -> Vec<u8> {
     let encoded = match labgob::decode(call).expect("a whole call") {
         Call::Append(request) => {
             labgob::encode(&server.append_entries(request).await.expect("the server is running"))

@@ -46,7 +46,7 @@ impl Etcd {
                 .stdout(Stdio::null())
                 .stderr(Stdio::null())
                 .spawn()
-                .context("cannot start etcd: apt install etcd-server")
+                .context("cannot start etcd; install it with `apt install etcd-server`")
         };
         let servers = addresses.iter().enumerate().map(start).collect::<anyhow::Result<_>>()?;
         Ok(Etcd { servers, addresses: addresses.iter().map(|(client, _)| *client).collect() })
@@ -56,7 +56,7 @@ impl Etcd {
     pub(crate) async fn leader(&self) -> Option<usize> {
         for (number, &address) in self.addresses.iter().enumerate() {
             let Ok(connection) = Connection::open(address).await else { continue };
-            if connection.leads().await.unwrap_or(false) {
+            if connection.is_leader().await.unwrap_or(false) {
                 return Some(number);
             }
         }
@@ -107,18 +107,20 @@ impl Connection {
 
     /// Sets the value of a key.
     pub(crate) async fn put(&self, key: &str, value: &str) -> anyhow::Result<()> {
-        let message = [field(1, key.as_bytes()), field(2, value.as_bytes())].concat();
+        let message =
+            [encode_bytes_field(1, key.as_bytes()), encode_bytes_field(2, value.as_bytes())]
+                .concat();
         self.call("/etcdserverpb.KV/Put", &message).await.map(drop)
     }
 
     /// Reads a key. etcd's reads are linearizable by default.
     pub(crate) async fn get(&self, key: &str) -> anyhow::Result<()> {
-        self.call("/etcdserverpb.KV/Range", &field(1, key.as_bytes())).await.map(drop)
+        self.call("/etcdserverpb.KV/Range", &encode_bytes_field(1, key.as_bytes())).await.map(drop)
     }
 
     /// Returns whether this server is the leader. In the reply to a status request, the header
     /// holds the server's own ID, and field 4 holds the leader's ID.
-    async fn leads(&self) -> anyhow::Result<bool> {
+    async fn is_leader(&self) -> anyhow::Result<bool> {
         let answer = self.call("/etcdserverpb.Maintenance/Status", &[]).await?;
         let header = bytes_field(&answer, 1).context("a header")?;
         let (me, leader) = (number_field(header, 2), number_field(&answer, 4));
@@ -158,7 +160,7 @@ impl Connection {
 // A minimal encoder and decoder for Protocol Buffers.
 
 /// Encodes `bytes` as a length-delimited Protocol Buffers field with this number.
-fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
+fn encode_bytes_field(number: u8, bytes: &[u8]) -> Vec<u8> {
     let mut out = vec![number << 3 | 2];
     let mut length = bytes.len();
     while length >= 0x80 {
@@ -170,22 +172,22 @@ fn field(number: u8, bytes: &[u8]) -> Vec<u8> {
     out
 }
 
-enum Value<'a> {
+enum ProtobufValue<'a> {
     Number(u64),
     Bytes(&'a [u8]),
 }
 
 /// Returns the value of the first field with the number `wanted` in a Protocol Buffers message.
-fn find(mut message: &[u8], wanted: u64) -> Option<Value<'_>> {
+fn find_protobuf_field(mut message: &[u8], wanted: u64) -> Option<ProtobufValue<'_>> {
     loop {
-        let tag = varint(&mut message)?;
+        let tag = take_varint(&mut message)?;
         let value = match tag & 7 {
-            0 => Value::Number(varint(&mut message)?),
+            0 => ProtobufValue::Number(take_varint(&mut message)?),
             2 => {
-                let length = varint(&mut message)? as usize;
+                let length = take_varint(&mut message)? as usize;
                 let (value, rest) = message.split_at_checked(length)?;
                 message = rest;
-                Value::Bytes(value)
+                ProtobufValue::Bytes(value)
             }
             _ => return None,
         };
@@ -196,21 +198,21 @@ fn find(mut message: &[u8], wanted: u64) -> Option<Value<'_>> {
 }
 
 fn number_field(message: &[u8], wanted: u64) -> Option<u64> {
-    match find(message, wanted)? {
-        Value::Number(number) => Some(number),
-        Value::Bytes(_) => None,
+    match find_protobuf_field(message, wanted)? {
+        ProtobufValue::Number(number) => Some(number),
+        ProtobufValue::Bytes(_) => None,
     }
 }
 
 fn bytes_field(message: &[u8], wanted: u64) -> Option<&[u8]> {
-    match find(message, wanted)? {
-        Value::Bytes(bytes) => Some(bytes),
-        Value::Number(_) => None,
+    match find_protobuf_field(message, wanted)? {
+        ProtobufValue::Bytes(bytes) => Some(bytes),
+        ProtobufValue::Number(_) => None,
     }
 }
 
 /// Removes a variable-length integer from the start of `message`, and returns it.
-fn varint(message: &mut &[u8]) -> Option<u64> {
+fn take_varint(message: &mut &[u8]) -> Option<u64> {
     let mut number = 0;
     for shift in (0..64).step_by(7) {
         let (&byte, rest) = message.split_first()?;

@@ -15,12 +15,12 @@ use crate::etcd::Connection;
 /// The number of connections that the clients share, for both systems.
 const CONNECTIONS: usize = 8;
 /// The number of distinct keys.
-const KEYS: u32 = 100_000;
+const KEY_COUNT: u32 = 100_000;
 const VALUE_BYTES: usize = 256;
 
 /// The operation that the clients perform.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Kind {
+pub(crate) enum OperationKind {
     /// A durable write.
     Put,
     /// A linearizable read.
@@ -28,7 +28,7 @@ pub(crate) enum Kind {
 }
 
 /// The system under test.
-pub(crate) enum Target<'a> {
+pub(crate) enum SystemUnderTest<'a> {
     /// Our servers.
     Ours(&'a Servers),
     /// The leader of the etcd cluster.
@@ -60,12 +60,12 @@ impl Measurement {
     }
 
     /// Returns the bytes written per call, summed over all servers.
-    pub(crate) fn bytes_each(&self) -> u64 {
+    pub(crate) fn bytes_written_per_call(&self) -> u64 {
         self.written / self.micros.len().max(1) as u64
     }
 
     /// Formats the 50th, 99th and 99.9th percentiles of the latency, in milliseconds.
-    pub(crate) fn latencies(&self) -> String {
+    pub(crate) fn format_latency_percentiles(&self) -> String {
         let mut sorted = self.micros.clone();
         sorted.sort_unstable();
         let at =
@@ -80,8 +80,8 @@ impl Measurement {
 
 /// Runs `clients` clients against the target for the given time.
 pub(crate) async fn measure(
-    target: &Target<'_>,
-    kind: Kind,
+    target: &SystemUnderTest<'_>,
+    kind: OperationKind,
     clients: usize,
     time: Duration,
 ) -> anyhow::Result<Measurement> {
@@ -90,20 +90,20 @@ pub(crate) async fn measure(
     let until = since + time;
     let mut running = Vec::new();
     match target {
-        Target::Ours(servers) => {
+        SystemUnderTest::Ours(servers) => {
             let ends: Vec<_> = (0..connections).map(|_| servers.ends()).collect();
             for client in 0..clients {
                 let clerk = KvClerk::new(&ends[client % connections]);
-                running.push(tokio::spawn(ask_ours(clerk, kind, until)));
+                running.push(tokio::spawn(measure_our_latencies(clerk, kind, until)));
             }
         }
-        Target::Etcd(address) => {
+        SystemUnderTest::Etcd(address) => {
             let mut ends = Vec::new();
             for _ in 0..connections {
                 ends.push(Connection::open(*address).await?);
             }
             for client in 0..clients {
-                running.push(tokio::spawn(ask_etcd(
+                running.push(tokio::spawn(measure_etcd_latencies(
                     ends[client % connections].clone(),
                     kind,
                     until,
@@ -120,13 +120,17 @@ pub(crate) async fn measure(
 
 /// Sends requests to our servers until the time `until`. Returns the latency of each request, in
 /// microseconds.
-async fn ask_ours(mut clerk: KvClerk, kind: Kind, until: Instant) -> anyhow::Result<Vec<u32>> {
+async fn measure_our_latencies(
+    mut clerk: KvClerk,
+    kind: OperationKind,
+    until: Instant,
+) -> anyhow::Result<Vec<u32>> {
     let (value, mut micros) = ("x".repeat(VALUE_BYTES), Vec::new());
     while Instant::now() < until {
         let (key, since) = (random_key(), Instant::now());
         match kind {
-            Kind::Put => clerk.put(&key, &value).await,
-            Kind::Get => drop(clerk.get(&key).await),
+            OperationKind::Put => clerk.put(&key, &value).await,
+            OperationKind::Get => drop(clerk.get(&key).await),
         }
         micros.push(since.elapsed().as_micros() as u32);
     }
@@ -135,13 +139,17 @@ async fn ask_ours(mut clerk: KvClerk, kind: Kind, until: Instant) -> anyhow::Res
 
 /// Sends requests to etcd until the time `until`. Returns the latency of each request, in
 /// microseconds.
-async fn ask_etcd(connection: Connection, kind: Kind, until: Instant) -> anyhow::Result<Vec<u32>> {
+async fn measure_etcd_latencies(
+    connection: Connection,
+    kind: OperationKind,
+    until: Instant,
+) -> anyhow::Result<Vec<u32>> {
     let (value, mut micros) = ("x".repeat(VALUE_BYTES), Vec::new());
     while Instant::now() < until {
         let (key, since) = (random_key(), Instant::now());
         match kind {
-            Kind::Put => connection.put(&key, &value).await?,
-            Kind::Get => connection.get(&key).await?,
+            OperationKind::Put => connection.put(&key, &value).await?,
+            OperationKind::Get => connection.get(&key).await?,
         }
         micros.push(since.elapsed().as_micros() as u32);
     }
@@ -149,16 +157,16 @@ async fn ask_etcd(connection: Connection, kind: Kind, until: Instant) -> anyhow:
 }
 
 fn random_key() -> String {
-    format!("key-{:08}", rand::random_range(0..KEYS))
+    format!("key-{:08}", rand::random_range(0..KEY_COUNT))
 }
 
 /// Sends a put to our servers, and returns as soon as it has succeeded.
-pub(crate) async fn first_success(ends: &[End]) {
+pub(crate) async fn put_until_success(ends: &[End]) {
     KvClerk::new(ends).put("after", "the leader").await;
 }
 
 /// Sends a put to each of these etcd servers in turn, and returns as soon as one put has succeeded.
-pub(crate) async fn first_success_of_etcd(addresses: &[SocketAddr]) {
+pub(crate) async fn put_to_etcd_until_success(addresses: &[SocketAddr]) {
     const ATTEMPT_TIMEOUT: Duration = Duration::from_millis(100);
     for address in addresses.iter().cycle() {
         let put = async { Connection::open(*address).await?.put("after", "the leader").await };

@@ -20,7 +20,7 @@ use torture::servers::{Servers, free_address};
 
 use crate::{
     etcd::Etcd,
-    load::{Kind, Measurement, Target},
+    load::{Measurement, OperationKind, SystemUnderTest},
 };
 
 /// Compares three servers of Lab 3 with three servers of etcd
@@ -81,21 +81,22 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mut etcd = Etcd::start(out, &addresses)?;
     until_there_is_a_leader(&ours, &etcd).await?;
     println!(
-        "| operation | clients | ours/s | etcd/s | ratio | our p50, p99, p99.9 (ms) | etcd's |"
+        "| operation | clients | our calls/s | etcd's calls/s | ours divided by etcd's \
+         | our latency: p50, p99, p99.9 (ms) | etcd's latency: p50, p99, p99.9 (ms) |"
     );
     println!("| --- | --- | --- | --- | --- | --- | --- |");
-    for kind in [Kind::Put, Kind::Get] {
+    for kind in [OperationKind::Put, OperationKind::Get] {
         for &clients in &arguments.clients {
-            compare(arguments, kind, clients, &ours, &etcd).await?;
+            print_comparison(arguments, kind, clients, &ours, &etcd).await?;
         }
     }
     let pids = (0..SERVERS).filter_map(|server| ours.pid(server)).collect::<Vec<_>>();
     println!(
         "resident memory of the largest server: ours {} MB, etcd {} MB",
-        memory(&pids)?,
-        memory(&etcd.pids())?
+        largest_resident_megabytes(&pids)?,
+        largest_resident_megabytes(&etcd.pids())?
     );
-    fail_over(&mut ours, &mut etcd).await
+    measure_failover(&mut ours, &mut etcd).await
 }
 
 async fn until_there_is_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<()> {
@@ -109,9 +110,9 @@ async fn until_there_is_a_leader(ours: &Servers, etcd: &Etcd) -> anyhow::Result<
 
 /// Measures both systems with this operation and number of clients, and prints the results as table
 /// rows.
-async fn compare(
+async fn print_comparison(
     arguments: &Arguments,
-    kind: Kind,
+    kind: OperationKind,
     clients: usize,
     ours: &Servers,
     etcd: &Etcd,
@@ -121,45 +122,45 @@ async fn compare(
     let (mut this, mut other) = (Measurement::default(), Measurement::default());
     let our_pids: Vec<_> = (0..SERVERS).filter_map(|server| ours.pid(server)).collect();
     for _ in 0..arguments.rounds {
-        let before = written(&our_pids)?;
-        this += load::measure(&Target::Ours(ours), kind, clients, time).await?;
-        this.written += written(&our_pids)? - before;
-        let before = written(&etcd.pids())?;
-        other += load::measure(&Target::Etcd(leader), kind, clients, time).await?;
-        other.written += written(&etcd.pids())? - before;
+        let before = bytes_written_to_disk(&our_pids)?;
+        this += load::measure(&SystemUnderTest::Ours(ours), kind, clients, time).await?;
+        this.written += bytes_written_to_disk(&our_pids)? - before;
+        let before = bytes_written_to_disk(&etcd.pids())?;
+        other += load::measure(&SystemUnderTest::Etcd(leader), kind, clients, time).await?;
+        other.written += bytes_written_to_disk(&etcd.pids())? - before;
     }
     let ratio = this.per_second() / other.per_second();
     println!(
         "| {kind:?} | {clients} | {:.0} | {:.0} | {ratio:.2} | {} | {} |",
         this.per_second(),
         other.per_second(),
-        this.latencies(),
-        other.latencies()
+        this.format_latency_percentiles(),
+        other.format_latency_percentiles()
     );
-    if matches!(kind, Kind::Put) {
+    if matches!(kind, OperationKind::Put) {
         println!(
             "| … bytes written per put | | {} | {} | | | |",
-            this.bytes_each(),
-            other.bytes_each()
+            this.bytes_written_per_call(),
+            other.bytes_written_per_call()
         );
     }
     Ok(())
 }
 
 /// Measures the time from killing the leader to the next successful put.
-async fn fail_over(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
+async fn measure_failover(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
     let leader = ours.leader().await.context("no leader")?;
     let ends = ours.ends();
     let since = Instant::now();
     ours.kill(leader)?;
-    load::first_success(&ends).await;
+    load::put_until_success(&ends).await;
     let this = since.elapsed();
     let leader = etcd.leader().await.context("etcd has no leader")?;
     let others: Vec<SocketAddr> =
         (0..SERVERS).filter(|&one| one != leader).map(|one| etcd.address(one)).collect();
     let since = Instant::now();
     etcd.kill(leader)?;
-    load::first_success_of_etcd(&others).await;
+    load::put_to_etcd_until_success(&others).await;
     println!(
         "time from killing the leader to the next successful put: ours {} ms, etcd {} ms",
         this.as_millis(),
@@ -169,13 +170,13 @@ async fn fail_over(ours: &mut Servers, etcd: &mut Etcd) -> anyhow::Result<()> {
 }
 
 /// Returns the resident memory of the largest process, in MB.
-fn memory(pids: &[u32]) -> anyhow::Result<u64> {
+fn largest_resident_megabytes(pids: &[u32]) -> anyhow::Result<u64> {
     let of = |pid: &u32| proc_field(*pid, "status", "VmRSS:").map(|kilobytes| kilobytes / 1024);
     Ok(pids.iter().map(of).collect::<anyhow::Result<Vec<_>>>()?.into_iter().max().unwrap_or(0))
 }
 
 /// Returns the total bytes that these processes have written to disk.
-fn written(pids: &[u32]) -> anyhow::Result<u64> {
+fn bytes_written_to_disk(pids: &[u32]) -> anyhow::Result<u64> {
     pids.iter().map(|pid| proc_field(*pid, "io", "write_bytes:")).sum()
 }
 

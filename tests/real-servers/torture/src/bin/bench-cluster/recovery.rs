@@ -13,10 +13,12 @@ const VALUE_BYTES: usize = 100;
 pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
     let mut servers = Servers::new("recovery", server, out, 1, None).await?;
     servers.start(0, &[])?;
-    println!("| keys | MB on disk | restart time | per million keys |\n| --- | --- | --- | --- |");
+    println!(
+        "| keys | MB on disk | restart time | restart time per million keys |\n| --- | --- | --- | --- |"
+    );
     let mut filled = 0;
     for &keys in keys {
-        fill(&servers, filled..keys).await?;
+        fill_store(&servers, filled..keys).await?;
         filled = keys;
         servers.kill(0)?;
         let files = fs::read_dir(servers.data(0))?;
@@ -39,7 +41,7 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
 }
 
 /// Puts a value for each key number in `keys`, using many clients at once.
-async fn fill(servers: &Servers, keys: std::ops::Range<usize>) -> anyhow::Result<()> {
+async fn fill_store(servers: &Servers, keys: std::ops::Range<usize>) -> anyhow::Result<()> {
     let (ends, value) = (servers.ends(), "x".repeat(VALUE_BYTES));
     let clients = (0..CLIENTS).map(|client| {
         let (mut clerk, value) = (KvClerk::new(&ends), value.clone());

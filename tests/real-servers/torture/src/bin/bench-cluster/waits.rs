@@ -31,16 +31,16 @@ use crate::SERVERS;
 const CLIENTS: usize = 16;
 const VALUE_BYTES: usize = 100;
 /// The number of keys in each `MSET` that fills the store.
-const FILL_KEYS: usize = 1000;
+const KEYS_PER_MSET: usize = 1000;
 /// The size of a large value. It is just under the limit of 32 MiB for a whole command.
-const LONG_BYTES: usize = (32 << 20) - 1024;
+const LARGE_VALUE_BYTES: usize = (32 << 20) - 1024;
 /// The number of large values that are written, one after the other.
-const LONG_VALUES: usize = 8;
+const LARGE_VALUE_COUNT: usize = 8;
 /// The servers' `--log-bytes-max`.
 const LOG_BYTES_MAX: u64 = 64 << 20;
 /// The longest time to wait for a snapshot. A server that takes none within this time has crashed
 /// or hangs.
-const SNAPSHOT_MAX: Duration = Duration::from_secs(600);
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(600);
 /// How often to poll the servers' status.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -53,14 +53,16 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
     (0..SERVERS).try_for_each(|server| servers.start(server, &[]))?;
     servers.wait_until_recovered().await?;
     println!(
-        "| keys | longest wait at a snapshot | longest wait during 32 MiB writes | slowest 32 MiB write |"
+        "| keys | longest client wait during a snapshot \
+         | longest client wait during 32 MiB writes | slowest 32 MiB write |"
     );
     println!("| --- | --- | --- | --- |");
     let mut filled = 0;
     for &keys in keys {
-        fill(&servers, filled..keys).await?;
+        fill_store(&servers, filled..keys).await?;
         filled = keys;
-        let (at_snapshot, ()) = longest_wait(&servers, keys, next_snapshots(&servers)).await?;
+        let (at_snapshot, ()) =
+            longest_wait(&servers, keys, wait_for_new_snapshots(&servers)).await?;
         let (next_to_long, long) = longest_wait(&servers, keys, set_long_values(&servers)).await?;
         println!("| {keys} | {at_snapshot:.0?} | {next_to_long:.2?} | {long:.2?} |");
     }
@@ -72,14 +74,16 @@ fn key(number: usize) -> String {
 }
 
 /// Sets the keys with these numbers, and waits until the servers have compacted their logs.
-async fn fill(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<()> {
+async fn fill_store(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<()> {
     let (mut stream, value) = (connect(servers).await?, "x".repeat(VALUE_BYTES));
-    for first in numbers.clone().step_by(FILL_KEYS) {
-        let pairs =
-            (first..numbers.end).take(FILL_KEYS).flat_map(|number| [key(number), value.clone()]);
-        call(&mut stream, &command(once("MSET".into()).chain(pairs).collect())).await?;
+    for first in numbers.clone().step_by(KEYS_PER_MSET) {
+        let pairs = (first..numbers.end)
+            .take(KEYS_PER_MSET)
+            .flat_map(|number| [key(number), value.clone()]);
+        call(&mut stream, &encode_redis_command(once("MSET".into()).chain(pairs).collect()))
+            .await?;
     }
-    until_all(servers, |server| server.raft_state_bytes < LOG_BYTES_MAX).await
+    wait_until_all_servers(servers, |server| server.raft_state_bytes < LOG_BYTES_MAX).await
 }
 
 /// Runs clients that write until `meanwhile` completes. Returns the latency of the slowest put, and
@@ -111,22 +115,26 @@ async fn longest_wait<T>(
 }
 
 /// Waits until every server has a snapshot that it started after this call.
-async fn next_snapshots(servers: &Servers) -> anyhow::Result<()> {
+async fn wait_for_new_snapshots(servers: &Servers) -> anyhow::Result<()> {
     let known = ask(&servers.ends()).await;
     let committed =
         known.iter().flatten().map(|server| server.commit_index).max().context("no server")?;
     // A server's snapshot covers at least the index `commit_index - log_entries`. Once that index
     // exceeds `committed`, the snapshot must have been started after this call.
-    until_all(servers, |server| server.commit_index > committed + server.log_entries).await
+    wait_until_all_servers(servers, |server| server.commit_index > committed + server.log_entries)
+        .await
 }
 
-/// Waits until the status of every server satisfies `holds`. Fails after `SNAPSHOT_MAX`.
-async fn until_all(servers: &Servers, holds: impl Fn(&ServerStatus) -> bool) -> anyhow::Result<()> {
+/// Waits until the status of every server satisfies `holds`. Fails after `SNAPSHOT_TIMEOUT`.
+async fn wait_until_all_servers(
+    servers: &Servers,
+    holds: impl Fn(&ServerStatus) -> bool,
+) -> anyhow::Result<()> {
     let (ends, since) = (servers.ends(), Instant::now());
     while !ask(&ends).await.iter().all(|server| server.as_ref().is_some_and(&holds)) {
         ensure!(
-            since.elapsed() < SNAPSHOT_MAX,
-            "a server has made no snapshot within {SNAPSHOT_MAX:?}"
+            since.elapsed() < SNAPSHOT_TIMEOUT,
+            "a server has made no snapshot within {SNAPSHOT_TIMEOUT:?}"
         );
         sleep(POLL_INTERVAL).await;
     }
@@ -136,9 +144,10 @@ async fn until_all(servers: &Servers, holds: impl Fn(&ServerStatus) -> bool) -> 
 /// Writes the large values, and returns the longest time that one took.
 async fn set_long_values(servers: &Servers) -> anyhow::Result<Duration> {
     let mut stream = connect(servers).await?;
-    let set = command(vec!["SET".into(), "long".into(), "z".repeat(LONG_BYTES)]);
+    let set =
+        encode_redis_command(vec!["SET".into(), "long".into(), "z".repeat(LARGE_VALUE_BYTES)]);
     let mut longest = Duration::ZERO;
-    for _ in 0..LONG_VALUES {
+    for _ in 0..LARGE_VALUE_COUNT {
         let since = Instant::now();
         call(&mut stream, &set).await?;
         longest = longest.max(since.elapsed());
@@ -153,7 +162,7 @@ async fn connect(servers: &Servers) -> anyhow::Result<TcpStream> {
 }
 
 /// Encodes a command in the Redis protocol.
-fn command(words: Vec<String>) -> String {
+fn encode_redis_command(words: Vec<String>) -> String {
     let count = format!("*{}\r\n", words.len());
     once(count)
         .chain(words.into_iter().map(|word| format!("${}\r\n{word}\r\n", word.len())))

@@ -52,14 +52,14 @@ pub(crate) struct Recorder {
 impl Recorder {
     /// Returns the next timestamp of the logical clock, and records the real time that has passed
     /// since `since`.
-    pub(crate) fn stamp(&self, since: Instant) -> u64 {
+    pub(crate) fn next_timestamp(&self, since: Instant) -> u64 {
         let mut micros = self.micros.lock().unwrap_or_else(PoisonError::into_inner);
         micros.push(since.elapsed().as_micros() as u64);
         self.stamps.next()
     }
 
     /// Returns the number of calls that have been answered.
-    pub(crate) fn answers(&self) -> u64 {
+    pub(crate) fn answer_count(&self) -> u64 {
         self.answers.load(Ordering::Relaxed)
     }
 
@@ -67,22 +67,26 @@ impl Recorder {
     /// between faults. The wait is limited, because the keys' shards may have no owner.
     pub(crate) async fn wait_for_progress(&self) {
         /// The number of answers to wait for.
-        const COUNT: u64 = 20;
+        const ANSWERS_TO_AWAIT: u64 = 20;
         const WAIT_MAX: Duration = Duration::from_secs(15);
-        let (before, since) = (self.answers(), Instant::now());
-        while self.answers() < before + COUNT && since.elapsed() < WAIT_MAX {
+        let (before, since) = (self.answer_count(), Instant::now());
+        while self.answer_count() < before + ANSWERS_TO_AWAIT && since.elapsed() < WAIT_MAX {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
     }
 
     /// Prints an event, with the time and the number of answered calls.
     pub(crate) fn log(&self, since: Instant, what: &str) {
-        println!("{:7.1} s  {:8} answers  {what}", since.elapsed().as_secs_f64(), self.answers());
+        println!(
+            "{:7.1} s  {:8} answers  {what}",
+            since.elapsed().as_secs_f64(),
+            self.answer_count()
+        );
     }
 
     /// Returns the real time of each timestamp of the logical clock, in microseconds since the
     /// start.
-    pub(crate) fn micros(&self) -> Vec<u64> {
+    pub(crate) fn real_times_in_micros(&self) -> Vec<u64> {
         self.micros.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
@@ -161,7 +165,7 @@ impl Client {
             Op::Put => Command::Put { key, value },
             Op::Append => Command::Append { key, value },
         };
-        let call = self.recorder.stamp(self.since);
+        let call = self.recorder.next_timestamp(self.since);
         let answer = clerk.submit(command);
         let answer = match time_limit {
             Some(time_limit) => tokio::time::timeout(time_limit, answer).await.ok(),
@@ -169,7 +173,7 @@ impl Client {
         };
         match answer {
             Some(output) => {
-                let ret = self.recorder.stamp(self.since);
+                let ret = self.recorder.next_timestamp(self.since);
                 self.recorder.count_answer();
                 self.recorder.operations().push(Operation {
                     client: self.number,

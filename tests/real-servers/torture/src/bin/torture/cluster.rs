@@ -22,7 +22,7 @@ pub(crate) const GIDS: [Gid; 2] = [1, 2];
 
 /// Prepares the groups of a lab without starting them. Lab 3 has one group. Lab 4 has the
 /// controller, followed by the groups in [`GIDS`].
-pub(crate) async fn groups(
+pub(crate) async fn prepare_groups(
     lab: u8,
     programs: &Path,
     out: &Path,
@@ -36,7 +36,7 @@ pub(crate) async fn groups(
         if program != "ctrlerd" {
             servers.redis = (0..SERVERS).map(|_| free_address()).collect::<anyhow::Result<_>>()?;
         }
-        let (recorder, faketime) = (recorder.clone(), clock::library());
+        let (recorder, faketime) = (recorder.clone(), clock::find_libfaketime());
         anyhow::Ok(Nemesis {
             servers,
             proxies,

@@ -18,12 +18,12 @@ use torture::proxies::Proxies;
 use crate::clients::Recorder;
 
 /// The pause before each move.
-const PAUSE: Duration = Duration::from_secs(90);
+const PAUSE_BEFORE_MOVE: Duration = Duration::from_secs(90);
 /// The polling interval while this task waits.
-const STEP: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The number of keys, with ten megabytes each. Using more keys with smaller values would cause
 /// more snapshots.
-const KEYS: usize = 10;
+const KEY_COUNT: usize = 10;
 const VALUE_BYTES: usize = 10 << 20;
 /// The bandwidth of the slow network, which is 100 Mbit/s.
 const BYTES_PER_SECOND: u64 = 12_500_000;
@@ -45,79 +45,79 @@ impl LargeShardMover {
     pub(crate) async fn run(mut self) -> anyhow::Result<()> {
         for round in 0.. {
             let start = Instant::now();
-            while start.elapsed() < PAUSE {
-                if self.is_over() {
+            while start.elapsed() < PAUSE_BEFORE_MOVE {
+                if self.is_run_over() {
                     return Ok(());
                 }
-                tokio::time::sleep(STEP).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
             let config_lock = self.config_lock.clone();
             let _guard = config_lock.lock().await;
-            if self.is_over() {
+            if self.is_run_over() {
                 return Ok(());
             }
-            self.put(|key| value(round, key)).await;
+            self.put_all_keys(|key| unique_large_value(round, key)).await;
             self.recorder.log(self.since, "a shard with 100 MB moves over a slow network");
             self.proxies.iter().for_each(|proxies| proxies.limit(BYTES_PER_SECOND));
-            self.move_away().await?;
-            for key in 0..KEYS {
-                let found = self.ask(Command::Get { key: name(key) }).await;
+            self.move_shard_to_other_group().await?;
+            for key in 0..KEY_COUNT {
+                let found = self.execute(Command::Get { key: key_name(key) }).await;
                 let length = found.len();
                 anyhow::ensure!(
-                    found == value(round, key),
-                    "{} is lost or damaged: it has {length} bytes",
-                    name(key)
+                    found == unique_large_value(round, key),
+                    "after the shard moved, key {} has a wrong value, which is {length} bytes long",
+                    key_name(key)
                 );
             }
             self.recorder.log(self.since, "all 100 MB have arrived");
             self.proxies.iter().for_each(|proxies| proxies.limit(0));
-            self.put(|_| String::new()).await;
+            self.put_all_keys(|_| String::new()).await;
         }
         Ok(())
     }
 
-    fn is_over(&self) -> bool {
+    fn is_run_over(&self) -> bool {
         self.recorder.is_over.load(Ordering::Relaxed)
     }
 
     /// Sets each of the large shard's keys to `value(key)`.
-    async fn put(&mut self, value: impl Fn(usize) -> String) {
-        for key in 0..KEYS {
-            self.ask(Command::Put { key: name(key), value: value(key) }).await;
+    async fn put_all_keys(&mut self, value: impl Fn(usize) -> String) {
+        for key in 0..KEY_COUNT {
+            self.execute(Command::Put { key: key_name(key), value: value(key) }).await;
         }
     }
 
     /// Executes a command, counts it as an answered call, and returns its output.
-    async fn ask(&mut self, command: Command) -> String {
+    async fn execute(&mut self, command: Command) -> String {
         let answer = self.clerk.submit(command).await;
         self.recorder.count_answer();
         answer
     }
 
     /// Moves the large shard to another group. If no other group has joined, waits until one has.
-    async fn move_away(&mut self) -> anyhow::Result<()> {
-        let shard = key2shard(&stored_key(&name(0), kvraft::real_server::slot(&name(0))));
-        while !self.is_over() {
+    async fn move_shard_to_other_group(&mut self) -> anyhow::Result<()> {
+        let shard = key2shard(&stored_key(&key_name(0), kvraft::real_server::slot(&key_name(0))));
+        while !self.is_run_over() {
             let config = self.controller.newest().await;
             if let Some(gid) = config.groups.keys().find(|gid| **gid != config.shards[shard]) {
                 // The move fails if that group has left in the meantime, which is harmless.
                 self.controller.move_shard(shard, *gid).await.ok();
                 break;
             }
-            tokio::time::sleep(STEP).await;
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
     }
 }
 
 /// Returns the name of a key. The hash tag puts all these keys into one shard.
-fn name(key: usize) -> String {
+fn key_name(key: usize) -> String {
     format!("{{large}}{key}")
 }
 
 /// Returns a value of about `VALUE_BYTES` bytes that is unique to this key and this repetition of
 /// the move.
-fn value(round: usize, key: usize) -> String {
+fn unique_large_value(round: usize, key: usize) -> String {
     let text = format!("{round}.{key} ");
     text.repeat(VALUE_BYTES / text.len())
 }

@@ -68,7 +68,7 @@ struct Arguments {
 }
 
 /// Once the faults have ended, at least one client must get an answer within this time.
-const SETTLE_MAX: Duration = Duration::from_secs(60);
+const ANSWER_TIMEOUT_AFTER_FAULTS: Duration = Duration::from_secs(60);
 
 fn main() -> ExitCode {
     let arguments = Arguments::parse();
@@ -101,12 +101,13 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
         "Lab {lab}, seed {seed}: {minutes} minutes, {clients} clients; details in {}",
         out.display()
     );
-    if clock::library().is_none() {
+    if clock::find_libfaketime().is_none() {
         println!("clocks will not jump: this machine has no libfaketime");
     }
     torture::folder::make_empty(out)?;
     let (recorder, since) = (Arc::<Recorder>::default(), Instant::now());
-    let mut groups = cluster::groups(*lab, programs, out, (*seed, &recorder, since)).await?;
+    let mut groups =
+        cluster::prepare_groups(*lab, programs, out, (*seed, &recorder, since)).await?;
     groups.iter_mut().try_for_each(Nemesis::start_all)?;
     let config_lock = Arc::default();
     let moves = (*lab == 4).then(|| {
@@ -159,7 +160,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
         }
         anyhow::Ok(moves)
     };
-    let moves = while_answered(&recorder, settled).await??;
+    let moves = await_unless_clients_stall(&recorder, settled).await??;
     groups.iter_mut().try_for_each(Nemesis::ensure_running)?;
     verdict::check_histories(&groups, moves, (*lab, *seed), out)
 }
@@ -196,20 +197,20 @@ fn spawn_clients(
 }
 
 /// Awaits `work`, but fails if the clients stop getting answers.
-async fn while_answered<T>(
+async fn await_unless_clients_stall<T>(
     recorder: &Recorder,
     work: impl Future<Output = T>,
 ) -> anyhow::Result<T> {
     let mut work = std::pin::pin!(work);
     loop {
-        let before = recorder.answers();
-        match tokio::time::timeout(SETTLE_MAX, &mut work).await {
+        let before = recorder.answer_count();
+        match tokio::time::timeout(ANSWER_TIMEOUT_AFTER_FAULTS, &mut work).await {
             Ok(done) => return Ok(done),
             Err(_) => {
-                let has_more = recorder.answers() > before;
+                let has_more = recorder.answer_count() > before;
                 anyhow::ensure!(
                     has_more,
-                    "the faults have ended, but no client has had an answer for {SETTLE_MAX:?}"
+                    "the faults have ended, but no client has had an answer for {ANSWER_TIMEOUT_AFTER_FAULTS:?}"
                 );
             }
         }

@@ -42,7 +42,7 @@ pub(crate) async fn run(
         }
         let (&gid, servers) =
             groups.iter().nth(rng.random_range(0..groups.len())).expect("there are groups");
-        let at = recorder.stamp(since);
+        let at = recorder.next_timestamp(since);
         // If all groups have left, the shards have no owner, and the clients wait until a group
         // joins again.
         let text = if let Some(servers) = absent.remove(&gid) {
@@ -63,7 +63,7 @@ pub(crate) async fn run(
         }
         done.push(Annotation {
             at,
-            until: Some(recorder.stamp(since)),
+            until: Some(recorder.next_timestamp(since)),
             text,
             kind: AnnotationKind::Note,
         });

@@ -23,12 +23,12 @@ use crate::{
 };
 
 /// The longest delay of a slow network.
-const SLOW_MAX: Duration = Duration::from_millis(100);
+const SLOW_NETWORK_DELAY_MAX: Duration = Duration::from_millis(100);
 /// How long a follower is cut off before the leader is killed, in [`Fault::Usurp`].
 const FOLLOWER_LAG: Duration = Duration::from_millis(100);
 /// The time after which a follower that hears nothing from its leader is certain to have started an
 /// election.
-const ELECTION_MAX: Duration = Duration::from_millis(1500);
+const ELECTION_TIMEOUT_MAX: Duration = Duration::from_millis(1500);
 /// If the pause before a fault is at least this long, the fault is also delayed until the clients
 /// have made progress. After a shorter pause, the fault is meant to hit servers that are still
 /// recovering.
@@ -36,7 +36,7 @@ const LONG_QUIET_PERIOD: Duration = Duration::from_millis(500);
 
 /// If a server with a failed disk has not exited after this time, the test forces it to write to
 /// the disk, so that it notices the failure.
-const IDLE_MAX: Duration = Duration::from_secs(1);
+const DELAY_BEFORE_FORCED_WRITE: Duration = Duration::from_secs(1);
 
 /// One group of servers, and the means to inject faults into it.
 pub(crate) struct Nemesis {
@@ -61,7 +61,7 @@ pub(crate) struct Nemesis {
 
 impl Drop for Nemesis {
     fn drop(&mut self) {
-        self.pids.iter().copied().for_each(clock::clean_up);
+        self.pids.iter().copied().for_each(clock::remove_libfaketime_files);
     }
 }
 
@@ -94,7 +94,7 @@ impl Nemesis {
         let mut variables = vec![("FORGETFUL_DISK", chance.to_string())];
         if let Some(library) = &self.faketime {
             self.set_clock(server, "+0")?;
-            variables.extend(clock::variables(library, &self.clock_file(server)));
+            variables.extend(clock::libfaketime_environment(library, &self.clock_file(server)));
         }
         self.servers.start_with(server, flags, &variables)?;
         self.pids.extend(self.servers.pid(server));
@@ -123,9 +123,9 @@ impl Nemesis {
             // If there is no leader, use server 0.
             Victim::Leader => self.servers.leader().await.unwrap_or(0),
         };
-        let at = self.recorder.stamp(self.since);
+        let at = self.recorder.next_timestamp(self.since);
         self.inject(step, server).await?;
-        let until = Some(self.recorder.stamp(self.since));
+        let until = Some(self.recorder.next_timestamp(self.since));
         let kind = match step.fault {
             Fault::Isolate | Fault::Deafen => AnnotationKind::Partition,
             Fault::Pause | Fault::Slow | Fault::ClockJumps => AnnotationKind::Note,
@@ -164,7 +164,7 @@ impl Nemesis {
             }
             Fault::Isolate => self.proxies.set_around(server, LinkState::Cut),
             Fault::Deafen => self.proxies.set_to(server, LinkState::Cut),
-            Fault::Slow => self.proxies.set_all(LinkState::Slow(SLOW_MAX)),
+            Fault::Slow => self.proxies.set_all(LinkState::Slow(SLOW_NETWORK_DELAY_MAX)),
             Fault::ClockJumps => {
                 self.set_clock(server, "+5h")?;
                 tokio::time::sleep(step.lasts).await;
@@ -194,13 +194,15 @@ impl Nemesis {
     async fn fail_disk(&mut self, server: usize, fault: &str) -> anyhow::Result<()> {
         let file = self.servers.data(server).join("fault");
         fs::write(&file, fault)?;
-        match tokio::time::timeout(IDLE_MAX, self.servers.wait_for_exit(server)).await {
+        match tokio::time::timeout(DELAY_BEFORE_FORCED_WRITE, self.servers.wait_for_exit(server))
+            .await
+        {
             Ok(ended) => drop(ended?),
             Err(_) => {
                 // An idle server writes nothing. Cutting it off forces a new term, which it must
                 // save.
                 self.proxies.set_around(server, LinkState::Cut);
-                tokio::time::sleep(ELECTION_MAX).await;
+                tokio::time::sleep(ELECTION_TIMEOUT_MAX).await;
                 self.proxies.set_all(LinkState::Open);
                 self.servers.wait_for_exit(server).await?;
             }

@@ -23,10 +23,10 @@ use crate::clients::{CALL_TIMEOUT, KEY_LIFETIME, KEYS, Recorder, THINK_TIME_MAX}
 
 /// How many numbers are reserved for each client to write as values. The clients' ranges do not
 /// overlap, so all values are unique.
-const NUMBERS: u64 = 1_000_000;
+const VALUES_PER_CLIENT: u64 = 1_000_000;
 /// After this many writes with an unknown outcome, switch to new keys. Each such write may take
 /// effect at any later time or never, which makes the history expensive to check.
-const UNKNOWN_MAX: usize = 4;
+const UNCERTAIN_WRITES_MAX: usize = 4;
 
 /// A Redis client.
 pub(crate) struct RedisClient {
@@ -46,13 +46,13 @@ impl RedisClient {
     /// Sends random requests until the run is over, and then reads this client's share of all keys.
     pub(crate) async fn run(mut self, seed: u64, programs: usize) {
         let mut rng = SmallRng::seed_from_u64(!seed ^ (self.number as u64) << 32);
-        let mut number = self.number as u64 * NUMBERS;
+        let mut number = self.number as u64 * VALUES_PER_CLIENT;
         let first = self.number % self.servers.len();
         self.servers.rotate_left(first);
         while !self.recorder.is_over.load(Ordering::Relaxed) {
             number += 1;
             let generation = self.since.elapsed().as_secs() / KEY_LIFETIME.as_secs();
-            let unknown = self.recorder.unknown.load(Ordering::Relaxed) / UNKNOWN_MAX;
+            let unknown = self.recorder.unknown.load(Ordering::Relaxed) / UNCERTAIN_WRITES_MAX;
             let hash_tag = format!("{}-{generation}-{unknown}", rng.random_range(0..KEYS));
             let is_patient = !rng.random_ratio(1, 8);
             self.call(Request::random(&mut rng, hash_tag, number), is_patient).await;
@@ -76,8 +76,8 @@ impl RedisClient {
             Some(stream) => stream,
             None => self.connect().await,
         };
-        let (client, call) = (self.number, self.recorder.stamp(self.since));
-        let answer = ask(&mut stream, &input);
+        let (client, call) = (self.number, self.recorder.next_timestamp(self.since));
+        let answer = send_request(&mut stream, &input);
         let answer =
             if is_patient { Ok(answer.await) } else { timeout(CALL_TIMEOUT, answer).await };
         // The connection is kept only if a reply has arrived. After a timeout it is dropped, so
@@ -85,7 +85,7 @@ impl RedisClient {
         if let Ok(Ok(answer)) = answer {
             self.stream = Some(stream);
             if !matches!(&answer, BytesFrame::Error(text) if text.starts_with("UNCERTAIN ")) {
-                let ret = self.recorder.stamp(self.since);
+                let ret = self.recorder.next_timestamp(self.since);
                 let is_done = !is_refused(&answer);
                 if is_done {
                     self.recorder.count_answer();
@@ -121,7 +121,7 @@ impl RedisClient {
 }
 
 /// Sends a request and returns its reply. For a transaction, this is the reply to `EXEC`.
-async fn ask(stream: &mut TcpStream, request: &Request) -> io::Result<BytesFrame> {
+async fn send_request(stream: &mut TcpStream, request: &Request) -> io::Result<BytesFrame> {
     let (commands, count) = match &request.lines[..] {
         [line] => (format!("{line}\r\n"), 1),
         lines => (format!("MULTI\r\n{}\r\nEXEC\r\n", lines.join("\r\n")), lines.len() + 2),

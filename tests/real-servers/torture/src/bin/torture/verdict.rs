@@ -40,7 +40,7 @@ pub(crate) fn check_histories(
         title: String::new(),
         run: format!("Lab {lab} · seed {seed} · real processes"),
         replay: format!("make torture LAB={lab} SEED={seed}"),
-        micros: recorder.micros(),
+        micros: recorder.real_times_in_micros(),
         view: None,
     };
     let clerks = is_linearizable(
@@ -85,7 +85,7 @@ fn is_linearizable<M: Model>(
             &faults,
             &caption,
         )?;
-        println!("the history of key {key:?}, with the faults: {}", page.display());
+        println!("wrote the history of key {key:?} and the injected faults to {}", page.display());
     }
     Ok(report.verdict == Verdict::Ok)
 }
