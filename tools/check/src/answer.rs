@@ -12,21 +12,22 @@ use runner::{
 use super::{
     CheckResult,
     cli::CheckArgs,
-    lines::Line,
-    models::{In, Out, Translator},
+    lines::HistoryLine,
+    models::{ModelInput, ModelOutput, Translator},
 };
 
 /// The operations of a history, and two lists in the same order: each operation's line number in
 /// the file, and the note that shows the extra fields of that line.
-type History<W> = (Vec<Operation<In<W>, Out<W>>>, (Vec<usize>, Vec<String>));
+type OperationsWithLineInfo<W> =
+    (Vec<Operation<ModelInput<W>, ModelOutput<W>>>, (Vec<usize>, Vec<String>));
 
 /// Checks the operations, and prints the verdict.
-pub(crate) fn of<W: Translator>(
+pub(crate) fn check_and_print_verdict<W: Translator>(
     translator: &mut W,
     args: &CheckArgs,
-    lines: impl Iterator<Item = Result<Line>>,
+    lines: impl Iterator<Item = Result<HistoryLine>>,
 ) -> CheckResult {
-    let (history, (lines, notes)) = history(translator, lines, args.out.is_some())?;
+    let (history, (lines, notes)) = translate_lines(translator, lines, args.out.is_some())?;
     let model = translator.model();
     let budget = Budget {
         wall: Duration::from_secs(args.seconds),
@@ -34,16 +35,16 @@ pub(crate) fn of<W: Translator>(
         ..Budget::default()
     };
     let report = check(&model, &history, &budget);
-    Ok(print::<W>(&model, args, &history, (&lines, notes), &report))
+    Ok(print_verdict::<W>(&model, args, &history, (&lines, notes), &report))
 }
 
 /// Converts lines to operations. A line's extra fields are kept as a note only if `with_notes` is
 /// set. Only the HTML page shows these notes, and they double the memory use.
-fn history<W: Translator>(
+fn translate_lines<W: Translator>(
     translator: &mut W,
-    lines: impl Iterator<Item = Result<Line>>,
+    lines: impl Iterator<Item = Result<HistoryLine>>,
     with_notes: bool,
-) -> Result<History<W>> {
+) -> Result<OperationsWithLineInfo<W>> {
     let (mut history, mut numbers, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     for line in lines {
         let line = line?;
@@ -52,17 +53,17 @@ fn history<W: Translator>(
         if let Some(operation) = parsed {
             history.push(operation);
             numbers.push(line.number);
-            notes.extend(with_notes.then(|| note(&line.extra_fields)));
+            notes.extend(with_notes.then(|| format_extra_fields(&line.extra_fields)));
         }
     }
     Ok((history, (numbers, notes)))
 }
 
 /// Prints the verdict, writes the page, and returns the exit code.
-fn print<W: Translator>(
+fn print_verdict<W: Translator>(
     model: &W::Model,
     args: &CheckArgs,
-    history: &[Operation<In<W>, Out<W>>],
+    history: &[Operation<ModelInput<W>, ModelOutput<W>>],
     (lines, notes): (&[usize], Vec<String>),
     report: &Report,
 ) -> io::Result<u8> {
@@ -74,7 +75,7 @@ fn print<W: Translator>(
         }
         Verdict::Illegal => {
             line(&format!("not linearizable: {size}"))?;
-            for text in reason::<W>(model, history, lines, report) {
+            for text in explain_violation::<W>(model, history, lines, report) {
                 line(&text)?;
             }
             FAILED
@@ -88,7 +89,7 @@ fn print<W: Translator>(
     if let Some(page) = &args.out {
         let caption = Caption::titled(&args.history.display().to_string());
         let history: Vec<_> = history.iter().cloned().zip(notes).map(with_note).collect();
-        write_html(page, &Annotated(model), &history, report, &[], &caption)?;
+        write_html(page, &ModelWithNotes(model), &history, report, &[], &caption)?;
         line(&format!("page: {}", page.display()))?;
     }
     Ok(code)
@@ -96,9 +97,9 @@ fn print<W: Translator>(
 
 /// Returns the lines that explain why a history is not linearizable. They name the operation whose
 /// answer is impossible in every order, and count the operations that returned before it.
-fn reason<W: Translator>(
+fn explain_violation<W: Translator>(
     model: &W::Model,
-    history: &[Operation<In<W>, Out<W>>],
+    history: &[Operation<ModelInput<W>, ModelOutput<W>>],
     lines: &[usize],
     report: &Report,
 ) -> Vec<String> {
@@ -110,7 +111,10 @@ fn reason<W: Translator>(
     let what = model.describe_operation(input, output);
     let seen = part.operations.iter().filter(|&&index| history[index].ret < *ret).count();
     let mut reason = vec![
-        format!("  line {}, client {client}, from {call} to {ret}: {what}", lines[bad]),
+        format!(
+            "  line {}, client {client}, called at {call}, returned at {ret}: {what}",
+            lines[bad]
+        ),
         "  no order of the operations explains this answer".to_owned(),
         format!("  the {seen} operations on this key that returned earlier can all be explained"),
     ];
@@ -122,20 +126,20 @@ fn reason<W: Translator>(
 }
 
 /// Wraps a model so that each operation carries a note with the extra fields of its line.
-struct Annotated<'a, M>(&'a M);
+struct ModelWithNotes<'a, M>(&'a M);
 
-/// Attaches a note to the input of an operation, as the [`Annotated`] model expects.
+/// Attaches a note to the input of an operation, as the [`ModelWithNotes`] model expects.
 fn with_note<I, O>((operation, note): (Operation<I, O>, String)) -> Operation<(I, String), O> {
     let Operation { client, input, output, call, ret } = operation;
     Operation { client, input: (input, note), output, call, ret }
 }
 
 /// Formats the extra fields of a line as `name=value` pairs, each preceded by a space.
-fn note(extra_fields: &[(String, String)]) -> String {
+fn format_extra_fields(extra_fields: &[(String, String)]) -> String {
     extra_fields.iter().map(|(name, value)| format!(" {name}={value}")).collect()
 }
 
-impl<M: Model> Model for Annotated<'_, M> {
+impl<M: Model> Model for ModelWithNotes<'_, M> {
     type State = M::State;
     type Input = (M::Input, String);
     type Output = M::Output;

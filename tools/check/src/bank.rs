@@ -7,16 +7,16 @@ use linearizability::bank::{BankInput, BankModel, BankOutput};
 
 use super::{
     json::Json,
-    lines::Line,
-    models::{Parsed, Translator, operation, unknown_op},
+    lines::HistoryLine,
+    models::{TranslationResult, Translator, operation, unknown_op},
 };
 
 /// Describes the required format of balances, for use in error messages.
-const BALANCES: &str = "{\"account\":balance, …}, where each balance is a 64-bit integer";
+const BALANCES_FORMAT: &str = "{\"account\":balance, …}, where each balance is a 64-bit integer";
 
 /// Translates a bank's lines. Accounts are numbered in order of appearance.
 #[derive(Default)]
-pub(crate) struct Bank {
+pub(crate) struct BankTranslator {
     numbers: HashMap<String, u32>,
     /// The return time and the result of the read that returned first.
     first_read: Option<(u64, Vec<i64>)>,
@@ -25,7 +25,7 @@ pub(crate) struct Bank {
     initial: Option<Vec<i64>>,
 }
 
-impl Translator for Bank {
+impl Translator for BankTranslator {
     type Model = BankModel;
 
     fn model(&self) -> BankModel {
@@ -40,56 +40,62 @@ impl Translator for Bank {
         BankModel { names: names.into_iter().map(|(_, name)| name).collect(), opening }
     }
 
-    fn operation(&mut self, line: &Line) -> Parsed<BankModel> {
+    fn operation(&mut self, line: &HistoryLine) -> TranslationResult<BankModel> {
         if !line.key.is_empty() {
-            bail!("a bank has no keys, because one file describes one bank");
+            bail!("`key` is not allowed: a bank has no keys, because one file describes one bank");
         }
-        let request = line.request();
+        let request = line.canonical_op_name();
         if !["read", "transfer"].contains(&request) {
             return Err(unknown_op(line, "read, transfer"));
         }
         if line.is_irrelevant()? {
             return Ok(None);
         }
-        let (input, output) =
-            if request == "read" { self.read(line)? } else { self.transfer(line)? };
+        let (input, output) = if request == "read" {
+            self.translate_read(line)?
+        } else {
+            self.translate_transfer(line)?
+        };
         Ok(Some(operation(line, input, output)))
     }
 }
 
-impl Bank {
+impl BankTranslator {
     /// Creates a bank with the given opening balances, or with those that the history implies.
     pub(crate) fn new(initial: Option<&Json>) -> Result<Self> {
         let mut bank = Self::default();
         if let Some(initial) = initial {
-            let balances = bank.balances(initial);
-            bank.initial =
-                Some(balances.ok_or_else(|| anyhow!("for a bank, --initial must be {BALANCES}"))?);
+            let balances = bank.parse_balances(initial);
+            bank.initial = Some(
+                balances
+                    .ok_or_else(|| anyhow!("for a bank, --initial must be {BALANCES_FORMAT}"))?,
+            );
         }
         Ok(bank)
     }
 
     /// Returns the balances by account number, or `None` if `value` is not a map of balances.
-    fn balances(&mut self, value: &Json) -> Option<Vec<i64>> {
+    fn parse_balances(&mut self, value: &Json) -> Option<Vec<i64>> {
         let Json::Object(accounts) = value else { return None };
         let mut balances = Vec::new();
         for (name, balance) in accounts {
-            let number = self.number(name) as usize;
+            let number = self.account_number(name) as usize;
             balances.resize(balances.len().max(number + 1), 0);
-            balances[number] = balance.whole()?;
+            balances[number] = balance.as_integer()?;
         }
         Some(balances)
     }
 
     /// Returns the number of the account with this name. A new account gets the next free number.
-    fn number(&mut self, name: &str) -> u32 {
+    fn account_number(&mut self, name: &str) -> u32 {
         let next = self.numbers.len() as u32;
         *self.numbers.entry(name.to_owned()).or_insert(next)
     }
 
-    fn read(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
-        let seen = line.value.as_ref().and_then(|value| self.balances(value));
-        let seen = seen.ok_or_else(|| anyhow!("the `value` of a read must be {BALANCES}"))?;
+    fn translate_read(&mut self, line: &HistoryLine) -> Result<(BankInput, BankOutput)> {
+        let seen = line.value.as_ref().and_then(|value| self.parse_balances(value));
+        let seen =
+            seen.ok_or_else(|| anyhow!("the `value` of a read must be {BALANCES_FORMAT}"))?;
         let returned = line.ret.unwrap_or(u64::MAX);
         if self.first_read.as_ref().is_none_or(|(first, _)| returned < *first) {
             self.first_read = Some((returned, seen.clone()));
@@ -97,7 +103,7 @@ impl Bank {
         Ok((BankInput::Read, Some(seen)))
     }
 
-    fn transfer(&mut self, line: &Line) -> Result<(BankInput, BankOutput)> {
+    fn translate_transfer(&mut self, line: &HistoryLine) -> Result<(BankInput, BankOutput)> {
         let wrong = || {
             anyhow!(
                 "the `value` of a transfer must be {{\"from\":account, \"to\":account, \"amount\":64-bit integer}}"
@@ -105,12 +111,12 @@ impl Bank {
         };
         let Some(Json::Object(fields)) = &line.value else { return Err(wrong()) };
         let mut account = |field: &str| match fields.get(field) {
-            Some(Json::Text(name)) => Ok(self.number(name)),
-            Some(name @ Json::Number(_)) => Ok(self.number(&name.to_string())),
+            Some(Json::Text(name)) => Ok(self.account_number(name)),
+            Some(name @ Json::Number(_)) => Ok(self.account_number(&name.to_string())),
             _ => Err(wrong()),
         };
         let (from, to) = (account("from")?, account("to")?);
-        let amount = fields.get("amount").and_then(Json::whole).ok_or_else(wrong)?;
+        let amount = fields.get("amount").and_then(Json::as_integer).ok_or_else(wrong)?;
         self.first_transfer =
             Some(self.first_transfer.map_or(line.call, |first| first.min(line.call)));
         Ok((BankInput::Transfer { from, to, amount }, None))

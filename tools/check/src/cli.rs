@@ -23,7 +23,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Decide whether a recorded history is linearizable
-    #[command(after_help = FORMAT)]
+    #[command(after_help = HISTORY_FORMAT_HELP)]
     Check(CheckArgs),
 }
 
@@ -85,7 +85,7 @@ pub(crate) fn parse() -> CheckArgs {
     args
 }
 
-const FORMAT: &str = r#"The format of the history is detected. In our own format, each line is one operation,
+const HISTORY_FORMAT_HELP: &str = r#"The format of the history is detected. In our own format, each line is one operation,
 and the lines may be in any order:
 
   {"client":3,"op":"put","key":"k","value":"v","call":17,"return":25}

@@ -59,15 +59,16 @@ pub(crate) fn for_each_value(
             _ => {}
         }
         let window = &rest[..rest.floor_char_boundary(EVENT_BYTES_MAX)];
-        let (value, unread) = edn::read(window)
-            .map_err(|error| anyhow!(describe(&error, line, window.len() < rest.len())))?;
+        let (value, unread) = edn::read(window).map_err(|error| {
+            anyhow!(describe_syntax_error(&error, line, window.len() < rest.len()))
+        })?;
         each(line, to_json(&value, 0).with_context(|| format!("line {line}"))?)?;
         rest = &rest[window.len() - unread.len()..];
     }
 }
 
 /// Describes a syntax error in the event that starts in `line`.
-fn describe(error: &Error, line: usize, is_window_full: bool) -> String {
+fn describe_syntax_error(error: &Error, line: usize, is_window_full: bool) -> String {
     let problem = match error.code {
         Code::UnexpectedEOF => {
             let limit = format!(", or larger than the limit of {} MB", EVENT_BYTES_MAX / 1_000_000);

@@ -19,7 +19,7 @@ pub(crate) enum Format {
 }
 
 /// The end of every message about an unsupported format.
-const SUPPORTED: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN or JSON, and \
+const SUPPORTED_FORMATS_HINT: &str = "`lab check` reads Jepsen and Maelstrom histories in EDN or JSON, and \
     one JSON object per operation and line; `lab check --help` describes these formats";
 
 /// Returns the format of `text`, or a message that names the unsupported format.
@@ -34,7 +34,7 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
         return Ok(Format::JepsenEdn);
     }
     if !first.starts_with('{') {
-        bail!("{}. {SUPPORTED}", describe_unsupported(text));
+        bail!("{}. {SUPPORTED_FORMATS_HINT}", describe_unsupported(text));
     }
     match (is_json_event(first), element) {
         (Some(true), _) | (None, Some(_)) => Ok(Format::JepsenJson),
@@ -43,7 +43,7 @@ pub(crate) fn detect(text: &str) -> Result<Format> {
         (_, None) => Ok(Format::Operations),
         (Some(false), Some(_)) => Err(anyhow!(
             "this is a JSON array, but not of Jepsen events; `jq -c '.[]'` prints one element per line. \
-             {SUPPORTED}"
+             {SUPPORTED_FORMATS_HINT}"
         )),
     }
 }
@@ -75,7 +75,7 @@ pub(crate) fn describe_unreadable(path: &Path, error: &io::Error) -> String {
         path.extension().is_some_and(|extension| extension == "jepsen" || extension == "fressian");
     if is_jepsen && error.kind() == io::ErrorKind::InvalidData {
         return format!(
-            "this looks like Jepsen's binary format; use the history.edn of the same run. {SUPPORTED}"
+            "this looks like Jepsen's binary format; use the history.edn of the same run. {SUPPORTED_FORMATS_HINT}"
         );
     }
     error.to_string()

@@ -1,6 +1,6 @@
 //! Chooses a model from the operations of a history.
 
-use super::{cli::ModelKind, json::Json, lines::Line};
+use super::{cli::ModelKind, json::Json, lines::HistoryLine};
 
 /// The kinds of operations and values seen so far.
 #[derive(Clone, Copy, Default)]
@@ -19,8 +19,8 @@ pub(crate) struct ModelGuess {
 
 impl ModelGuess {
     /// Takes one more operation into account.
-    pub(crate) fn with(mut self, line: &Line) -> Self {
-        match line.request() {
+    pub(crate) fn with_operation(mut self, line: &HistoryLine) -> Self {
+        match line.canonical_op_name() {
             "transfer" => self.transfer = true,
             "cas" => self.cas = true,
             "append" => self.append = true,
@@ -47,7 +47,7 @@ impl ModelGuess {
     }
 
     /// Returns whether `model` supports the operations, or is the model that fits them best.
-    pub(crate) fn allows(self, model: ModelKind) -> bool {
+    pub(crate) fn is_compatible_with(self, model: ModelKind) -> bool {
         model == self.model()
             || match model {
                 ModelKind::Kv => !(self.transfer || self.cas || self.non_string),

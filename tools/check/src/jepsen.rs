@@ -14,11 +14,12 @@ use super::{
     edn,
     format::Format,
     json::Json,
-    lines::{Line, Outcome},
+    lines::{HistoryLine, Outcome},
 };
 
 /// The names of the operations that at least one model supports.
-const OPERATIONS: [&str; 7] = ["read", "write", "cas", "get", "put", "append", "transfer"];
+const SUPPORTED_OPERATIONS: [&str; 7] =
+    ["read", "write", "cas", "get", "put", "append", "transfer"];
 
 /// How to read the events.
 #[derive(Clone, Copy)]
@@ -30,9 +31,9 @@ pub(crate) struct Options {
 }
 
 /// Returns the client operations of a history, in the order of their invocations.
-pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<Line>> {
-    let mut history = History::new(options);
-    let add = |line, event| history.add(line, event).with_context(|| format!("line {line}"));
+pub(crate) fn read(text: &str, format: Format, options: Options) -> Result<Vec<HistoryLine>> {
+    let mut history = HistoryBuilder::new(options);
+    let add = |line, event| history.add_event(line, event).with_context(|| format!("line {line}"));
     if format == Format::JepsenEdn {
         edn::for_each_value(text, add)?;
     } else {
@@ -66,9 +67,11 @@ struct Event(BTreeMap<String, Json>);
 impl Event {
     fn new(value: Json) -> Result<Self> {
         let Json::Object(fields) = value else {
-            bail!("an event is a map with the fields `type`, `f`, `process` and `value`");
+            bail!("each event must be a map with the fields `type`, `f`, `process` and `value`");
         };
-        Ok(Self(fields.into_iter().map(|(name, value)| (normalized(&name), value)).collect()))
+        Ok(Self(
+            fields.into_iter().map(|(name, value)| (normalize_keyword(&name), value)).collect(),
+        ))
     }
 
     fn take(&mut self, name: &str) -> Option<Json> {
@@ -80,26 +83,26 @@ impl Event {
     }
 
     /// Removes the required field `name`, and returns its value as a lower-case keyword.
-    fn keyword(&mut self, name: &str) -> Result<String> {
-        Ok(normalized(&self.require(name)?.into_name()))
+    fn take_keyword(&mut self, name: &str) -> Result<String> {
+        Ok(normalize_keyword(&self.require(name)?.into_name()))
     }
 }
 
 /// Converts a keyword to lower case and removes its leading colon, which some JSON exports keep.
-fn normalized(keyword: &str) -> String {
+fn normalize_keyword(keyword: &str) -> String {
     keyword.trim().trim_start_matches(':').to_lowercase()
 }
 
 /// An operation as Jepsen recorded it. Its values may still be pairs `[key value]`.
 struct Call {
     /// The operation, with the value of its invocation.
-    line: Line,
+    line: HistoryLine,
     /// The value of the completion event, if that event has the type `ok`.
     result: Option<Json>,
 }
 
 /// Pairs invocations with their completions.
-struct History {
+struct HistoryBuilder {
     options: Options,
     calls: Vec<Call>,
     /// For each process that awaits a completion, the index of its call.
@@ -109,25 +112,25 @@ struct History {
     has_key_field: bool,
 }
 
-impl History {
+impl HistoryBuilder {
     fn new(options: Options) -> Self {
         let (calls, running) = Default::default();
         Self { options, calls, running, events: 0, last_index: None, has_key_field: false }
     }
 
     /// Processes the next event of the file, which starts in line `number`.
-    fn add(&mut self, number: usize, event: Json) -> Result<()> {
+    fn add_event(&mut self, number: usize, event: Json) -> Result<()> {
         let position = self.events;
         self.events += 1;
         let mut event = Event::new(event)?;
-        let (kind, process) = (event.keyword("type")?, event.require("process")?);
-        let Some(process) = process.whole::<usize>() else {
-            if kind == "info" || normalized(&process.clone().into_name()) == "nemesis" {
+        let (kind, process) = (event.take_keyword("type")?, event.require("process")?);
+        let Some(process) = process.as_integer::<usize>() else {
+            if kind == "info" || normalize_keyword(&process.clone().into_name()) == "nemesis" {
                 return Ok(());
             }
             bail!("`process` must be a whole number or `nemesis`, not {process}");
         };
-        self.check_order(event.take("index").and_then(|index| index.whole()))?;
+        self.check_order(event.take("index").and_then(|index| index.as_integer()))?;
         let outcome = match kind.as_str() {
             "invoke" => return self.invoke(number, position, process, event),
             "ok" => Outcome::Done,
@@ -145,7 +148,7 @@ impl History {
             };
         };
         let Call { line, result } = &mut self.calls[index];
-        let op = event.keyword("f")?;
+        let op = event.take_keyword("f")?;
         if op != line.op {
             bail!(
                 "process {process} completes `{op}`, but invoked `{}` in line {}",
@@ -185,16 +188,19 @@ impl History {
                 self.calls[earlier].line.number
             );
         }
-        let op = event.keyword("f")?;
+        let op = event.take_keyword("f")?;
         if op == "txn" {
-            bail!("no model supports transactions (`txn`); Elle checks such histories");
+            bail!("no model supports transactions (`txn`); use Jepsen's checker Elle instead");
         }
-        if !OPERATIONS.contains(&op.as_str()) {
-            bail!("no model supports the operation `{op}`, only {}", OPERATIONS.join(", "));
+        if !SUPPORTED_OPERATIONS.contains(&op.as_str()) {
+            bail!(
+                "no model supports the operation `{op}`, only {}",
+                SUPPORTED_OPERATIONS.join(", ")
+            );
         }
         let key = event.take("key").map(Json::into_name);
         self.has_key_field |= key.is_some();
-        let line = Line {
+        let line = HistoryLine {
             number,
             client: process,
             op,
@@ -209,7 +215,7 @@ impl History {
         Ok(())
     }
 
-    fn finish(self) -> Result<Vec<Line>> {
+    fn finish(self) -> Result<Vec<HistoryLine>> {
         if self.calls.is_empty() {
             note("note: the history contains no client operations");
         }
@@ -241,9 +247,9 @@ impl Call {
 
     /// Converts the call to a line of our own format. If `independent` is set, the values are pairs
     /// `[key value]`, and the key is split off.
-    fn into_line(self, independent: bool) -> Result<Line> {
+    fn into_line(self, independent: bool) -> Result<HistoryLine> {
         let Call { mut line, mut result } = self;
-        let is_read = line.request() == "read";
+        let is_read = line.canonical_op_name() == "read";
         if independent {
             let (key, argument) = split_key(line.value.take().unwrap_or(Json::Null))?;
             // The value in a write's completion is ignored, unless the invocation has no value.

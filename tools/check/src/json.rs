@@ -38,8 +38,8 @@ pub(crate) struct Fields<'a>(pub(crate) Vec<(String, &'a RawValue)>);
 impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         /// A visitor that collects all fields of an object, including duplicates.
-        struct All;
-        impl<'de> Visitor<'de> for All {
+        struct AllFieldsVisitor;
+        impl<'de> Visitor<'de> for AllFieldsVisitor {
             type Value = Vec<(String, &'de RawValue)>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -54,18 +54,18 @@ impl<'de: 'a, 'a> Deserialize<'de> for Fields<'a> {
                 Ok(fields)
             }
         }
-        deserializer.deserialize_map(All).map(Fields)
+        deserializer.deserialize_map(AllFieldsVisitor).map(Fields)
     }
 }
 
 impl Json {
     /// Converts a raw value that serde has already validated as JSON.
     pub(crate) fn read(raw: &RawValue) -> Result<Self> {
-        Json::read_at(raw.get(), 0)
+        Json::parse_at_depth(raw.get(), 0)
     }
 
     /// Converts the JSON in `text`, which is nested `depth` levels deep in the outermost value.
-    fn read_at(text: &str, depth: usize) -> Result<Self> {
+    fn parse_at_depth(text: &str, depth: usize) -> Result<Self> {
         if depth > DEPTH_MAX {
             bail!("a value is nested more than {DEPTH_MAX} levels deep");
         }
@@ -79,14 +79,14 @@ impl Json {
                 Json::List(
                     items
                         .into_iter()
-                        .map(|item| Json::read_at(item.get(), depth + 1))
+                        .map(|item| Json::parse_at_depth(item.get(), depth + 1))
                         .collect::<Result<_, _>>()?,
                 )
             }
             b'{' => {
                 let mut object = BTreeMap::new();
                 for (name, value) in serde_json::from_str::<Fields<'_>>(text)?.0 {
-                    let value = Json::read_at(value.get(), depth + 1)?;
+                    let value = Json::parse_at_depth(value.get(), depth + 1)?;
                     if object.insert(name.clone(), value).is_some() {
                         bail!("`{name}` appears twice");
                     }
@@ -112,9 +112,9 @@ impl Json {
     }
 
     /// Returns the value as a `T`, if it is an integer that fits.
-    pub(crate) fn whole<T: TryFrom<i128>>(&self) -> Option<T> {
+    pub(crate) fn as_integer<T: TryFrom<i128>>(&self) -> Option<T> {
         let Json::Number(number) = self else { return None };
-        number.whole()?.try_into().ok()
+        number.as_integer()?.try_into().ok()
     }
 }
 
@@ -138,7 +138,7 @@ impl Number {
     }
 
     /// Returns the number as an integer, or `None` if it has a fraction or is too large.
-    fn whole(&self) -> Option<i128> {
+    fn as_integer(&self) -> Option<i128> {
         if self.digits.is_empty() {
             return Some(0);
         }
@@ -258,7 +258,7 @@ mod tests {
 
     #[test]
     fn integers_are_recognized() {
-        let whole = |text: &str| read(text).expect("a value").whole::<u64>();
+        let whole = |text: &str| read(text).expect("a value").as_integer::<u64>();
         assert_eq!(
             ["7", "7.0", "7e1", "18446744073709551615"].map(whole),
             [Some(7), Some(7), Some(70), Some(u64::MAX)]

@@ -12,7 +12,7 @@ pub(crate) const BYTES_MAX: u64 = 256_000_000;
 
 /// One operation as it appears in the file.
 #[derive(Debug)]
-pub(crate) struct Line {
+pub(crate) struct HistoryLine {
     /// The line number, from 1. In a Jepsen history, this is the line of the operation's last
     /// event.
     pub(crate) number: usize,
@@ -35,15 +35,15 @@ pub(crate) struct Line {
 pub(crate) enum Outcome {
     /// The operation took effect (`ok`).
     Done,
-    /// The operation certainly did not take effect (`fail`). `by_ok_field` is true if the field `ok`
-    /// states this, which for a compare-and-set means that the register held another value.
+    /// The operation certainly did not take effect (`fail`). `by_ok_field` is true if the field
+    /// `ok` states this, which for a compare-and-set means that the register held another value.
     NotDone { by_ok_field: bool },
     /// The outcome is unknown (`info`).
     Unknown,
 }
 
 /// Reads the whole text of a file, or of standard input.
-pub(crate) fn text(path: &Path) -> io::Result<String> {
+pub(crate) fn read_file_or_stdin(path: &Path) -> io::Result<String> {
     if path == Path::new("-") {
         plain_text::read_from(io::stdin().lock(), BYTES_MAX)
     } else {
@@ -52,12 +52,12 @@ pub(crate) fn text(path: &Path) -> io::Result<String> {
 }
 
 /// Parses all operations in a text, skipping blank lines.
-pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<Line>> {
+pub(crate) fn read(text: &str) -> impl Iterator<Item = Result<HistoryLine>> {
     let lines = (1..).zip(text.lines()).filter(|(_, line)| !line.trim().is_empty());
     lines.map(|(number, line)| read_line(number, line).with_context(|| format!("line {number}")))
 }
 
-fn read_line(number: usize, text: &str) -> Result<Line> {
+fn read_line(number: usize, text: &str) -> Result<HistoryLine> {
     if !text.trim_start().starts_with('{') {
         bail!("each line must be a JSON object: {{\"client\":1, …}}");
     }
@@ -66,16 +66,20 @@ fn read_line(number: usize, text: &str) -> Result<Line> {
         anyhow!(error.to_string().replace(" at line 1 column ", ", at column "))
     })?;
     let client = fields
-        .whole("client")?
+        .take_integer("client")?
         .context("missing field `client`; `lab check --help` describes the formats")?;
-    let op = fields.text("op")?.context("missing field `op`")?.trim().to_lowercase();
-    let key = fields.text("key")?.unwrap_or_default();
+    let op = fields.take_string("op")?.context("missing field `op`")?.trim().to_lowercase();
+    let key = fields.take_string("key")?.unwrap_or_default();
     let value = fields.take("value")?.map(Json::read).transpose()?;
-    let call = fields.whole("call")?.context("missing field `call`")?;
+    let call = fields.take_integer("call")?.context("missing field `call`")?;
     // A call without an answer needs an explicit `null`, so that a forgotten `return` field is not
     // mistaken for a missing answer.
     let returned = fields.take("return")?.context("missing field `return`")?;
-    let ret = if returned.get() == "null" { None } else { Some(whole("return", returned)?) };
+    let ret = if returned.get() == "null" {
+        None
+    } else {
+        Some(parse_integer_field("return", returned)?)
+    };
     match ret {
         Some(u64::MAX) => bail!("`return` must be at most {}", u64::MAX - 1),
         Some(ret) if ret < call => {
@@ -83,15 +87,15 @@ fn read_line(number: usize, text: &str) -> Result<Line> {
         }
         _ => {}
     }
-    let outcome = outcome(&mut fields, ret.is_some())?;
+    let outcome = take_outcome(&mut fields, ret.is_some())?;
     let ret = ret.filter(|_| outcome != Outcome::Unknown);
     let extra_fields =
         fields.0.into_iter().map(|(name, value)| (name, value.get().to_owned())).collect();
-    Ok(Line { number, client, op, key, value, outcome, call, ret, extra_fields })
+    Ok(HistoryLine { number, client, op, key, value, outcome, call, ret, extra_fields })
 }
 
 /// Determines the outcome from the fields `ok` and `type`. Without an answer, it is unknown.
-fn outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome> {
+fn take_outcome(fields: &mut Fields<'_>, has_answer: bool) -> Result<Outcome> {
     let done = match fields.take("ok")?.map(RawValue::get) {
         None | Some("null") => None,
         Some("true") => Some(true),
@@ -131,12 +135,12 @@ impl<'a> Fields<'a> {
     }
 
     /// Removes the field `name` and parses it as an integer. Returns `None` if it is missing.
-    fn whole<T: TryFrom<i128>>(&mut self, name: &str) -> Result<Option<T>> {
-        self.take(name)?.map(|value| whole(name, value)).transpose()
+    fn take_integer<T: TryFrom<i128>>(&mut self, name: &str) -> Result<Option<T>> {
+        self.take(name)?.map(|value| parse_integer_field(name, value)).transpose()
     }
 
     /// Removes the field `name` and parses it as a string. Returns `None` if it is missing.
-    fn text(&mut self, name: &str) -> Result<Option<String>> {
+    fn take_string(&mut self, name: &str) -> Result<Option<String>> {
         let text = |value: &RawValue| {
             serde_json::from_str(value.get())
                 .map_err(|_| anyhow!("`{name}` must be a string, not {value}"))
@@ -158,7 +162,8 @@ impl<'a> Fields<'a> {
             "info" => Some(Outcome::Unknown),
             "invoke" => {
                 bail!(
-                    "in this format, an operation and its answer share one line, with `call` and `return`"
+                    "`type` cannot be `invoke`, because in this format an operation and its answer \
+                     share one line, with `call` and `return`"
                 );
             }
             _ => None,
@@ -167,8 +172,8 @@ impl<'a> Fields<'a> {
 }
 
 /// Parses `value` as an integer. `name` is the field's name, for the error message.
-fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T> {
-    let number = Json::read(value)?.whole();
+fn parse_integer_field<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T> {
+    let number = Json::read(value)?.as_integer();
     number.ok_or_else(|| {
         anyhow!("`{name}` must be a whole number from 0 to {}, not {value}", u64::MAX - 1)
     })
@@ -178,7 +183,7 @@ fn whole<T: TryFrom<i128>>(name: &str, value: &RawValue) -> Result<T> {
 mod tests {
     use super::*;
 
-    fn line(text: &str) -> Result<Line> {
+    fn line(text: &str) -> Result<HistoryLine> {
         read_line(7, text)
     }
 

@@ -36,14 +36,14 @@ use runner::{
 };
 
 use self::{
-    bank::Bank,
+    bank::BankTranslator,
     cli::{CheckArgs, ModelKind},
     format::Format,
     guess::ModelGuess,
     json::Json,
-    lines::Line,
-    models::{Cas, Kv, Register},
-    versioned::Versioned,
+    lines::HistoryLine,
+    models::{CasTranslator, KvTranslator, RegisterTranslator},
+    versioned::VersionedTranslator,
 };
 
 /// The exit code. The outer error describes invalid input, and the inner error describes a failure
@@ -70,7 +70,7 @@ fn run(args: &CheckArgs) -> u8 {
 }
 
 fn check_file(args: &CheckArgs) -> CheckResult {
-    let text = lines::text(&args.history)
+    let text = lines::read_file_or_stdin(&args.history)
         .map_err(|error| anyhow!(format::describe_unreadable(&args.history, &error)))?;
     let format = format::detect(&text)?;
     if format == Format::Operations {
@@ -83,58 +83,70 @@ fn check_file(args: &CheckArgs) -> CheckResult {
         jepsen::Options { independent: args.independent, keep_extra_fields: args.out.is_some() };
     let lines = jepsen::read(&text, format, options)?;
     drop(text);
-    let guess = lines.iter().fold(ModelGuess::default(), ModelGuess::with);
-    let model = args.model.unwrap_or_else(|| announce(guess.model()));
-    check(model, args, lines.into_iter().map(Ok)).map_err(|why| suggest(why, model, guess))
+    let guess = lines.iter().fold(ModelGuess::default(), ModelGuess::with_operation);
+    let model = args.model.unwrap_or_else(|| announce_chosen_model(guess.model()));
+    check_with_model(model, args, lines.into_iter().map(Ok))
+        .map_err(|why| add_model_suggestion(why, model, guess))
 }
 
 /// Checks a history in our own format, whose default model is `kv`. The lines are parsed again only
 /// if the model does not fit.
 fn check_operations(args: &CheckArgs, text: &str) -> CheckResult {
     if args.independent == Some(true) {
-        bail!("--independent applies to Jepsen histories; this format has the field `key`");
+        bail!("--independent applies only to Jepsen histories; in this file, use the field `key`");
     }
     let model = args.model.unwrap_or(ModelKind::Kv);
-    check(model, args, lines::read(text)).or_else(|why| {
+    check_with_model(model, args, lines::read(text)).or_else(|why| {
         let lines = lines::read(text).map_while(Result::ok);
-        let guess = lines.fold(ModelGuess::default(), |guess, line| guess.with(&line));
-        if args.model.is_none() && (!guess.allows(model) || args.initial.is_some()) {
-            check(announce(guess.model()), args, lines::read(text))
+        let guess = lines.fold(ModelGuess::default(), |guess, line| guess.with_operation(&line));
+        if args.model.is_none() && (!guess.is_compatible_with(model) || args.initial.is_some()) {
+            check_with_model(announce_chosen_model(guess.model()), args, lines::read(text))
         } else {
-            Err(suggest(why, model, guess))
+            Err(add_model_suggestion(why, model, guess))
         }
     })
 }
 
 /// Prints a note that `model` was chosen automatically, and returns the model.
-fn announce(model: ModelKind) -> ModelKind {
+fn announce_chosen_model(model: ModelKind) -> ModelKind {
     note(&format!("note: using `--model {model}`, chosen from the operations in the history"));
     model
 }
 
 /// If the model `used` does not support the history's operations, extends the error message with a
 /// suggestion of a model that does.
-fn suggest(error: Error, used: ModelKind, guess: ModelGuess) -> Error {
-    if guess.allows(used) { error } else { anyhow!("{error:#}; try `--model {}`", guess.model()) }
+fn add_model_suggestion(error: Error, used: ModelKind, guess: ModelGuess) -> Error {
+    if guess.is_compatible_with(used) {
+        error
+    } else {
+        anyhow!("{error:#}; try `--model {}`", guess.model())
+    }
 }
 
-fn check(
+fn check_with_model(
     model: ModelKind,
     args: &CheckArgs,
-    lines: impl Iterator<Item = Result<Line>>,
+    lines: impl Iterator<Item = Result<HistoryLine>>,
 ) -> CheckResult {
     let initial = args.initial.as_ref().filter(|initial| **initial != Json::Null);
     match (model, initial) {
-        (ModelKind::Kv, None) => answer::of(&mut Kv, args, lines),
-        (ModelKind::Versioned, None) => answer::of(&mut Versioned, args, lines),
+        (ModelKind::Kv, None) => answer::check_and_print_verdict(&mut KvTranslator, args, lines),
+        (ModelKind::Versioned, None) => {
+            answer::check_and_print_verdict(&mut VersionedTranslator, args, lines)
+        }
         (ModelKind::Kv | ModelKind::Versioned, Some(_)) => {
-            Err(anyhow!("--initial applies to the models register, cas and bank"))
+            Err(anyhow!("--initial applies only to the models register, cas and bank"))
         }
-        (ModelKind::Register, None) => answer::of(&mut Register, args, lines),
-        // `Register` is faster, but it does not support initial values, so use `Cas` here.
+        (ModelKind::Register, None) => {
+            answer::check_and_print_verdict(&mut RegisterTranslator, args, lines)
+        }
+        // `RegisterTranslator` is faster, but it does not support initial values, so use
+        // `CasTranslator` here.
         (ModelKind::Register | ModelKind::Cas, _) => {
-            answer::of(&mut Cas::new(initial), args, lines)
+            answer::check_and_print_verdict(&mut CasTranslator::new(initial), args, lines)
         }
-        (ModelKind::Bank, _) => answer::of(&mut Bank::new(initial)?, args, lines),
+        (ModelKind::Bank, _) => {
+            answer::check_and_print_verdict(&mut BankTranslator::new(initial)?, args, lines)
+        }
     }
 }

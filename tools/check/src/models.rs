@@ -12,7 +12,7 @@ use linearizability::{
 
 use super::{
     json::Json,
-    lines::{Line, Outcome},
+    lines::{HistoryLine, Outcome},
 };
 
 /// Translates lines for one kind of store.
@@ -24,34 +24,35 @@ pub(crate) trait Translator {
 
     /// Converts a line to an operation. Returns `None` if the line cannot affect the verdict, such
     /// as a read without an answer.
-    fn operation(&mut self, line: &Line) -> Parsed<Self::Model>;
+    fn operation(&mut self, line: &HistoryLine) -> TranslationResult<Self::Model>;
 
     /// Returns advice for a non-linearizable answer that may be due to a mistake in the file or in
     /// the options. `follows_write` is true if a write to the same key was called before the answer
     /// came.
-    fn hint(_answer: &Out<Self>, _follows_write: bool) -> Option<&'static str> {
+    fn hint(_answer: &ModelOutput<Self>, _follows_write: bool) -> Option<&'static str> {
         None
     }
 }
 
 /// The hint for a history in which a register seems to hold a value before the first write.
-const INITIAL_HINT: &str =
+const INITIAL_VALUE_HINT: &str =
     "no write precedes this answer; if the register starts with a value, pass that as `--initial`";
 
 /// The hint for a refused compare-and-set.
-const REFUSED_HINT: &str = "`\"ok\":false` on a cas states that the register held another value; for a cas that \
+const REFUSED_CAS_HINT: &str = "`\"ok\":false` on a cas states that the register held another value; for a cas that \
     failed for any other reason, write `\"type\":\"fail\"`";
 
 /// An operation of a model, `None` for a line to skip, or an error message.
-pub(crate) type Parsed<M> = Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
+pub(crate) type TranslationResult<M> =
+    Result<Option<Operation<<M as Model>::Input, <M as Model>::Output>>>;
 
 /// The input type of the model that the translator `W` uses.
-pub(crate) type In<W> = <<W as Translator>::Model as Model>::Input;
+pub(crate) type ModelInput<W> = <<W as Translator>::Model as Model>::Input;
 /// The output type of the model that the translator `W` uses.
-pub(crate) type Out<W> = <<W as Translator>::Model as Model>::Output;
+pub(crate) type ModelOutput<W> = <<W as Translator>::Model as Model>::Output;
 
 /// Builds an operation from the client and times of a line, with this input and output.
-pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, O> {
+pub(crate) fn operation<I, O>(line: &HistoryLine, input: I, output: O) -> Operation<I, O> {
     Operation {
         client: line.client,
         input,
@@ -61,13 +62,13 @@ pub(crate) fn operation<I, O>(line: &Line, input: I, output: O) -> Operation<I, 
     }
 }
 
-pub(crate) fn unknown_op(line: &Line, known: &str) -> anyhow::Error {
+pub(crate) fn unknown_op(line: &HistoryLine, known: &str) -> anyhow::Error {
     anyhow!("this model does not support the operation `{}`; it supports {known}", line.op)
 }
 
-impl Line {
+impl HistoryLine {
     /// Returns the canonical name of the request, because some requests have two names.
-    pub(crate) fn request(&self) -> &str {
+    pub(crate) fn canonical_op_name(&self) -> &str {
         match self.op.trim_start_matches(':') {
             "get" => "read",
             "put" => "write",
@@ -78,7 +79,7 @@ impl Line {
     /// Returns whether the line cannot affect the verdict. That is the case for a failed operation,
     /// which changes nothing, and for a read without an answer.
     pub(crate) fn is_irrelevant(&self) -> Result<bool> {
-        let is_read = self.request() == "read";
+        let is_read = self.canonical_op_name() == "read";
         let has_seen = !matches!(&self.value, None | Some(Json::Null))
             && self.value != Some(Json::Text(String::new()));
         match self.outcome {
@@ -92,28 +93,28 @@ impl Line {
     }
 
     /// Returns the line's `value`, which is required for operations that write.
-    pub(crate) fn written(&self) -> Result<&Json> {
+    pub(crate) fn written_value(&self) -> Result<&Json> {
         self.value.as_ref().ok_or_else(|| anyhow!("missing field `value`"))
     }
 
     /// Returns the value that a read saw, which is `null` if nothing had been written.
-    fn seen(&self) -> &Json {
+    fn returned_value(&self) -> &Json {
         self.value.as_ref().unwrap_or(&Json::Null)
     }
 }
 
 /// Translates lines for a key/value store with string values.
-pub(crate) struct Kv;
+pub(crate) struct KvTranslator;
 
-impl Translator for Kv {
+impl Translator for KvTranslator {
     type Model = KvModel;
 
     fn model(&self) -> KvModel {
         KvModel
     }
 
-    fn operation(&mut self, line: &Line) -> Parsed<KvModel> {
-        let op = match line.request() {
+    fn operation(&mut self, line: &HistoryLine) -> TranslationResult<KvModel> {
+        let op = match line.canonical_op_name() {
             "read" => Op::Get,
             "write" => Op::Put,
             "append" => Op::Append,
@@ -122,17 +123,17 @@ impl Translator for Kv {
         if line.is_irrelevant()? {
             return Ok(None);
         }
-        let text = match if op == Op::Get { line.seen() } else { line.written()? } {
+        let text = match if op == Op::Get { line.returned_value() } else { line.written_value()? } {
             Json::Text(text) => text.clone(),
             Json::Null if op == Op::Get => String::new(),
             other => bail!("`value` must be a string, not {other}"),
         };
-        Ok(Some(kv(line, op, text)))
+        Ok(Some(kv_operation(line, op, text)))
     }
 }
 
 /// Builds a key/value operation. `text` is the result of a get, or the argument of a put or append.
-fn kv(line: &Line, op: Op, text: String) -> Operation<Input, String> {
+fn kv_operation(line: &HistoryLine, op: Op, text: String) -> Operation<Input, String> {
     let (value, output) = if op == Op::Get { (String::new(), text) } else { (text, String::new()) };
     operation(line, Input { op, key: line.key.clone(), value }, output)
 }
@@ -140,17 +141,17 @@ fn kv(line: &Line, op: Op, text: String) -> Operation<Input, String> {
 /// Keys with one JSON value each, checked as a key/value service without appends. A string keeps
 /// its quotes, so that the empty string differs from `null`, which means that nothing has been
 /// written.
-pub(crate) struct Register;
+pub(crate) struct RegisterTranslator;
 
-impl Translator for Register {
+impl Translator for RegisterTranslator {
     type Model = KvModel;
 
     fn model(&self) -> KvModel {
         KvModel
     }
 
-    fn operation(&mut self, line: &Line) -> Parsed<KvModel> {
-        let op = match line.request() {
+    fn operation(&mut self, line: &HistoryLine) -> TranslationResult<KvModel> {
+        let op = match line.canonical_op_name() {
             "read" => Op::Get,
             "write" => Op::Put,
             _ => return Err(unknown_op(line, "read, write")),
@@ -158,53 +159,58 @@ impl Translator for Register {
         if line.is_irrelevant()? {
             return Ok(None);
         }
-        let text = match if op == Op::Get { line.seen() } else { line.written()? } {
+        let text = match if op == Op::Get { line.returned_value() } else { line.written_value()? } {
             Json::Null => String::new(),
             value => value.to_string(),
         };
-        Ok(Some(kv(line, op, text)))
+        Ok(Some(kv_operation(line, op, text)))
     }
 
     fn hint(_: &String, follows_write: bool) -> Option<&'static str> {
-        (!follows_write).then_some(INITIAL_HINT)
+        (!follows_write).then_some(INITIAL_VALUE_HINT)
     }
 }
 
 /// Registers with compare-and-set. Values, including `null`, are numbered in order of appearance.
-pub(crate) struct Cas {
+pub(crate) struct CasTranslator {
     numbers: HashMap<String, i64>,
 }
 
 /// The number of the value that every register starts with.
-const INITIAL: i64 = 0;
+const INITIAL_VALUE_NUMBER: i64 = 0;
 
-impl Cas {
+impl CasTranslator {
     /// Creates registers that start with `initial`, or with `null`.
     pub(crate) fn new(initial: Option<&Json>) -> Self {
-        Self { numbers: HashMap::from([(initial.unwrap_or(&Json::Null).to_string(), INITIAL)]) }
+        Self {
+            numbers: HashMap::from([(
+                initial.unwrap_or(&Json::Null).to_string(),
+                INITIAL_VALUE_NUMBER,
+            )]),
+        }
     }
 
     /// Returns the number that represents `value`. A new value gets the next free number.
-    fn number(&mut self, value: &Json) -> i64 {
+    fn intern_value(&mut self, value: &Json) -> i64 {
         let next = self.numbers.len() as i64;
         *self.numbers.entry(value.to_string()).or_insert(next)
     }
 
     /// Returns the request and the answer of a compare-and-set.
-    fn compare_and_set(&mut self, line: &Line) -> Result<(RegisterInput, RegisterOutput)> {
-        let Some([old, new]) = line.written()?.as_pair() else {
-            bail!("the `value` of a cas must be [old, new], not {}", line.written()?);
+    fn compare_and_set(&mut self, line: &HistoryLine) -> Result<(RegisterInput, RegisterOutput)> {
+        let Some([old, new]) = line.written_value()?.as_pair() else {
+            bail!("the `value` of a cas must be [old, new], not {}", line.written_value()?);
         };
         let output = match line.outcome {
             Outcome::Unknown => RegisterOutput::Unknown,
             Outcome::Done => RegisterOutput::Done(true),
             Outcome::NotDone { .. } => RegisterOutput::Done(false),
         };
-        Ok((RegisterInput::CompareAndSet(self.number(old), self.number(new)), output))
+        Ok((RegisterInput::CompareAndSet(self.intern_value(old), self.intern_value(new)), output))
     }
 }
 
-impl Translator for Cas {
+impl Translator for CasTranslator {
     type Model = CasModel;
 
     fn model(&self) -> CasModel {
@@ -214,15 +220,19 @@ impl Translator for Cas {
         CasModel { texts: texts.into_iter().map(|(_, text)| text).collect() }
     }
 
-    fn operation(&mut self, line: &Line) -> Parsed<CasModel> {
+    fn operation(&mut self, line: &HistoryLine) -> TranslationResult<CasModel> {
         let is_refused = line.outcome == Outcome::NotDone { by_ok_field: true };
-        let (what, output) = match line.request() {
+        let (what, output) = match line.canonical_op_name() {
             "cas" if is_refused => self.compare_and_set(line)?,
             "read" | "write" | "cas" if line.is_irrelevant()? => return Ok(None),
-            "read" => (RegisterInput::Read, RegisterOutput::Value(Some(self.number(line.seen())))),
-            "write" => {
-                (RegisterInput::Write(self.number(line.written()?)), RegisterOutput::Done(true))
-            }
+            "read" => (
+                RegisterInput::Read,
+                RegisterOutput::Value(Some(self.intern_value(line.returned_value()))),
+            ),
+            "write" => (
+                RegisterInput::Write(self.intern_value(line.written_value()?)),
+                RegisterOutput::Done(true),
+            ),
             "cas" => self.compare_and_set(line)?,
             _ => return Err(unknown_op(line, "read, write, cas")),
         };
@@ -231,8 +241,8 @@ impl Translator for Cas {
 
     fn hint(answer: &RegisterOutput, follows_write: bool) -> Option<&'static str> {
         match answer {
-            RegisterOutput::Done(false) => Some(REFUSED_HINT),
-            _ => (!follows_write).then_some(INITIAL_HINT),
+            RegisterOutput::Done(false) => Some(REFUSED_CAS_HINT),
+            _ => (!follows_write).then_some(INITIAL_VALUE_HINT),
         }
     }
 }
@@ -252,7 +262,7 @@ pub(crate) struct CasInput {
 
 impl CasModel {
     /// Returns the JSON text of the value that this number represents.
-    fn text(&self, value: Option<i64>) -> &str {
+    fn json_text_of_value(&self, value: Option<i64>) -> &str {
         value.map_or("null", |number| &self.texts[number as usize])
     }
 }
@@ -263,7 +273,7 @@ impl Model for CasModel {
     type Output = RegisterOutput;
 
     fn init(&self) -> Option<i64> {
-        Some(INITIAL)
+        Some(INITIAL_VALUE_NUMBER)
     }
 
     fn step(
@@ -299,25 +309,27 @@ impl Model for CasModel {
     fn describe_operation(&self, input: &CasInput, output: &RegisterOutput) -> String {
         let key = &input.key;
         let answer = match output {
-            RegisterOutput::Value(value) => self.text(*value),
+            RegisterOutput::Value(value) => self.json_text_of_value(*value),
             RegisterOutput::Done(true) => "done",
             RegisterOutput::Done(false) => "refused",
             RegisterOutput::Unknown => "unknown",
         };
         match input.what {
             RegisterInput::Read => format!("read('{key}') -> {answer}"),
-            RegisterInput::Write(value) => format!("write('{key}', {})", self.text(Some(value))),
+            RegisterInput::Write(value) => {
+                format!("write('{key}', {})", self.json_text_of_value(Some(value)))
+            }
             RegisterInput::CompareAndSet(old, new) => {
                 format!(
                     "cas('{key}', {}, {}) -> {answer}",
-                    self.text(Some(old)),
-                    self.text(Some(new))
+                    self.json_text_of_value(Some(old)),
+                    self.json_text_of_value(Some(new))
                 )
             }
         }
     }
 
     fn describe_state(&self, state: &Option<i64>) -> String {
-        self.text(*state).to_owned()
+        self.json_text_of_value(*state).to_owned()
     }
 }

@@ -5,24 +5,24 @@ use linearizability::versioned::{Input, Output, VersionedModel};
 
 use super::{
     json::Json,
-    lines::{Line, Outcome},
-    models::{Parsed, Translator, operation, unknown_op},
+    lines::{HistoryLine, Outcome},
+    models::{TranslationResult, Translator, operation, unknown_op},
 };
 
 /// Translates lines for a store in which each key has a string value and a version.
-pub(crate) struct Versioned;
+pub(crate) struct VersionedTranslator;
 
-impl Translator for Versioned {
+impl Translator for VersionedTranslator {
     type Model = VersionedModel;
 
     fn model(&self) -> VersionedModel {
         VersionedModel
     }
 
-    fn operation(&mut self, line: &Line) -> Parsed<VersionedModel> {
-        let translate = match line.request() {
-            "read" => get,
-            "write" => put,
+    fn operation(&mut self, line: &HistoryLine) -> TranslationResult<VersionedModel> {
+        let translate = match line.canonical_op_name() {
+            "read" => translate_get,
+            "write" => translate_put,
             _ => return Err(unknown_op(line, "get, put")),
         };
         if line.is_irrelevant()? {
@@ -33,26 +33,30 @@ impl Translator for Versioned {
     }
 }
 
-fn get(line: &Line) -> Result<(Input, Output)> {
-    let output = match (result(line)?, &line.value) {
+fn translate_get(line: &HistoryLine) -> Result<(Input, Output)> {
+    let output = match (parse_result_field(line)?, &line.value) {
         (None, None | Some(Json::Null)) | (Some(Output::NoKey), _) => Output::NoKey,
-        (None, _) => Output::Found(value(line)?, version(line)?),
+        (None, _) => Output::Found(parse_value_field(line)?, parse_version_field(line)?),
         _ => bail!("the `result` of a get must be OK or ErrNoKey"),
     };
     Ok((Input::Get { key: line.key.clone() }, output))
 }
 
-fn put(line: &Line) -> Result<(Input, Output)> {
-    let input = Input::Put { key: line.key.clone(), value: value(line)?, version: version(line)? };
+fn translate_put(line: &HistoryLine) -> Result<(Input, Output)> {
+    let input = Input::Put {
+        key: line.key.clone(),
+        value: parse_value_field(line)?,
+        version: parse_version_field(line)?,
+    };
     let output = match line.outcome {
         Outcome::Unknown => Output::Maybe,
-        _ => result(line)?.unwrap_or(Output::Written),
+        _ => parse_result_field(line)?.unwrap_or(Output::Written),
     };
     Ok((input, output))
 }
 
 /// Returns the error that the field `result` names, or `None` for success.
-fn result(line: &Line) -> Result<Option<Output>> {
+fn parse_result_field(line: &HistoryLine) -> Result<Option<Output>> {
     let Some(result) = extra_field(line, "result")? else { return Ok(None) };
     Ok(match result.clone().into_name().trim().to_lowercase().as_str() {
         "ok" | "null" => None,
@@ -63,23 +67,23 @@ fn result(line: &Line) -> Result<Option<Output>> {
     })
 }
 
-fn value(line: &Line) -> Result<String> {
-    match line.written()? {
+fn parse_value_field(line: &HistoryLine) -> Result<String> {
+    match line.written_value()? {
         Json::Text(text) => Ok(text.clone()),
         other => bail!("`value` must be a string, not {other}"),
     }
 }
 
-fn version(line: &Line) -> Result<u64> {
+fn parse_version_field(line: &HistoryLine) -> Result<u64> {
     let version = extra_field(line, "version")?.context("missing field `version`")?;
     version
-        .whole()
+        .as_integer()
         .with_context(|| format!("`version` must be a non-negative integer, not {version}"))
 }
 
 /// Returns the extra field `name`, or `None` if the line lacks it. Extra fields are those that the
 /// other models ignore.
-fn extra_field(line: &Line, name: &str) -> Result<Option<Json>> {
+fn extra_field(line: &HistoryLine, name: &str) -> Result<Option<Json>> {
     let mut fields = line.extra_fields.iter().filter(|(field, _)| field.eq_ignore_ascii_case(name));
     match (fields.next(), fields.next()) {
         (None, _) => Ok(None),

@@ -21,13 +21,13 @@ fn contains(text: &str, words: &[&str]) {
 }
 
 /// The start of a history: a put of `x`, and an append of `y` whose outcome is unknown.
-const WRITTEN: &str = r#"{"client":1,"op":"put","key":"k","value":"x","call":1,"return":4,"node":"n7"}
+const INITIAL_WRITES: &str = r#"{"client":1,"op":"put","key":"k","value":"x","call":1,"return":4,"node":"n7"}
 {"client":2,"op":"append","key":"k","value":"y","call":3,"return":null}
 "#;
 
-/// Returns the history [`WRITTEN`] followed by `lines`.
-fn with(lines: &str) -> String {
-    format!("{WRITTEN}{lines}\n")
+/// Returns the history [`INITIAL_WRITES`] followed by `lines`.
+fn initial_writes_followed_by(lines: &str) -> String {
+    format!("{INITIAL_WRITES}{lines}\n")
 }
 
 /// Goal: a linearizable history exits with status 0, whatever the order of its lines. A get without
@@ -39,7 +39,7 @@ fn a_linearizable_history_is_reported() {
 {"client":4,"op":"get","key":"k","value":null,"call":2,"return":null}
 {"client":4,"op":"get","key":"other","value":null,"call":2,"return":3}
 {"client":4,"op":"get","key":"k","value":"x","call":5,"return":7}"#;
-    let (code, printed, complaints, _) = check(with(gets), &[]);
+    let (code, printed, complaints, _) = check(initial_writes_followed_by(gets), &[]);
     assert_eq!((code, complaints.as_str()), (Some(0), ""), "{printed}");
     contains(&printed, &["linearizable: 5 operations on 2 keys"]);
 }
@@ -79,11 +79,15 @@ fn versioned_puts_are_checked() {
 fn a_wrong_answer_is_reported_and_shown_on_the_page() {
     let stale =
         r#"{"client":3,"op":"get","key":"k","value":"","call":9,"return":12,"trace":"a<b"}"#;
-    let (code, printed, _, lab) = check(with(stale), &["--out", "page.html"]);
+    let (code, printed, _, lab) = check(initial_writes_followed_by(stale), &["--out", "page.html"]);
     assert_eq!(code, Some(1), "{printed}");
     contains(
         &printed,
-        &["not linearizable", "line 3, client 3, from 9 to 12: get('k') -> ''", "page: page.html"],
+        &[
+            "not linearizable",
+            "line 3, client 3, called at 9, returned at 12: get('k') -> ''",
+            "page: page.html",
+        ],
     );
     let page =
         fs::read_to_string(lab.folder.path().join("page.html")).expect("the page is written");
@@ -102,7 +106,7 @@ fn malformed_lines_are_reported_by_number() {
         ),
         (
             r#"{"client":3,"op":"add","key":"k","value":"","call":9,"return":10}"#,
-            ["line 3: ", "no op `add`, only"],
+            ["line 3: ", "does not support the operation `add`"],
         ),
         (
             r#"{"client":3,"op":"put","key":"k","value":5,"call":9,"return":10}"#,
@@ -113,7 +117,7 @@ fn malformed_lines_are_reported_by_number() {
             ["line 3: ", "returned at 8, before"],
         ),
     ] {
-        let (code, printed, complaints, _) = check(with(line), &[]);
+        let (code, printed, complaints, _) = check(initial_writes_followed_by(line), &[]);
         assert_eq!((code, printed.as_str()), (Some(2), ""), "{line}: {complaints}");
         contains(&complaints, &words);
     }
@@ -149,7 +153,7 @@ fn registers_and_compare_and_set() {
     let stale = format!("{cas}\n{}", r#"{"client":1,"op":"read","value":1,"call":9,"return":10}"#);
     let (code, printed, _, _) = check(&stale, &["--model", "cas"]);
     assert_eq!(code, Some(1));
-    contains(&printed, &["line 6, client 1, from 9 to 10: read('') -> 1"]);
+    contains(&printed, &["line 6, client 1, called at 9, returned at 10: read('') -> 1"]);
 }
 
 /// Goal: register histories with many concurrent operations are decided. Method: forty writes, or
@@ -235,7 +239,9 @@ fn numbers_are_compared_by_value() {
 /// too large is rejected with the cause.
 #[test]
 fn a_history_is_read_however_it_is_saved() {
-    let history = with(r#"{"client":3,"op":"get","key":"k","value":"xé","call":9,"return":12}"#);
+    let history = initial_writes_followed_by(
+        r#"{"client":3,"op":"get","key":"k","value":"xé","call":9,"return":12}"#,
+    );
     let right = history.replace("\"y\"", "\"é\"");
     for (form, bytes) in saved(&right) {
         assert_eq!(check(bytes, &[]).0, Some(0), "{form}");
@@ -277,7 +283,7 @@ fn a_bank_is_checked() {
         assert_eq!(found, Some(code), "{last}: {printed}{complaints}");
     }
     let (_, printed, _, _) = check(history(r#"{"a":85,"b":10}"#), &["--model", "bank"]);
-    contains(&printed, &["line 4, client 2, from 4 to 8: read() -> {a: 85, b: 10}"]);
+    contains(&printed, &["line 4, client 2, called at 4, returned at 8: read() -> {a: 85, b: 10}"]);
     let (code, _, complaints, _) = check(history("5"), &["--model", "bank"]);
     assert_eq!(code, Some(2));
     contains(&complaints, &["line 4: the `value` of a read must be {\"account\":balance, …}"]);

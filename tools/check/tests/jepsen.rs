@@ -7,12 +7,12 @@ use test_support::saved;
 /// Checks `history`, and asserts the exit code and that the output contains all of `expected`.
 #[track_caller]
 fn check(history: impl AsRef<[u8]>, options: &[&str], code: i32, expected: &[&str]) {
-    check_named("history", history, options, code, expected);
+    check_with_file_name("history", history, options, code, expected);
 }
 
 /// Like `check`, but saves the history under the file name `name`.
 #[track_caller]
-fn check_named(
+fn check_with_file_name(
     name: &str,
     history: impl AsRef<[u8]>,
     options: &[&str],
@@ -32,7 +32,7 @@ fn check_named(
 }
 
 /// Expands events of the form `PROCESS TYPE F VALUE`, separated by `|`, to lines of EDN.
-fn edn(events: &str) -> String {
+fn expand_to_edn(events: &str) -> String {
     let expand = |event: &str| {
         let [process, kind, f, value] = event.trim().splitn(4, ' ').collect::<Vec<_>>()[..] else {
             panic!("{event:?} does not have four parts")
@@ -47,7 +47,7 @@ const WRITE_7: &str = "0 invoke write 7 | 0 ok write 7";
 #[test]
 fn every_layout_and_encoding_gives_the_same_verdict() {
     for (seen, code) in [(7, 0), (8, 1)] {
-        let edn = edn(&format!("{WRITE_7} | 1 invoke read nil | 1 ok read {seen}"));
+        let edn = expand_to_edn(&format!("{WRITE_7} | 1 invoke read nil | 1 ok read {seen}"));
         let json = format!(
             r#"{{"type":"invoke","f":"write","value":7,"process":0,"time":10}}
 {{"type":"ok","f":"write","value":7,"process":0,"time":20}}
@@ -73,18 +73,18 @@ fn every_layout_and_encoding_gives_the_same_verdict() {
 fn the_report_names_the_line_of_the_answer() {
     let history = format!(
         "; a comment\n\n{}",
-        edn(&format!("{WRITE_7} | 3 invoke read nil | 3 ok read nil"))
+        expand_to_edn(&format!("{WRITE_7} | 3 invoke read nil | 3 ok read nil"))
     );
     check(
         history,
         &["--model", "cas", "--out", "page.html"],
         1,
-        &["line 6, client 3, from 2 to 3", "page: "],
+        &["line 6, client 3, called at 2, returned at 3", "page: "],
     );
     let json = r#"[{"type":"invoke","f":"read","process":3},
 
         {"type":"ok","f":"read","value":1,"process":3}]"#;
-    check(json, &[], 1, &["line 3, client 3, from 0 to 1"]);
+    check(json, &[], 1, &["line 3, client 3, called at 0, returned at 1"]);
 }
 
 #[test]
@@ -97,7 +97,9 @@ fn a_failed_operation_has_no_effect_and_an_unfinished_one_may_have() {
     ] {
         for (seen, code) in [("7", code_if_seen), ("nil", code_if_not)] {
             check(
-                edn(&format!("0 invoke write 7 {end} | 1 invoke read nil | 1 ok read {seen}")),
+                expand_to_edn(&format!(
+                    "0 invoke write 7 {end} | 1 invoke read nil | 1 ok read {seen}"
+                )),
                 &[],
                 code,
                 &[],
@@ -105,7 +107,7 @@ fn a_failed_operation_has_no_effect_and_an_unfinished_one_may_have() {
         }
     }
     check(
-        edn(&format!("{WRITE_7} | 1 invoke read 3 | 1 fail read 3 | 1 invoke read 4")),
+        expand_to_edn(&format!("{WRITE_7} | 1 invoke read 3 | 1 fail read 3 | 1 invoke read 4")),
         &[],
         0,
         &[],
@@ -115,7 +117,7 @@ fn a_failed_operation_has_no_effect_and_an_unfinished_one_may_have() {
 #[test]
 fn a_failed_cas_does_not_constrain_the_register_value() {
     check(
-        edn(&format!("{WRITE_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")),
+        expand_to_edn(&format!("{WRITE_7} | 1 invoke cas [7 8] | 1 fail cas [7 8]")),
         &[],
         0,
         &["--model cas"],
@@ -139,19 +141,29 @@ fn a_failed_cas_does_not_constrain_the_register_value() {
 fn nemesis_events_are_ignored() {
     let nemesis =
         r#":nemesis info start [:isolated {"n1" #{"n2" "n3"}}] | :nemesis invoke stop 1.5"#;
-    check(edn(&format!("0 invoke write 7 | {nemesis} | 0 ok write 7")), &[], 0, &["1 operations"]);
-    check(edn(nemesis), &[], 0, &["no client operations"]);
+    check(
+        expand_to_edn(&format!("0 invoke write 7 | {nemesis} | 0 ok write 7")),
+        &[],
+        0,
+        &["1 operations"],
+    );
+    check(expand_to_edn(nemesis), &[], 0, &["no client operations"]);
 }
 
 #[test]
 fn registers_start_as_nil_or_with_the_initial_value() {
     let claim = "0 invoke cas [nil 1] | 0 ok cas [nil 1]";
-    check(edn(&format!("{claim} | 0 invoke write nil | 0 ok write nil | {claim}")), &[], 0, &[]);
-    check(edn(&format!("{claim} | {claim}")), &[], 1, &[]);
-    let zero = edn("0 invoke read nil | 0 ok read 0");
+    check(
+        expand_to_edn(&format!("{claim} | 0 invoke write nil | 0 ok write nil | {claim}")),
+        &[],
+        0,
+        &[],
+    );
+    check(expand_to_edn(&format!("{claim} | {claim}")), &[], 1, &[]);
+    let zero = expand_to_edn("0 invoke read nil | 0 ok read 0");
     check(&zero, &[], 1, &["--initial"]);
     check(&zero, &["--initial", "0"], 0, &[]);
-    check(edn("0 invoke read nil | 0 ok read nil"), &["--initial", "0"], 1, &[]);
+    check(expand_to_edn("0 invoke read nil | 0 ok read nil"), &["--initial", "0"], 1, &[]);
     check(&zero, &["--initial", "zero"], 2, &["expected JSON"]);
 }
 
@@ -160,14 +172,14 @@ fn independent_keys_are_checked_separately() {
     let start = "0 invoke write [1 5] | 0 ok write [1 5] | 0 invoke cas [1 [5 6]] | 0 ok cas [1 [5 6]] \
                  | 1 invoke read [2 nil]";
     check(
-        edn(&format!("{start} | 1 ok read [2 nil]")),
+        expand_to_edn(&format!("{start} | 1 ok read [2 nil]")),
         &[],
         0,
         &["3 operations on 2 keys", "[key value]"],
     );
-    check(edn(&format!("{start} | 1 ok read [2 6]")), &[], 1, &["read('2') -> 6"]);
+    check(expand_to_edn(&format!("{start} | 1 ok read [2 6]")), &[], 1, &["read('2') -> 6"]);
     check(
-        edn(&format!("{start} | 1 ok read [1 6]")),
+        expand_to_edn(&format!("{start} | 1 ok read [1 6]")),
         &[],
         2,
         &["line 6: the invocation has the key 2"],
@@ -177,8 +189,13 @@ fn independent_keys_are_checked_separately() {
 #[test]
 fn pairs_can_be_plain_values() {
     let write = "0 invoke write [1 5] | 0 ok write [1 5]";
-    check(edn(&format!("{write} | 0 invoke read nil | 0 ok read [1 5]")), &[], 0, &["on 1 keys"]);
-    let ambiguous = edn(&format!("{write} | 0 invoke read [2 nil] | 0 ok read [2 nil]"));
+    check(
+        expand_to_edn(&format!("{write} | 0 invoke read nil | 0 ok read [1 5]")),
+        &[],
+        0,
+        &["on 1 keys"],
+    );
+    let ambiguous = expand_to_edn(&format!("{write} | 0 invoke read [2 nil] | 0 ok read [2 nil]"));
     check(&ambiguous, &[], 0, &["on 2 keys"]);
     check(&ambiguous, &["--independent=false"], 1, &["on 1 keys"]);
 }
@@ -187,8 +204,9 @@ fn pairs_can_be_plain_values() {
 fn a_key_value_history_has_its_keys_in_a_field() {
     let writes = r#"0 invoke put "a" :key "k" | 0 ok put "a" | 0 invoke append "b" :key "k" | 0 ok append "b""#;
     for (key, seen, code) in [("k", "ab", 0), ("k", "ba", 1), ("other", "", 0)] {
-        let history =
-            edn(&format!(r#"{writes} | 1 invoke get nil :key "{key}" | 1 ok get "{seen}""#));
+        let history = expand_to_edn(&format!(
+            r#"{writes} | 1 invoke get nil :key "{key}" | 1 ok get "{seen}""#
+        ));
         check(history, &[], code, &["--model kv"]);
     }
 }
@@ -200,8 +218,13 @@ fn a_bank_is_recognized() {
     let read = |balances: &str| format!("1 invoke read nil | 1 ok read {balances}");
     for (balances, code) in [("{0 7N, 1 3.0M}", 0), ("{0 7, 1 0}", 1)] {
         let history = format!("{transfer} | {}", read(balances));
-        check(edn(&format!("{} | {history}", read("{0 10, 1 0}"))), &[], code, &["--model bank"]);
-        check(edn(&history), &["--initial", r#"{"0":10}"#], code, &[]);
+        check(
+            expand_to_edn(&format!("{} | {history}", read("{0 10, 1 0}"))),
+            &[],
+            code,
+            &["--model bank"],
+        );
+        check(expand_to_edn(&history), &["--initial", r#"{"0":10}"#], code, &[]);
     }
 }
 
@@ -210,42 +233,54 @@ fn a_model_that_fits_is_chosen_or_suggested() {
     let ours = r#"{"client":1,"op":"cas","value":[null,7],"call":1,"return":2}"#;
     check(ours, &[], 0, &["using `--model cas`"]);
     check(ours, &["--model", "register"], 2, &["try `--model cas`"]);
-    check(edn(WRITE_7), &["--model", "kv"], 2, &["try `--model register`"]);
+    check(expand_to_edn(WRITE_7), &["--model", "kv"], 2, &["try `--model register`"]);
 }
 
 #[test]
 fn an_invalid_history_is_refused_with_its_line() {
     for (history, message) in [
-        (edn("0 ok write 7"), "line 1: process 0 completes an operation that it has not invoked"),
         (
-            edn("0 invoke write 7 | 0 invoke write 8"),
+            expand_to_edn("0 ok write 7"),
+            "line 1: process 0 completes an operation that it has not invoked",
+        ),
+        (
+            expand_to_edn("0 invoke write 7 | 0 invoke write 8"),
             "line 2: process 0 invokes an operation before",
         ),
         (
-            edn("0 invoke write 7 | 0 ok read 7"),
+            expand_to_edn("0 invoke write 7 | 0 ok read 7"),
             "line 2: process 0 completes `read`, but invoked `write`",
         ),
         (
-            edn("0 invoke write 7 | 0 done write 7"),
+            expand_to_edn("0 invoke write 7 | 0 done write 7"),
             "line 2: `type` must be invoke, ok, fail or info",
         ),
-        (edn("\"c1\" invoke write 7"), "line 1: `process` must be a whole number or `nemesis`"),
         (
-            edn("0 invoke write 7 :index 5 | 1 invoke write 7 :index 2"),
+            expand_to_edn("\"c1\" invoke write 7"),
+            "line 1: `process` must be a whole number or `nemesis`",
+        ),
+        (
+            expand_to_edn("0 invoke write 7 :index 5 | 1 invoke write 7 :index 2"),
             "line 2: index 2 follows index 5",
         ),
-        (edn("0 invoke txn [[:w :x 1]]"), "line 1: no model supports transactions"),
-        (edn("0 invoke add 1"), "line 1: no model supports the operation `add`"),
-        (edn("0 invoke write 7 | 0 ok write [7}"), "line 2: unmatched `}`"),
-        (edn(WRITE_7) + "{:type :inv", "line 3: the EDN event that starts here is incomplete"),
-        (format!("[{}", edn(WRITE_7)), "the file ends before the closing `]`"),
-        (format!("[{0}][{0}]", edn(WRITE_7)), "line 3: the file continues after the closing `]`"),
+        (expand_to_edn("0 invoke txn [[:w :x 1]]"), "line 1: no model supports transactions"),
+        (expand_to_edn("0 invoke add 1"), "line 1: no model supports the operation `add`"),
+        (expand_to_edn("0 invoke write 7 | 0 ok write [7}"), "line 2: unmatched `}`"),
         (
-            edn(&format!("0 invoke write {}{}", "[".repeat(5000), "]".repeat(5000))),
+            expand_to_edn(WRITE_7) + "{:type :inv",
+            "line 3: the EDN event that starts here is incomplete",
+        ),
+        (format!("[{}", expand_to_edn(WRITE_7)), "the file ends before the closing `]`"),
+        (
+            format!("[{0}][{0}]", expand_to_edn(WRITE_7)),
+            "line 3: the file continues after the closing `]`",
+        ),
+        (
+            expand_to_edn(&format!("0 invoke write {}{}", "[".repeat(5000), "]".repeat(5000))),
             "nested more than 100",
         ),
         (
-            edn(&format!("0 invoke write \"{}\"", "x".repeat(4_000_000))),
+            expand_to_edn(&format!("0 invoke write \"{}\"", "x".repeat(4_000_000))),
             "larger than the limit of 4 MB",
         ),
         ("[]".to_owned(), "the history contains no operations"),
@@ -257,7 +292,7 @@ fn an_invalid_history_is_refused_with_its_line() {
 #[test]
 fn the_error_for_an_unsupported_format_names_that_format() {
     /// The reference to the help that the error messages must contain.
-    const POINTER: &str = "`lab check --help`";
+    const HELP_REFERENCE: &str = "`lab check --help`";
     for (history, name) in [
         ("0\t:invoke\t:read\tnil\n0\t:ok\t:read\t3\n", "history.txt"),
         ("INFO  jepsen.util - 4\t:invoke\t:write\t2\n", "Jepsen's log"),
@@ -267,7 +302,13 @@ fn the_error_for_an_unsupported_format_names_that_format() {
         ("\nhello", "line 2: unknown format"),
         (r#"{"name":"not a history"}"#, "missing field `client`"),
     ] {
-        check(history, &[], 2, &[name, POINTER]);
+        check(history, &[], 2, &[name, HELP_REFERENCE]);
     }
-    check_named("test.jepsen", b"JEPSEN\0\0\0\x01\xff", &[], 2, &["binary format", POINTER]);
+    check_with_file_name(
+        "test.jepsen",
+        b"JEPSEN\0\0\0\x01\xff",
+        &[],
+        2,
+        &["binary format", HELP_REFERENCE],
+    );
 }

@@ -85,7 +85,7 @@ pub struct Lab {
 }
 
 /// The defaults for the rows of [`LABS`].
-const EMPTY: Lab = Lab {
+const LAB_DEFAULTS: Lab = Lab {
     edition: Edition::Spring2022,
     name: "",
     number: 0,
@@ -116,7 +116,7 @@ pub const FOUNDATION: Lab = Lab {
     suite: "ground-suite",
     suite_folder: "tests/suites/ground-suite",
     simulated: false,
-    ..EMPTY
+    ..LAB_DEFAULTS
 };
 
 const MAPREDUCE: Lab = Lab {
@@ -133,7 +133,7 @@ const MAPREDUCE: Lab = Lab {
     known_to: &["mapreduce-suite"],
     simulated: false,
     pages: &["docs/src/lab-1.md"],
-    ..EMPTY
+    ..LAB_DEFAULTS
 };
 
 const RAFT: Lab = Lab {
@@ -153,7 +153,7 @@ const RAFT: Lab = Lab {
         "docs/src/lab-2c.md",
         "docs/src/lab-2d.md",
     ],
-    ..EMPTY
+    ..LAB_DEFAULTS
 };
 
 /// The labs of all editions. A lab comes after the labs that it builds on.
@@ -174,7 +174,7 @@ pub const LABS: [Lab; 10] = [
         known_to: &["kvraft-suite", "shardctrler-suite", "shardkv-suite"],
         pages: &["docs/src/lab-3a.md", "docs/src/lab-3b.md"],
         builds_on: &["2"],
-        ..EMPTY
+        ..LAB_DEFAULTS
     },
     Lab {
         name: "4A",
@@ -190,7 +190,7 @@ pub const LABS: [Lab; 10] = [
         known_to: &["shardctrler-suite", "shardkv-suite"],
         pages: &["docs/src/lab-4a.md"],
         builds_on: &["2", "3"],
-        ..EMPTY
+        ..LAB_DEFAULTS
     },
     Lab {
         name: "4B",
@@ -205,7 +205,7 @@ pub const LABS: [Lab; 10] = [
         server_programs: &["shardctrler-host", "shardkv-host"],
         pages: &["docs/src/lab-4b.md"],
         builds_on: &["2", "3", "4A"],
-        ..EMPTY
+        ..LAB_DEFAULTS
     },
     Lab {
         edition: Edition::Spring2026,
@@ -230,7 +230,7 @@ pub const LABS: [Lab; 10] = [
         suite: "kvsrv1-suite",
         suite_folder: "tests/suites/kvsrv1-suite",
         pages: &["docs/src/2026-lab-2.md"],
-        ..EMPTY
+        ..LAB_DEFAULTS
     },
     Lab {
         edition: Edition::Spring2026,
@@ -258,7 +258,7 @@ pub const LABS: [Lab; 10] = [
         pages: &["docs/src/2026-lab-4.md"],
         builds_on: &["kvsrv1", "raft1"],
         reference_uses: &["3"],
-        ..EMPTY
+        ..LAB_DEFAULTS
     },
     Lab {
         edition: Edition::Spring2026,
@@ -275,7 +275,7 @@ pub const LABS: [Lab; 10] = [
         pages: &["docs/src/2026-lab-5.md"],
         builds_on: &["kvsrv1", "raft1", "kvraft1"],
         reference_uses: &["3"],
-        ..EMPTY
+        ..LAB_DEFAULTS
     },
 ];
 
@@ -399,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rows_are_consistent() {
+    fn the_table_of_labs_is_consistent() {
         for (index, lab) in LABS.iter().enumerate() {
             assert_eq!(lab_named(lab.name), Some(lab), "the name is used twice");
             assert!(lab.parts.iter().all(|part| lab_of(part) == lab), "{lab:?}");

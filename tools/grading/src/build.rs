@@ -21,9 +21,11 @@ use tokio::{
 };
 
 use super::{
-    sandbox::{Capabilities, ISOLATION_GAP, Limits, Sandbox, variable, variables},
-    scratch::Scratch,
-    text::{Keep, shorten},
+    sandbox::{
+        Capabilities, ISOLATION_NOTE_PREFIX, Limits, Sandbox, env_var_entry, inherited_env_vars,
+    },
+    scratch::ScratchWorkspace,
+    text::{PartToKeep, shorten},
 };
 
 /// The maximum number of lines of compiler output shown to the student.
@@ -31,21 +33,22 @@ const LINES_MAX: usize = 200;
 const LINE_BYTES_MAX: usize = 1000;
 /// The memory limit of each build process. The largest lab crate needs half a gigabyte of memory,
 /// and its build writes files of a few megabytes.
-const MEMORY_MB: u64 = 3072;
+const MEMORY_LIMIT_MB: u64 = 3072;
 /// The size limit of each file that a build writes.
-const FILE_MB: u64 = 512;
+const FILE_SIZE_LIMIT_MB: u64 = 512;
 /// The maximum number of processes in a build.
-const PROCESSES: u64 = 4096;
+const PROCESSES_MAX: u64 = 4096;
 /// Messages from the system, Cargo or the compiler that show that the machine lacks something.
-const NEEDS: [(&str, Need); 4] = [
-    ("No space left on device", Need::Room),
-    ("Disk quota exceeded", Need::Room),
+const MISSING_RESOURCE_MESSAGES: [(&str, BuildResource); 4] = [
+    ("No space left on device", BuildResource::Room),
+    ("Disk quota exceeded", BuildResource::Room),
     // Every Cargo error about a missing crate mentions this flag.
-    ("--offline", Need::Crates),
-    ("error: linker `", Need::Linker),
+    ("--offline", BuildResource::Crates),
+    ("error: linker `", BuildResource::Linker),
 ];
 /// The system's error messages when the build is denied access to its own files.
-const DENIALS: [&str; 2] = ["Permission denied (os error", "Read-only file system (os error"];
+const ACCESS_DENIED_MESSAGES: [&str; 2] =
+    ["Permission denied (os error", "Read-only file system (os error"];
 /// The signals that Cargo reports when the compiler hits a limit, with explanations for students.
 const LIMIT_SIGNALS: [(&str, &str); 4] = [
     (
@@ -57,7 +60,7 @@ const LIMIT_SIGNALS: [(&str, &str); 4] = [
     ("SIGKILL", "the compiler was killed, most likely because memory ran out"),
 ];
 /// The environment variables passed on to a build.
-const VARIABLES: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
+const INHERITED_ENV_VARS: [&str; 5] = ["LANG", "LC_ALL", "CC", "LD_LIBRARY_PATH", "TZ"];
 
 /// Why a build failed.
 pub(super) enum BuildError {
@@ -67,12 +70,12 @@ pub(super) enum BuildError {
     TimedOut(Duration),
     /// The machine lacks something that every build needs, which is not the submission's fault.
     /// Contains the missing resource and the line of the build's output that reports it.
-    Lacking(Need, String),
+    Lacking(BuildResource, String),
 }
 
 /// A resource that the machine must provide for a build.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Need {
+pub(super) enum BuildResource {
     Room,
     /// Permission to read the workspace and to write the cache.
     Access,
@@ -81,23 +84,23 @@ pub(super) enum Need {
     Linker,
 }
 
-impl Need {
+impl BuildResource {
     /// Describes what is missing and how to fix it.
-    pub(super) fn describe(self, output: &str, scratch: &Scratch) -> String {
+    pub(super) fn describe(self, output: &str, scratch: &ScratchWorkspace) -> String {
         let (what, fix) = match self {
-            Need::Room => ("disk space", format!("rm -r {}", scratch.target.display())),
-            Need::Access => (
+            BuildResource::Room => ("disk space", format!("rm -r {}", scratch.target.display())),
+            BuildResource::Access => (
                 "access to files",
                 "pass --cache with a folder that you own on a local disk".to_owned(),
             ),
-            Need::Crates => (
+            BuildResource::Crates => (
                 "third-party crates",
                 format!(
-                    "CARGO_HOME={} cargo fetch, in the workspace of the tests",
+                    "run `CARGO_HOME={} cargo fetch` in the workspace of the tests",
                     cargo_home().display()
                 ),
             ),
-            Need::Linker => {
+            BuildResource::Linker => {
                 ("a linker", "install a C compiler, for example with apt install gcc".to_owned())
             }
         };
@@ -107,7 +110,7 @@ impl Need {
 
 /// Runs Cargo in a scratch workspace.
 pub(super) struct Builder<'a> {
-    pub(super) scratch: &'a Scratch,
+    pub(super) scratch: &'a ScratchWorkspace,
     /// The scratch workspace to build: either the one with the submission, or the one in which the
     /// tests are built without the submission's code.
     pub(super) workspace: &'a Path,
@@ -133,7 +136,7 @@ impl Builder<'_> {
             return Ok(Err(BuildError::TimedOut(self.wall)));
         };
         match built? {
-            Ok(executables) => copy(&executables, programs).map(Ok),
+            Ok(executables) => copy_executables(&executables, programs).map(Ok),
             Err(error) => Ok(Err(error)),
         }
     }
@@ -143,7 +146,7 @@ impl Builder<'_> {
         let mut command = self.command()?;
         command.args(build::arguments(programs));
         command.args(["--profile=grade", "--offline", "--quiet"]);
-        if !self.is_judge() {
+        if !self.builds_tests_without_submission() {
             command.arg("--locked");
         }
         command.args(["--color=never", "--message-format=json"]);
@@ -153,7 +156,7 @@ impl Builder<'_> {
         let (mut child, group) = family::start(&mut command)?;
         let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
         let (messages, errors_text, status) =
-            tokio::join!(messages(stdout), text(stderr), child.wait());
+            tokio::join!(read_cargo_messages(stdout), read_stderr(stderr), child.wait());
         drop(group);
         let messages = messages?;
         Ok(if status?.success() {
@@ -164,13 +167,17 @@ impl Builder<'_> {
     }
 
     /// Returns whether this builds the tests without the submission's code.
-    fn is_judge(&self) -> bool {
+    fn builds_tests_without_submission(&self) -> bool {
         self.workspace == self.scratch.judge
     }
 
     /// Returns the folder in which Cargo puts the executables.
     fn target(&self) -> &PathBuf {
-        if self.is_judge() { &self.scratch.tests } else { &self.scratch.target }
+        if self.builds_tests_without_submission() {
+            &self.scratch.tests
+        } else {
+            &self.scratch.target
+        }
     }
 
     /// Returns a sandboxed Cargo command.
@@ -181,16 +188,16 @@ impl Builder<'_> {
             std::iter::once(toolchain.join("bin"))
                 .chain(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default())),
         );
-        let mut environment = variables(&VARIABLES);
+        let mut environment = inherited_env_vars(&INHERITED_ENV_VARS);
         environment.extend([
-            variable("PATH", path.unwrap_or_default()),
-            variable("HOME", &self.folder),
-            variable("TMPDIR", &self.folder),
-            variable("CARGO_HOME", &cargo_home),
-            variable("CARGO_TARGET_DIR", self.target()),
+            env_var_entry("PATH", path.unwrap_or_default()),
+            env_var_entry("HOME", &self.folder),
+            env_var_entry("TMPDIR", &self.folder),
+            env_var_entry("CARGO_HOME", &cargo_home),
+            env_var_entry("CARGO_TARGET_DIR", self.target()),
             // The submission's workspace and the tests' workspace share intermediate artifacts,
             // because most of them are the same.
-            variable("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
+            env_var_entry("CARGO_BUILD_BUILD_DIR", &self.scratch.target),
         ]);
         let mut sandbox = self.sandbox(&toolchain);
         sandbox.drop_broken_landlock()?;
@@ -203,21 +210,21 @@ impl Builder<'_> {
         let cargos = ["registry", "git", "config.toml"].map(|name| cargo_home().join(name));
         Sandbox::new(self.capabilities, &self.folder)
             .starting_in(self.workspace)
-            .reading([toolchain, self.workspace])
-            .reading(cargos)
-            .writing([&self.scratch.target, self.target()])
+            .allow_reading([toolchain, self.workspace])
+            .allow_reading(cargos)
+            .allow_writing([&self.scratch.target, self.target()])
             // Cargo writes the lock file of the tests' workspace.
-            .writing(self.is_judge().then_some(self.workspace))
-            .limited(self.limits())
+            .allow_writing(self.builds_tests_without_submission().then_some(self.workspace))
+            .with_limits(self.limits())
     }
 
     /// Returns a note for staff if the Landlock sandbox works for the test runs, but must be turned
     /// off for the build.
-    pub(super) fn isolation_gap(&self) -> io::Result<Option<String>> {
+    pub(super) fn missing_landlock_note(&self) -> io::Result<Option<String>> {
         let is_dropped = self.sandbox(&self.toolchain()?).drop_broken_landlock()?;
         Ok(is_dropped.then(|| {
             format!(
-                "{ISOLATION_GAP}Landlock does not work on the file system of the build, so a submission can read your files \
+                "{ISOLATION_NOTE_PREFIX}Landlock does not work on the file system of the build, so a submission can read your files \
                  while it is compiled. Keep the cache (--cache) and Rust on a local disk"
             )
         }))
@@ -225,7 +232,12 @@ impl Builder<'_> {
 
     fn limits(&self) -> Limits {
         let cpu_seconds = self.cpu_time.as_secs().clamp(60, 1_000_000);
-        Limits { cpu_seconds, memory_mb: MEMORY_MB, file_mb: FILE_MB, processes: PROCESSES }
+        Limits {
+            cpu_seconds,
+            memory_mb: MEMORY_LIMIT_MB,
+            file_mb: FILE_SIZE_LIMIT_MB,
+            processes: PROCESSES_MAX,
+        }
     }
 
     /// Returns the folder of the workspace's toolchain. A proxy such as rustup is resolved here,
@@ -281,7 +293,7 @@ fn cargo_home() -> PathBuf {
 }
 
 /// Collects Cargo's JSON messages, and shows the number of compiled crates on a terminal.
-async fn messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
+async fn read_cargo_messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
     let Some(stdout) = stdout else { return Ok(Vec::new()) };
     let bar = Bar::counting("crates compiled");
     let (mut lines, mut messages, mut compiled) =
@@ -299,7 +311,7 @@ async fn messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
 }
 
 /// Reads all of Cargo's standard error as text.
-async fn text(stderr: Option<ChildStderr>) -> io::Result<String> {
+async fn read_stderr(stderr: Option<ChildStderr>) -> io::Result<String> {
     let mut bytes = Vec::new();
     if let Some(mut stderr) = stderr {
         stderr.read_to_end(&mut bytes).await?;
@@ -321,7 +333,8 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     let about_nothing =
         |message: &&Value| message["message"]["spans"].as_array().is_some_and(Vec::is_empty);
     let own = errors(messages.iter().filter(about_nothing)) + stderr;
-    if let Some((_, need)) = NEEDS.iter().find(|(words, _)| own.contains(words)) {
+    if let Some((_, need)) = MISSING_RESOURCE_MESSAGES.iter().find(|(words, _)| own.contains(words))
+    {
         return BuildError::Lacking(
             *need,
             own.lines().next().unwrap_or_default().trim().to_owned(),
@@ -330,11 +343,12 @@ fn build_error(messages: &[Value], stderr: &str) -> BuildError {
     let errors = errors(messages.iter());
     // Blame the machine for a denied file access only if the compiler reported no error in the
     // code. Such an error proves that the compiler could read the code.
-    let denial = own.lines().find(|line| DENIALS.iter().any(|words| line.contains(words)));
+    let denial =
+        own.lines().find(|line| ACCESS_DENIED_MESSAGES.iter().any(|words| line.contains(words)));
     if let Some(line) =
         denial.filter(|_| errors == self::errors(messages.iter().filter(about_nothing)))
     {
-        return BuildError::Lacking(Need::Access, line.trim().to_owned());
+        return BuildError::Lacking(BuildResource::Access, line.trim().to_owned());
     }
     if !errors.is_empty() {
         return BuildError::Broken(shortened(&errors));
@@ -365,7 +379,7 @@ fn shortened(text: &str) -> String {
     let mut short: String = text
         .lines()
         .take(kept)
-        .map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)) + "\n")
+        .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)) + "\n")
         .collect();
     if kept < count {
         short += &format!("… {} more lines\n", count - kept);
@@ -374,7 +388,7 @@ fn shortened(text: &str) -> String {
 }
 
 /// Copies the executables and lets everyone execute them, because a run may have its own UID.
-fn copy(executables: &[PathBuf], programs: &Path) -> io::Result<()> {
+fn copy_executables(executables: &[PathBuf], programs: &Path) -> io::Result<()> {
     for executable in executables {
         let name = executable.file_name().ok_or_else(|| {
             io::Error::other("Cargo reported an executable whose path has no file name")
@@ -412,17 +426,20 @@ mod tests {
         let full = "error: failed to write lib.rmeta: No space left on device (os error 28)\n";
         assert!(matches!(
             build_error(&[error(full, serde_json::json!([]))], ""),
-            BuildError::Lacking(Need::Room, _)
+            BuildError::Lacking(BuildResource::Room, _)
         ));
-        assert!(matches!(build_error(&[], full), BuildError::Lacking(Need::Room, _)));
+        assert!(matches!(build_error(&[], full), BuildError::Lacking(BuildResource::Room, _)));
         let denied = "error: failed to read `/mnt/c/Cargo.toml`\nCaused by:\n  Permission denied (os error 13)\n";
-        assert!(matches!(build_error(&[], denied), BuildError::Lacking(Need::Access, _)));
+        assert!(matches!(build_error(&[], denied), BuildError::Lacking(BuildResource::Access, _)));
         assert!(matches!(
             build_error(&[error(denied, serde_json::json!([{}]))], ""),
             BuildError::Broken(_)
         ));
         let linker = error("error: linker `cc` not found\n", serde_json::json!([]));
-        assert!(matches!(build_error(&[linker], ""), BuildError::Lacking(Need::Linker, _)));
+        assert!(matches!(
+            build_error(&[linker], ""),
+            BuildError::Lacking(BuildResource::Linker, _)
+        ));
         assert!(matches!(
             build_error(&[error(full, serde_json::json!([{}]))], "error: could not compile"),
             BuildError::Broken(_)

@@ -23,24 +23,24 @@ use trace::Trace;
 use super::{
     grader::Grader,
     isolation::RunMode,
-    policy::Planned,
+    policy::PlannedTest,
     score_sheet::ScoreSheet,
     submission::file_in,
-    text::{Keep, shorten},
+    text::{PartToKeep, shorten},
 };
 
 /// The name of the program that shrinks a failed run to fewer faults. It is expected next to this
 /// executable.
-const SHRINKER: &str = "lab-search";
+const SHRINKER_PROGRAM: &str = "lab-search";
 /// The time limit for shrinking one test's failure. Half of all failures are shrunk in little more
 /// than a second.
-const SECONDS: u64 = 10;
+const SHRINK_SECONDS_PER_TEST: u64 = 10;
 /// The time limit for shrinking all failures of a submission together.
-const SECONDS_MAX: u64 = 30;
+const SHRINK_SECONDS_PER_SUBMISSION: u64 = 30;
 const LINE_BYTES_MAX: usize = 1 << 10;
 const LINES_MAX: usize = 50;
 /// The size limit of the shrinking program's output.
-const BYTES_MAX: u64 = 1 << 20;
+const SHRINKER_OUTPUT_BYTES_MAX: u64 = 1 << 20;
 /// The size limit of the shrunk run's trace. Most traces are smaller than a hundredth of this
 /// limit.
 const TRACE_BYTES_MAX: u64 = 16 << 20;
@@ -48,49 +48,50 @@ const TRACE_BYTES_MAX: u64 = 16 << 20;
 impl Grader {
     /// Shrinks the failure of every test that has lost points, as time permits, and records the
     /// remaining faults and events as the test's smallest cause.
-    pub(super) async fn add_causes(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
-        let program = self.programs().join(SHRINKER);
-        let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKER));
+    pub(super) async fn add_failure_causes(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
+        let program = self.programs_folder().join(SHRINKER_PROGRAM);
+        let built = std::env::current_exe().map(|program| program.with_file_name(SHRINKER_PROGRAM));
         if built.and_then(|built| fs::copy(built, &program)).is_err() {
             return;
         }
-        let failed = failed(&sheet.borrow());
+        let failed = failures_to_explain(&sheet.borrow());
         let causes = stream::iter(failed).for_each_concurrent(self.jobs, async |(index, seed)| {
-            let planned = sheet.borrow().planned(index);
-            if let Ok((lines, page)) = self.cause(&program, &planned, seed).await {
+            let planned = sheet.borrow().planned_test(index);
+            if let Ok((lines, page)) = self.find_failure_cause(&program, &planned, seed).await {
                 // Failing to write the page does not affect the points.
                 sheet.borrow_mut().add_cause(index, lines, page).ok();
             }
         });
-        let until = deadline.min(Instant::now() + Duration::from_secs(SECONDS_MAX));
+        let until =
+            deadline.min(Instant::now() + Duration::from_secs(SHRINK_SECONDS_PER_SUBMISSION));
         timeout_at(until, causes).await.ok();
     }
 
     /// Finds the cause of a test's failure with this seed. Returns it as lines of text, and as an
     /// HTML diagram if one can be drawn.
-    async fn cause(
+    async fn find_failure_cause(
         &self,
         program: &Path,
-        planned: &Planned,
+        planned: &PlannedTest,
         (seed, is_waiting): (u64, bool),
     ) -> io::Result<(Vec<String>, Option<String>)> {
         let own = self.run_folder()?;
-        let slot = self.take_slot();
+        let slot = self.take_run_slot();
         let found = if is_waiting {
             self.explain_hang(own.path(), planned, seed, slot).await
         } else {
             let shrunk = async {
                 shrink(
-                    self.command_of(own.path(), planned, slot, program)?,
-                    &self.programs(),
+                    self.sandboxed_command(own.path(), planned, slot, program)?,
+                    &self.programs_folder(),
                     planned,
                     seed,
                 )
                 .await
             };
-            shrunk.await.map(|output| lines(&output))
+            shrunk.await.map(|output| cause_lines_from_shrinker_output(&output))
         };
-        self.release_slot(slot);
+        self.release_run_slot(slot);
         self.kill_leftover_processes();
         let page = diagram(own.path(), planned, seed);
         own.close().ok();
@@ -101,7 +102,7 @@ impl Grader {
     async fn explain_hang(
         &self,
         own: &Path,
-        planned: &Planned,
+        planned: &PlannedTest,
         seed: u64,
         slot: usize,
     ) -> io::Result<Vec<String>> {
@@ -121,7 +122,7 @@ impl Grader {
         let cause = trace::history::cause(&Trace::read(&own.join(name)).map_err(io::Error::other)?);
         Ok(cause
             .lines()
-            .map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)))
+            .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)))
             .take(LINES_MAX)
             .collect())
     }
@@ -130,7 +131,7 @@ impl Grader {
 /// Renders the trace of the shrunk run as `lab view` does, or returns `None` if there is no usable
 /// trace. Symbolic links are not followed, because the code under test can write to the folder
 /// `own`.
-fn diagram(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
+fn diagram(own: &Path, planned: &PlannedTest, seed: u64) -> Option<String> {
     let name = trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK);
     let file = Path::new("lab").join(name);
     file_in(own, &file, TRACE_BYTES_MAX)?;
@@ -139,7 +140,7 @@ fn diagram(own: &Path, planned: &Planned, seed: u64) -> Option<String> {
 
 /// Returns the tests that lost points in a run that students may see, each with the run's seed and
 /// whether the run was stuck waiting.
-fn failed(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
+fn failures_to_explain(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
     let tests = sheet.grade.tests.iter().enumerate();
     let lost =
         tests.filter(|(_, test)| test.points < test.points_max && test.clock == Clock::Virtual);
@@ -149,7 +150,7 @@ fn failed(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
         |kind| matches!(kind, FailureKind::Check | FailureKind::Panic | FailureKind::Apply);
     let is_shown = |failure: &Failure| can_be(failure.kind) || waits(failure);
     lost.filter(|(index, _)| {
-        let case = sheet.planned(*index).case;
+        let case = sheet.planned_test(*index).case;
         case.kind != Kind::World && !case.real_clock && course::lab_of(case.part).simulated
     })
     .filter_map(|(index, test)| {
@@ -164,17 +165,23 @@ fn failed(sheet: &ScoreSheet) -> Vec<(usize, (u64, bool))> {
 async fn shrink(
     mut command: Command,
     suites: &Path,
-    planned: &Planned,
+    planned: &PlannedTest,
     seed: u64,
 ) -> io::Result<Value> {
     let test = format!("{}/{}", planned.case.part, planned.case.name);
-    command.args(["shrink", "--json", "--jobs=1", "--seconds", &SECONDS.to_string()]);
+    command.args([
+        "shrink",
+        "--json",
+        "--jobs=1",
+        "--seconds",
+        &SHRINK_SECONDS_PER_TEST.to_string(),
+    ]);
     command.args(["--seed", &seed.to_string(), "--", &test]).kill_on_drop(true);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
     let (mut child, _group) = family::start(suites::elsewhere(&mut command, suites))?;
     let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
-        stdout.take(BYTES_MAX).read_to_end(&mut output).await?;
+        stdout.take(SHRINKER_OUTPUT_BYTES_MAX).read_to_end(&mut output).await?;
     }
     child.wait().await?;
     Ok(serde_json::from_slice(&output)?)
@@ -183,7 +190,7 @@ async fn shrink(
 /// Extracts the faults and the summary of events from the shrinking program's output. Returns no
 /// lines if there is only one, which would just repeat the failure, or if there are more than
 /// `LINES_MAX`, because time ran out before the run was small.
-fn lines(output: &Value) -> Vec<String> {
+fn cause_lines_from_shrinker_output(output: &Value) -> Vec<String> {
     let found = &output["found"];
     let lines_of =
         |field: &str| found[field].as_array().into_iter().flatten().filter_map(Value::as_str);
@@ -193,7 +200,7 @@ fn lines(output: &Value) -> Vec<String> {
     lines
         .into_iter()
         .filter(|_| is_worth_reading)
-        .map(|line| shorten(line, Keep::Start(LINE_BYTES_MAX)))
+        .map(|line| shorten(line, PartToKeep::Start(LINE_BYTES_MAX)))
         .collect()
 }
 
@@ -204,16 +211,23 @@ mod tests {
     #[test]
     fn malformed_or_oversized_shrinker_output_is_dropped_or_truncated() {
         let output = serde_json::json!({ "found": { "decisions": ["a: lost"], "story": ["0.1 s  S0 crashes", 7, "x".repeat(1 << 20)] } });
-        let kept = lines(&output);
+        let kept = cause_lines_from_shrinker_output(&output);
         assert_eq!(kept[..2], ["a: lost", "0.1 s  S0 crashes"]);
         assert!(kept.len() == 3 && kept[2].len() < 2 * LINE_BYTES_MAX);
         for nothing in ["null", "[]", "{\"found\":null}", "{\"found\":{\"story\":\"x\"}}"] {
-            assert_eq!(lines(&serde_json::from_str(nothing).expect("JSON")), [""; 0]);
+            assert_eq!(
+                cause_lines_from_shrinker_output(&serde_json::from_str(nothing).expect("JSON")),
+                [""; 0]
+            );
         }
         for length in [1, LINES_MAX + 1] {
             let output =
                 serde_json::json!({ "found": { "story": vec!["5 s  broken: no leader"; length] } });
-            assert_eq!(lines(&output), [""; 0], "a cause of {length} lines must be dropped");
+            assert_eq!(
+                cause_lines_from_shrinker_output(&output),
+                [""; 0],
+                "a cause of {length} lines must be dropped"
+            );
         }
     }
 }

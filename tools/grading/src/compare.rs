@@ -85,9 +85,9 @@ fn differences(old: &Grades, new: &Grades) -> (String, usize) {
     let names: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
     let difference = |name: &&String| {
         let difference = match (old.get(*name), new.get(*name)) {
-            (Some(old), Some(new)) => submission(old, new)?,
-            (Some(_), None) => "not in the later grading\n".to_owned(),
-            _ => "not in the earlier grading\n".to_owned(),
+            (Some(old), Some(new)) => describe_grade_change(old, new)?,
+            (Some(_), None) => "this submission is not in the later grading\n".to_owned(),
+            _ => "this submission is not in the earlier grading\n".to_owned(),
         };
         Some(if name.is_empty() { difference } else { format!("{name}: {difference}") })
     };
@@ -113,12 +113,12 @@ fn differences(old: &Grades, new: &Grades) -> (String, usize) {
 }
 
 /// Describes how two grades of a submission differ, or returns `None` if they do not.
-fn submission(old: &Grade, new: &Grade) -> Option<String> {
+fn describe_grade_change(old: &Grade, new: &Grade) -> Option<String> {
     let tests = new.tests.iter().chain(&old.tests).unique_by(|test| test.key());
-    let tests: String = tests.filter_map(|test| line(test, [old, new])).collect();
+    let tests: String = tests.filter_map(|test| describe_test_change(test, [old, new])).collect();
     let why =
         new.build.error().map_or_else(String::new, |why| format!(": {}", first_line(&clean(why))));
-    let build = match (old.build.word(), new.build.word()) {
+    let build = match (old.build.state_name(), new.build.state_name()) {
         (old, new) if old == new => String::new(),
         (old, new) => format!("; build {old} -> {new}{why}"),
     };
@@ -128,7 +128,7 @@ fn submission(old: &Grade, new: &Grade) -> Option<String> {
 }
 
 /// Describes a test whose result has changed, with the reason if it now fails.
-fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
+fn describe_test_change(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
     let [old, new] = grades.map(|grade| grade.tests.iter().find(|one| one.key() == test.key()));
     let why =
         new.and_then(|test| test.failures().next()).map_or_else(String::new, |(run, failure)| {
@@ -136,7 +136,7 @@ fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
         });
     let [old, new] = [old, new].map(|test| {
         test.map_or(("not in the policy", 0.0, 0.0), |test| {
-            (word(test.status), test.points, test.points_max)
+            (status_label(test.status), test.points, test.points_max)
         })
     });
     let (part, name) = (clean(&test.part), clean(&test.name));
@@ -145,7 +145,7 @@ fn line(test: &TestGrade, grades: [&Grade; 2]) -> Option<String> {
     })
 }
 
-fn word(status: Status) -> &'static str {
+fn status_label(status: Status) -> &'static str {
     match status {
         Status::Passed => "passed",
         Status::Failed => "FAILED",
@@ -158,14 +158,14 @@ fn word(status: Status) -> &'static str {
 mod tests {
     use super::*;
     use crate::{
-        report::{tests::mixed, write_all},
+        report::{tests::grade_with_mixed_results, write_all},
         result::Build,
     };
 
     /// Writes the reports of the example grade, modified by `change`, into a temporary folder.
-    fn graded(change: impl FnOnce(&mut Grade)) -> tempfile::TempDir {
+    fn write_example_reports(change: impl FnOnce(&mut Grade)) -> tempfile::TempDir {
         let folder = tempfile::tempdir().expect("a folder");
-        let mut grade = mixed();
+        let mut grade = grade_with_mixed_results();
         change(&mut grade);
         write_all(&grade, folder.path()).expect("written");
         folder
@@ -173,7 +173,7 @@ mod tests {
 
     /// Compares two report folders. Returns the printed text and the number of submissions that
     /// differ.
-    fn compared(old: &tempfile::TempDir, new: &tempfile::TempDir) -> (String, usize) {
+    fn compare_folders(old: &tempfile::TempDir, new: &tempfile::TempDir) -> (String, usize) {
         differences(&read(old.path()).expect("a grade"), &read(new.path()).expect("a grade"))
     }
 
@@ -181,12 +181,12 @@ mod tests {
     /// terminal. Here, a graded test that had full points now fails with noisy output.
     #[test]
     fn a_lost_point_is_printed_with_its_reason() {
-        let old = graded(|grade| {
+        let old = write_example_reports(|grade| {
             let test = &mut grade.tests[2];
             (test.status, test.points) = (Status::Passed, test.points_max);
             grade.version.policy = "another".to_owned();
         });
-        let (text, differ) = compared(&old, &graded(|_| ()));
+        let (text, differ) = compare_folders(&old, &write_example_reports(|_| ()));
         assert_eq!(differ, 1);
         let expected = "the tests or the policy changed: tests 0123456789ab, policy another -> tests 0123456789ab, policy a0b1c2d3e4f5\n\
                         4.50 -> 3.83 of 10.50 points\n  \
@@ -198,12 +198,12 @@ mod tests {
 
     #[test]
     fn added_and_removed_tests_and_changed_builds_are_reported() {
-        let old = graded(|grade| drop(grade.tests.remove(0)));
-        let new = graded(|grade| {
+        let old = write_example_reports(|grade| drop(grade.tests.remove(0)));
+        let new = write_example_reports(|grade| {
             grade.tests.pop();
             grade.build = Build::Failed("error: no\nmore".to_owned());
         });
-        let (text, _) = compared(&old, &new);
+        let (text, _) = compare_folders(&old, &new);
         assert!(text.contains("; build done -> failed: error: no\n"), "{text}");
         assert!(text.contains("not in the policy -> passed, 0.00 -> 1.00"), "{text}");
         assert!(text.contains("not run -> not in the policy"), "{text}");

@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 use super::{cores, policy::Policy, result::Grade};
 
 /// The log of grading times, relative to the workspace. It has one line per submission.
-const FILE: &str = "target/gradings.jsonl";
+const TIMING_LOG_FILE: &str = "target/gradings.jsonl";
 /// The number of recent submissions on which the estimate is based.
-const LAST: usize = 50;
+const RECENT_SUBMISSIONS_MAX: usize = 50;
 /// The class sizes for which an estimate is printed.
-const CLASSES: [u32; 3] = [30, 100, 300];
+const EXAMPLE_CLASS_SIZES: [u32; 3] = [30, 100, 300];
 
 /// The time that grading one submission took on this machine.
 #[derive(Debug, Deserialize, Serialize)]
@@ -38,13 +38,13 @@ fn names(labs: &[Lab]) -> String {
 
 /// Records how long a submission took with `jobs` concurrent runs. Does nothing if the workspace is
 /// not writable.
-pub(super) fn record(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
+pub(super) fn record_grading_time(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade) {
     let run_seconds: f64 = grade.runs().map(|run| run.wall_seconds).sum();
     let other_seconds = (grade.wall_seconds * jobs as f64 - run_seconds).max(0.0);
     let taken =
         Timing { labs: names(labs), run_seconds, runs: grade.runs().count(), other_seconds };
     let line = serde_json::to_string(&taken).expect("all JSON keys are strings") + "\n";
-    let place = workspace.join(FILE);
+    let place = workspace.join(TIMING_LOG_FILE);
     let folder = place.parent().map_or(Ok(()), fs::create_dir_all);
     let file = folder.and_then(|()| OpenOptions::new().append(true).create(true).open(&place));
     // Append the line in one write, because other graders may be appending too.
@@ -53,8 +53,8 @@ pub(super) fn record(workspace: &Path, labs: &[Lab], jobs: usize, grade: &Grade)
 
 /// Returns a line for the policy's labs that estimates how long `lab grade-all` takes for several
 /// class sizes, and says what the estimate is based on.
-pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
-    let text = fs::read_to_string(workspace.join(FILE)).unwrap_or_default();
+pub(super) fn format_time_estimates(workspace: &Path, policy: &Policy) -> String {
+    let text = fs::read_to_string(workspace.join(TIMING_LOG_FILE)).unwrap_or_default();
     let taken: Vec<Timing> =
         text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
     let wanted = policy.labs.as_deref().map(names);
@@ -67,27 +67,31 @@ pub(super) fn table(workspace: &Path, policy: &Policy) -> String {
         );
     }
     let rows = known.into_iter().map(|labs| {
-        let last: Vec<&Timing> =
-            taken.iter().rev().filter(|one| one.labs == labs).take(LAST).collect();
-        row(labs, &last, runs(policy, labs), cores())
+        let last: Vec<&Timing> = taken
+            .iter()
+            .rev()
+            .filter(|one| one.labs == labs)
+            .take(RECENT_SUBMISSIONS_MAX)
+            .collect();
+        format_time_estimate(labs, &last, runs_per_submission(policy, labs), cores())
     });
     rows.collect()
 }
 
 /// Returns the number of runs for one submission of these labs.
-fn runs(policy: &Policy, labs: &str) -> usize {
+fn runs_per_submission(policy: &Policy, labs: &str) -> usize {
     let is_its = |lab: Lab| labs.split(", ").any(|name| name == lab.name());
     let tests = policy.tests.iter().filter(|test| Lab::of_part(test.case.part).is_some_and(is_its));
     tests.map(|test| test.seeds.len()).sum()
 }
 
 /// Formats one line of the table, for a policy with `runs` runs per submission.
-fn row(labs: &str, last: &[&Timing], runs: usize, cores: usize) -> String {
+fn format_time_estimate(labs: &str, last: &[&Timing], runs: usize, cores: usize) -> String {
     let run =
         median(last.iter().filter(|one| one.runs > 0).map(|one| one.run_seconds / one.runs as f64));
     let other = median(last.iter().map(|one| one.other_seconds));
     let seconds = (other + run * runs as f64) / cores as f64;
-    let classes = CLASSES.map(|size| {
+    let classes = EXAMPLE_CLASS_SIZES.map(|size| {
         format!("{size} submissions take {}", format_rounded(seconds * f64::from(size)))
     });
     format!(
@@ -115,7 +119,7 @@ fn format_rounded(seconds: f64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::tests::mixed;
+    use crate::report::tests::grade_with_mixed_results;
 
     /// Staff who plan a deadline learn how long grading takes, and what the estimate is based on.
     /// The test records three submissions of Lab 2, one of which had nothing to build.
@@ -128,24 +132,33 @@ mod tests {
             Policy::read(Some(&file), None, &[], &[]).expect("it is good")
         };
         let (lab_2, lab_3) = (policy("labs = [\"2\"]\n"), policy("labs = [\"3\"]\n"));
-        assert!(table(workspace.path(), &lab_2).contains("no submission of Lab 2 was graded"));
-        let mut grade = mixed();
+        assert!(
+            format_time_estimates(workspace.path(), &lab_2)
+                .contains("no submission of Lab 2 was graded")
+        );
+        let mut grade = grade_with_mixed_results();
         for seconds in [2.0, 40.0, 50.0] {
             grade.wall_seconds = seconds;
-            record(workspace.path(), &[Lab::RAFT], 2, &grade);
+            record_grading_time(workspace.path(), &[Lab::RAFT], 2, &grade);
         }
-        let printed = table(workspace.path(), &lab_2);
+        let printed = format_time_estimates(workspace.path(), &lab_2);
         assert!(printed.starts_with("Lab 2: 30 submissions take "), "{printed}");
         assert!(printed.contains("(estimated from the last 3 submissions"), "{printed}");
-        assert!(table(workspace.path(), &lab_3).contains("no submission of Lab 3 was graded"));
-        assert!(table(workspace.path(), &policy("")).starts_with("Lab 2: "), "all that is known");
+        assert!(
+            format_time_estimates(workspace.path(), &lab_3)
+                .contains("no submission of Lab 3 was graded")
+        );
+        assert!(
+            format_time_estimates(workspace.path(), &policy("")).starts_with("Lab 2: "),
+            "all that is known"
+        );
     }
 
     #[test]
     fn the_estimate_grows_with_more_runs_and_fewer_cores() {
         let taken =
             Timing { labs: "2".to_owned(), run_seconds: 10.0, runs: 100, other_seconds: 30.0 };
-        let row = |runs, cores| row("2", &[&taken], runs, cores);
+        let row = |runs, cores| format_time_estimate("2", &[&taken], runs, cores);
         assert!(
             row(100, 2)
                 .contains("take 10 min, 100 submissions take 34 min, 300 submissions take 2 h")

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout_at};
 use super::{
     grader::Grader,
     isolation::RunMode,
-    policy::{Planned, Rule, Seed},
+    policy::{PlannedTest, ScoringRule, Seed},
     result::is_inconclusive,
     score_sheet::ScoreSheet,
     text::first_line,
@@ -21,19 +21,19 @@ use super::{
 impl Grader {
     /// Runs the extra tests until the deadline, and records their failures.
     pub(super) async fn run_extra_tests(&self, sheet: &RefCell<ScoreSheet>, deadline: Instant) {
-        let tests = planned(&sheet.borrow());
+        let tests = plan_extra_tests(&sheet.borrow());
         let all = async {
             for test in tests {
-                let slot = self.take_slot();
+                let slot = self.take_run_slot();
                 let run = self.run(&test, test.seeds[0], slot, RunMode::Shared).await;
-                self.release_slot(slot);
+                self.release_run_slot(slot);
                 let Some(failure) = run.failure.filter(|failure| !is_inconclusive(failure)) else {
                     continue;
                 };
                 let (part, name, seed) = (test.case.part, test.case.name, run.seed);
                 let what = first_line(&failure.message);
                 sheet.borrow_mut().add_finding(format!(
-                    "{part}: an extra test fails, which costs no points: {what}; make test-{part} TEST={name} SEED={seed}"
+                    "{part}: an extra test fails, which costs no points: {what}; replay: make test-{part} TEST={name} SEED={seed}"
                 ));
             }
         };
@@ -42,7 +42,7 @@ impl Grader {
 }
 
 /// Returns the quick extra tests of each part whose graded tests have all passed.
-fn planned(sheet: &ScoreSheet) -> Vec<Planned> {
+fn plan_extra_tests(sheet: &ScoreSheet) -> Vec<PlannedTest> {
     let tests = &sheet.grade.tests;
     let is_whole = |name| {
         sheet.grade.parts().any(|part| part.name == name && part.totals.passed == part.tests.len())
@@ -51,10 +51,10 @@ fn planned(sheet: &ScoreSheet) -> Vec<Planned> {
     cases.retain(|case| case.early && case.kind == Kind::Extra && is_whole(case.part));
     cases.retain(|case| tests.iter().all(|test| test.name != case.name));
     let like_its_part = |case: protocol::TestCase| {
-        let one = sheet.planned(tests.iter().position(|test| test.part == case.part)?);
+        let one = sheet.planned_test(tests.iter().position(|test| test.part == case.part)?);
         let seed = one.seeds.iter().find(|seed| !seed.hidden).map_or(1, |seed| seed.value);
         let seeds = vec![Seed { value: seed, hidden: false }];
-        Some(Planned { case, points: 0.0, rule: Rule::All, seeds, faults: 0, ..one })
+        Some(PlannedTest { case, points: 0.0, rule: ScoringRule::All, seeds, faults: 0, ..one })
     };
     cases.into_iter().filter_map(like_its_part).collect()
 }

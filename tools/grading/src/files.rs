@@ -18,16 +18,16 @@ use crate::submission::Files;
 
 /// Replaces a file atomically. Even after `kill -9`, it has either its old or its new contents.
 pub(crate) fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    temporary(file, bytes, 0o644)?.persist(file)?;
+    write_temporary_file(file, bytes, 0o644)?.persist(file)?;
     Ok(())
 }
 
 /// Atomically replaces a user's file, preserving its permissions and any symbolic link to it.
-pub(crate) fn rewrite(file: &Path, bytes: &[u8]) -> io::Result<()> {
+pub(crate) fn replace_keeping_permissions(file: &Path, bytes: &[u8]) -> io::Result<()> {
     let file = file.canonicalize()?;
     // Opening for writing fails on a read-only file, which must not be replaced.
     let permissions = OpenOptions::new().write(true).open(&file)?.metadata()?.permissions();
-    let temporary = temporary(&file, bytes, 0o600)?;
+    let temporary = write_temporary_file(&file, bytes, 0o600)?;
     temporary.as_file().set_permissions(permissions)?;
     temporary.persist(file)?;
     Ok(())
@@ -35,7 +35,7 @@ pub(crate) fn rewrite(file: &Path, bytes: &[u8]) -> io::Result<()> {
 
 /// Writes `bytes` to a new temporary file with the permissions `mode`, in the same folder as
 /// `next_to`.
-fn temporary(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
+fn write_temporary_file(next_to: &Path, bytes: &[u8], mode: u32) -> io::Result<NamedTempFile> {
     let (folder, mode) = (next_to.parent().unwrap_or(Path::new(".")), Permissions::from_mode(mode));
     let temporary =
         tempfile::Builder::new().prefix(".lab-").permissions(mode).tempfile_in(folder)?;
@@ -63,7 +63,7 @@ pub(crate) fn write_fingerprints(files: &Files, out: &Path) -> io::Result<()> {
 }
 
 /// Returns a short hash that identifies this version of the files.
-pub(crate) fn version(
+pub(crate) fn version_hash(
     files: impl IntoIterator<Item = (impl AsRef<Path>, impl AsRef<[u8]>)>,
 ) -> String {
     let lines = files

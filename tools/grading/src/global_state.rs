@@ -9,7 +9,7 @@
 use super::{submission::Files, tokens};
 
 /// The keywords that declare global variables.
-const VARIABLES: [&str; 2] = ["static", "thread_local"];
+const GLOBAL_VARIABLE_KEYWORDS: [&str; 2] = ["static", "thread_local"];
 /// Library modules and functions through which safe Rust can reach other state that outlives a
 /// server: files, other processes, connections, the working directory, panic hooks, and event
 /// subscribers.
@@ -29,10 +29,10 @@ const STATEFUL_PATHS: [&str; 11] = [
 
 /// Returns the file, line and keyword or name of the first piece of code that could keep global
 /// state, or `None` if there is none. Only files that differ from those in `pristine` are searched.
-pub(super) fn find(files: &Files, pristine: &Files) -> Option<String> {
+pub(super) fn find_global_state(files: &Files, pristine: &Files) -> Option<String> {
     files.iter().filter(|(path, bytes)| pristine.get(*path) != Some(*bytes)).find_map(
         |(path, bytes)| {
-            let tokens = tokens::of(bytes);
+            let tokens = tokens::tokenize(bytes);
             let is_path = |at: usize| {
                 let is_joined = |index: Option<usize>| {
                     index
@@ -42,7 +42,8 @@ pub(super) fn find(files: &Files, pristine: &Files) -> Option<String> {
                 tokens[at].is_imported || is_joined(at.checked_sub(1)) || is_joined(Some(at + 1))
             };
             let is_global_state = |(at, text): (usize, &str)| {
-                VARIABLES.contains(&text) || STATEFUL_PATHS.contains(&text) && is_path(at)
+                GLOBAL_VARIABLE_KEYWORDS.contains(&text)
+                    || STATEFUL_PATHS.contains(&text) && is_path(at)
             };
             let found = (0..tokens.len()).find(|&at| is_global_state((at, &tokens[at].text)))?;
             Some(format!("{}:{}: `{}`", path.display(), tokens[found].line, tokens[found].text))
@@ -59,16 +60,16 @@ mod tests {
 
     /// Searches a `raft/src/lib.rs` with this text for global state, and returns the first place
     /// found.
-    fn found(text: &str) -> Option<String> {
-        find(&[("raft/src/lib.rs".into(), text.into())].into(), &Files::new())
+    fn global_state_in_source(text: &str) -> Option<String> {
+        find_global_state(&[("raft/src/lib.rs".into(), text.into())].into(), &Files::new())
     }
 
     #[test]
     fn global_state_is_found_and_similar_words_are_not() {
         let hidden = "/// a static\nfn f(x: &'static str) {}\nmod m { macro_rules! m { () => { static M: u8 = 1; } } }";
-        assert_eq!(found(hidden).as_deref(), Some("raft/src/lib.rs:3: `static`"));
+        assert_eq!(global_state_in_source(hidden).as_deref(), Some("raft/src/lib.rs:3: `static`"));
         assert_eq!(
-            found("fn f() { std::fs::write(\"a\", \"b\"); }").as_deref(),
+            global_state_in_source("fn f() { std::fs::write(\"a\", \"b\"); }").as_deref(),
             Some("raft/src/lib.rs:1: `fs`")
         );
         for (code, word) in [
@@ -81,21 +82,24 @@ mod tests {
             ("fn f() { tracing::subscriber::set_global_default(7); }", "set_global_default"),
         ] {
             assert!(
-                found(code).is_some_and(|found| found.ends_with(&format!("`{word}`"))),
+                global_state_in_source(code)
+                    .is_some_and(|found| found.ends_with(&format!("`{word}`"))),
                 "{code}"
             );
         }
         assert_eq!(
-            found(
+            global_state_in_source(
                 "struct A { net: u8 }\nimpl A { fn process(&self) { self.process(); let fs = self.net; } }"
             ),
             None
         );
         assert_eq!(
-            found("// static\nfn f(x: &'static str) -> &'static [u8] { b\"static\" }"),
+            global_state_in_source(
+                "// static\nfn f(x: &'static str) -> &'static [u8] { b\"static\" }"
+            ),
             None
         );
-        assert_eq!(found("no Rust }"), None);
+        assert_eq!(global_state_in_source("no Rust }"), None);
     }
 
     /// The reference Raft is not reported as having global state. Otherwise students whose code
@@ -105,11 +109,11 @@ mod tests {
     fn the_reference_of_lab_2_has_no_global_state() {
         let root = handout::find().expect("the tests run in the workspace");
         let student_files = super::super::student_files::StudentFiles::load();
-        let pristine = super::super::scratch::pristine(&root).expect("it can be read");
+        let pristine = super::super::scratch::read_original_files(&root).expect("it can be read");
         let is_students = |path: &Path| student_files.includes(Lab::RAFT, path);
         let mut files: Files = pristine.into_iter().filter(|(path, _)| is_students(path)).collect();
         handout::remove_real_servers(&mut files, Path::new("raft")).expect("valid Rust");
         assert!(files.len() > 10);
-        assert_eq!(find(&files, &Files::new()), None);
+        assert_eq!(find_global_state(&files, &Files::new()), None);
     }
 }

@@ -23,10 +23,10 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{
     isolation::{self, Isolation, RunMode},
-    policy::{Planned, Seed},
+    policy::{PlannedTest, Seed},
     result::RunGrade,
-    sandbox::{Capabilities, Sandbox, Users, variable, variables},
-    score_sheet::{ScoreSheet, not_started, run_grade},
+    sandbox::{Capabilities, ReservedUids, Sandbox, env_var_entry, inherited_env_vars},
+    score_sheet::{ScoreSheet, run_grade, run_that_could_not_start},
     strays,
     submission::Files,
     text::points,
@@ -34,18 +34,18 @@ use super::{
 use handout::Lab;
 
 /// The environment variables passed on to a run.
-const VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
+const INHERITED_ENV_VARS: [&str; 5] = ["PATH", "LANG", "LC_ALL", "LD_LIBRARY_PATH", "TZ"];
 
 /// The finding that a submission's servers start threads. It is reported once per submission, not
 /// once per run.
-const THREADS: &str = "its servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
+const THREADS_PREVENT_ISOLATION_NOTE: &str = "the submission's servers start threads, so its runs were not isolated: all servers of a run share one process and its memory";
 
 /// A duration of one year, which is used when there is no deadline.
 const NO_DEADLINE: Duration = Duration::from_secs(365 * 24 * 3600);
 
 /// The extra time that a search of schedules gets after its time limit, to finish its current
 /// schedule.
-const SEARCH_ENDS_WITHIN: Duration = Duration::from_secs(30);
+const SEARCH_GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// Builds one submission and runs its tests.
 pub(super) struct Grader {
@@ -78,7 +78,7 @@ pub(super) struct Grader {
     /// the run's UID.
     slots: RefCell<Vec<usize>>,
     /// The reserved UIDs, one for each concurrent run.
-    users: Users,
+    users: ReservedUids,
 }
 
 impl Grader {
@@ -96,7 +96,7 @@ impl Grader {
             fs::create_dir(&programs)?;
             fs::set_permissions(&programs, fs::Permissions::from_mode(0o755))?;
         }
-        let capabilities = Capabilities::probe(folder.path(), corpus().as_deref())?;
+        let capabilities = Capabilities::probe(folder.path(), corpus_folder().as_deref())?;
         Ok(Self {
             capabilities,
             cache,
@@ -112,14 +112,14 @@ impl Grader {
             started_at: Cell::new((Instant::now(), cpu_time()?)),
             folder,
             slots: RefCell::new((0..jobs).rev().collect()),
-            users: capabilities.users_for(jobs)?,
+            users: capabilities.reserve_uids(jobs)?,
         })
     }
 
     /// Builds the submission, runs all tests, and records the results on the sheet.
     pub(super) async fn grade(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
-        sheet.borrow_mut().grade.notes.extend(self.capabilities.gaps());
-        strays::adopt()?;
+        sheet.borrow_mut().grade.notes.extend(self.capabilities.missing_isolation_notes());
+        strays::adopt_orphans()?;
         if !self.build(sheet).await? {
             return Ok(());
         }
@@ -129,7 +129,7 @@ impl Grader {
         let (bar, done) = (Bar::of(count as u64, "tests"), Cell::new(0));
         let tests = stream::iter((0..count).map(Ok::<usize, io::Error>));
         let all = tests.try_for_each_concurrent(self.jobs, async |index| {
-            self.test(index, sheet).await?;
+            self.grade_test(index, sheet).await?;
             done.set(done.get() + 1);
             bar.show(
                 done.get(),
@@ -142,10 +142,10 @@ impl Grader {
         sheet.borrow_mut().grade.processor_seconds = self.cpu_time_used().as_secs_f64();
         bar.clear();
         self.kill_leftover_processes();
-        self.add_causes(sheet, deadline).await;
+        self.add_failure_causes(sheet, deadline).await;
         self.run_extra_tests(sheet, deadline).await;
         if self.has_threads.get() {
-            sheet.borrow_mut().add_finding(THREADS.to_owned());
+            sheet.borrow_mut().add_finding(THREADS_PREVENT_ISOLATION_NOTE.to_owned());
         }
         let (seconds, unit) = (
             self.total_limit.as_secs_f64(),
@@ -164,7 +164,7 @@ impl Grader {
     }
 
     /// Returns whether the submission has used more time than `limit`.
-    fn has_used(&self, limit: Duration) -> bool {
+    fn has_exceeded_time(&self, limit: Duration) -> bool {
         limit
             < if self.has_no_deadline {
                 self.cpu_time_used()
@@ -178,41 +178,41 @@ impl Grader {
     }
 
     /// Returns the folder of the programs that contain the submission's code.
-    pub(super) fn programs(&self) -> PathBuf {
+    pub(super) fn programs_folder(&self) -> PathBuf {
         self.folder.path().join("programs")
     }
 
     /// Returns the folder of the test programs that do not contain the submission's code.
-    pub(super) fn tests(&self) -> PathBuf {
+    pub(super) fn test_programs_folder(&self) -> PathBuf {
         self.folder.path().join("tests")
     }
 
     /// Runs a test with one seed after another, until further runs cannot change its points.
-    async fn test(&self, index: usize, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
-        let planned = sheet.borrow().planned(index);
-        let slot = self.take_slot();
+    async fn grade_test(&self, index: usize, sheet: &RefCell<ScoreSheet>) -> io::Result<()> {
+        let planned = sheet.borrow().planned_test(index);
+        let slot = self.take_run_slot();
         let mut needs_shared_memory = false;
         for seed_index in 0..planned.seeds.len() {
-            if self.has_used(self.total_limit) {
+            if self.has_exceeded_time(self.total_limit) {
                 break;
             }
             let run = self.run_all_modes(&planned, seed_index, needs_shared_memory, slot).await;
             needs_shared_memory |= run.isolated && run.failure.is_some();
-            if sheet.borrow_mut().add(index, run) {
+            if sheet.borrow_mut().record_run(index, run) {
                 break;
             }
         }
-        self.release_slot(slot);
+        self.release_run_slot(slot);
         sheet.borrow_mut().write()
     }
 
     /// Takes a slot number that no concurrent run is using. It selects the run's UID.
-    pub(super) fn take_slot(&self) -> usize {
+    pub(super) fn take_run_slot(&self) -> usize {
         self.slots.borrow_mut().pop().unwrap_or(0)
     }
 
-    /// Makes a number from `take_slot` available to other runs again.
-    pub(super) fn release_slot(&self, slot: usize) {
+    /// Makes a number from `take_run_slot` available to other runs again.
+    pub(super) fn release_run_slot(&self, slot: usize) {
         self.slots.borrow_mut().push(slot);
     }
 
@@ -223,7 +223,7 @@ impl Grader {
 
     pub(super) fn kill_leftover_processes(&self) {
         if self.capabilities.can_leave_processes() {
-            strays::kill_strays();
+            strays::kill_orphaned_processes();
         }
     }
 
@@ -231,12 +231,12 @@ impl Grader {
     /// isolation, the first failure counts.
     async fn run_all_modes(
         &self,
-        planned: &Planned,
+        planned: &PlannedTest,
         index: usize,
         needs_shared_memory: bool,
         slot: usize,
     ) -> RunGrade {
-        let has_time = !self.has_used(self.total_limit / 2);
+        let has_time = !self.has_exceeded_time(self.total_limit / 2);
         let modes = |isolation: &Isolation| {
             isolation.modes(&planned.case, index, needs_shared_memory, has_time)
         };
@@ -270,15 +270,15 @@ impl Grader {
     /// faults), searches with each number of faults, fewest first.
     pub(super) async fn run(
         &self,
-        planned: &Planned,
+        planned: &PlannedTest,
         seed: Seed,
         slot: usize,
         mode: RunMode,
     ) -> RunGrade {
-        let mut run = self.run_with(0, planned, seed, slot, mode).await;
+        let mut run = self.run_with_fault_limit(0, planned, seed, slot, mode).await;
         for faults in 1..=planned.faults {
             if run.failure.is_none() {
-                run = self.run_with(faults, planned, seed, slot, mode).await;
+                run = self.run_with_fault_limit(faults, planned, seed, slot, mode).await;
             }
         }
         run
@@ -286,10 +286,10 @@ impl Grader {
 
     /// Performs one run in a new temporary folder. `faults` is the maximum number of faults per
     /// schedule, and applies only if the test is a search of schedules.
-    async fn run_with(
+    async fn run_with_fault_limit(
         &self,
         faults: usize,
-        planned: &Planned,
+        planned: &PlannedTest,
         seed: Seed,
         slot: usize,
         mode: RunMode,
@@ -314,8 +314,8 @@ impl Grader {
                 run_grade(ended.record, seed.hidden, &printed)
             }
             Err(error) => {
-                let (kind, message) = fault(&error);
-                not_started(seed, kind, message)
+                let (kind, message) = describe_start_failure(&error);
+                run_that_could_not_start(seed, kind, message)
             }
         };
         self.kill_leftover_processes();
@@ -327,11 +327,15 @@ impl Grader {
     pub(super) fn command(
         &self,
         own: &Path,
-        planned: &Planned,
+        planned: &PlannedTest,
         slot: usize,
         mode: RunMode,
     ) -> io::Result<tokio::process::Command> {
-        let folder = if mode == RunMode::Isolated { self.tests() } else { self.programs() };
+        let folder = if mode == RunMode::Isolated {
+            self.test_programs_folder()
+        } else {
+            self.programs_folder()
+        };
         let is_mine = is_my_test(planned.case.name);
         let suite = if is_mine { MY_TESTS } else { suites::of_part(planned.case.part) };
         let program = folder.join(suite);
@@ -340,34 +344,34 @@ impl Grader {
                 "the program {suite}, which contains this test, is missing"
             )));
         }
-        self.command_of(own, planned, slot, &program)
+        self.sandboxed_command(own, planned, slot, &program)
     }
 
     /// Returns a command that starts `program` with the same sandbox and limits as a run of this
     /// test.
-    pub(super) fn command_of(
+    pub(super) fn sandboxed_command(
         &self,
         own: &Path,
-        planned: &Planned,
+        planned: &PlannedTest,
         slot: usize,
         program: &Path,
     ) -> io::Result<tokio::process::Command> {
-        let mut environment = variables(&VARIABLES);
+        let mut environment = inherited_env_vars(&INHERITED_ENV_VARS);
         environment.extend([
-            variable("HOME", own),
-            variable("TMPDIR", own),
-            variable("RUST_BACKTRACE", "0"),
+            env_var_entry("HOME", own),
+            env_var_entry("TMPDIR", own),
+            env_var_entry("RUST_BACKTRACE", "0"),
         ]);
-        let (programs, tests) = (self.programs(), self.tests());
-        environment.push(variable(isolation::HOSTS, &programs));
-        let mut sandbox = Sandbox::new(&self.capabilities, own).reading([&programs, &tests]);
-        if let Some(corpus) = corpus() {
-            environment.push(variable("CORPUS", &corpus));
-            sandbox = sandbox.reading([corpus]);
+        let (programs, tests) = (self.programs_folder(), self.test_programs_folder());
+        environment.push(env_var_entry(isolation::HOST_PROGRAMS_ENV_VAR, &programs));
+        let mut sandbox = Sandbox::new(&self.capabilities, own).allow_reading([&programs, &tests]);
+        if let Some(corpus) = corpus_folder() {
+            environment.push(env_var_entry("CORPUS", &corpus));
+            sandbox = sandbox.allow_reading([corpus]);
         }
         sandbox
-            .limited(planned.limits)
-            .owned_by(self.users.of(slot))?
+            .with_limits(planned.limits)
+            .owned_by(self.users.uid_for_slot(slot))?
             .command(program, &environment)
     }
 }
@@ -385,14 +389,14 @@ fn failed_to_start_thread(run: &RunGrade) -> bool {
 }
 
 /// Builds the specification of a run.
-fn spec(planned: &Planned, seed: Seed, faults: usize, own: &Path) -> RunSpec {
+fn spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     if planned.case.kind != Kind::World {
         let usual =
             order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
         return RunSpec { strict: usual.strict || planned.strict, ..usual };
     }
     // The search stops by itself, but only after it finishes the current schedule.
-    let wall = planned.wall + SEARCH_ENDS_WITHIN;
+    let wall = planned.wall + SEARCH_GRACE_PERIOD;
     let search = SearchOrder {
         faults,
         share: 0,
@@ -411,14 +415,14 @@ fn spec(planned: &Planned, seed: Seed, faults: usize, own: &Path) -> RunSpec {
 }
 
 /// Returns the folder of Lab 1's input books, if `CORPUS` names one.
-fn corpus() -> Option<PathBuf> {
+fn corpus_folder() -> Option<PathBuf> {
     let chosen = std::env::var_os("CORPUS").filter(|folder| !folder.is_empty())?;
     PathBuf::from(chosen).canonicalize().ok()
 }
 
 /// Returns the kind of failure and the message for a run that could not start. Such a failure does
 /// not count against the submission.
-fn fault(error: &io::Error) -> (FailureKind, String) {
+fn describe_start_failure(error: &io::Error) -> (FailureKind, String) {
     match lack_of(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be prepared; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be prepared: {error}")),

@@ -21,18 +21,18 @@ use tempfile::TempDir;
 use tokio::sync::oneshot;
 
 use crate::{
-    CACHE, cases, cores, duration, files, global_state,
+    DEFAULT_BUILD_CACHE, cases, cores, duration, files, global_state,
     grader::Grader,
     hidden_seeds,
     isolation::Isolation,
-    options::{Isolate, Options},
+    options::{IsolationSetting, Options},
     overlay::overlay,
     own_lines,
     policy::Policy,
     report,
     result::{Build, Grade, Version},
     runtime,
-    sandbox::ISOLATION_GAP,
+    sandbox::ISOLATION_NOTE_PREFIX,
     score_sheet::ScoreSheet,
     scratch,
     student_files::{StudentFiles, source_folder},
@@ -41,7 +41,7 @@ use crate::{
 
 /// The exit code if the parent process has exited. Shells report the same code for a command that
 /// lost its terminal.
-const PARENT_GONE: u8 = 129;
+const PARENT_GONE_EXIT_CODE: u8 = 129;
 
 /// The validated options of `lab grade`, with the policy, the submission and the folders that they
 /// refer to.
@@ -72,10 +72,14 @@ impl Upload {
         let place = given.canonicalize().unwrap_or_else(|_| given.to_owned());
         let file = place.file_name().unwrap_or_default().to_string_lossy().into_owned();
         // Learning platforms export a folder for each student that contains the uploaded archive.
-        let inner = submission::packed(given);
-        let (name, packed) = match (given.is_file(), archive::stem(&file), &inner) {
+        let inner = submission::find_sole_archive(given);
+        let (name, packed) = match (
+            given.is_file(),
+            archive::strip_supported_extension(&file),
+            &inner,
+        ) {
             (true, Some(stem), _) => (stem, given),
-            (true, None, _) if archive::any_stem(&file).is_some() => {
+            (true, None, _) if archive::strip_any_archive_extension(&file).is_some() => {
                 bail!(
                     "this archive format is not supported; ask the student for a zip or tar.gz archive"
                 );
@@ -100,11 +104,11 @@ impl Upload {
 }
 
 /// Creates the folder for the reports and checks that it is writable.
-fn prepare(out: &Path) -> Result<()> {
+fn prepare_output_folder(out: &Path) -> Result<()> {
     if out.is_file() {
         bail!("this is a file, but a folder is needed");
     }
-    if let Some(file) = report::foreign(out) {
+    if let Some(file) = report::unrelated_file_in_the_way(out) {
         bail!("it contains a {file} that lab grade did not write; choose another folder");
     }
     let trial = fs::create_dir_all(out).and_then(|()| tempfile::tempfile_in(out));
@@ -132,26 +136,26 @@ impl<'a> Invocation<'a> {
         let chosen = policy.labs.as_ref().filter(|_| options.lab.is_empty()).unwrap_or(likely);
         let labs: Vec<Lab> = Lab::ALL.into_iter().filter(|lab| chosen.contains(lab)).collect();
         let later = labs.iter().find(|lab| lab.edition() != Edition::default());
-        if let Some(lab) = later.filter(|_| options.isolate == Isolate::Always) {
+        if let Some(lab) = later.filter(|_| options.isolate == IsolationSetting::Always) {
             bail!(
                 "--isolate=always is not available for {lab}: only the labs of Spring 2022 can run \
                  each server in its own process"
             );
         }
         let out = options.out.clone().unwrap_or_default();
-        prepare(&out).map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
+        prepare_output_folder(&out).map_err(|why| anyhow!("--out {}: {why}", out.display()))?;
         Ok(Self { options, policy, labs, workspace, out, upload, student_files })
     }
 
     /// Grades, writes the reports, and returns the exit code.
     pub(super) fn run(&self) -> io::Result<u8> {
         let Self { options, labs, workspace, student_files, .. } = self;
-        let pristine = scratch::pristine(workspace)?;
+        let pristine = scratch::read_original_files(workspace)?;
         let mut submission = Submission::find(&self.upload.dir);
-        let mut sheet = self.sheet(labs, &pristine);
+        let mut sheet = self.new_score_sheet(labs, &pristine);
         let taken = match &self.upload.unpacked {
             Some(Err(reason)) => Err(anyhow!("{reason:#}")),
-            _ => submission.take(labs, student_files, &pristine, workspace),
+            _ => submission.read_graded_files(labs, student_files, &pristine, workspace),
         };
         let grade = &mut sheet.grade;
         grade.notes.append(&mut submission.notes);
@@ -165,14 +169,15 @@ impl<'a> Invocation<'a> {
         }
         if let Err(reason) = taken {
             grade.build = Build::Refused(format!("{reason:#}"));
-            return sheet.finish().and_then(|()| self.close(&sheet.grade));
+            return sheet.finish().and_then(|()| self.print_result(&sheet.grade));
         }
-        grade.own_lines = own_lines::of(&submission.files, &pristine);
+        grade.own_lines = own_lines::student_line_hashes(&submission.files, &pristine);
         // Skip the check for copied work if staff grade this workspace itself, or if a student runs
         // `lab hand-in`.
         if options.submission.is_some() && options.workspace.is_none() {
-            let copied =
-                |lab: &Lab| own_lines::copied(&submission.files, *lab, &pristine, workspace);
+            let copied = |lab: &Lab| {
+                own_lines::copied_solution_note(&submission.files, *lab, &pristine, workspace)
+            };
             grade.findings.extend(labs.iter().filter_map(copied));
         }
         if options.fingerprint {
@@ -188,25 +193,28 @@ impl<'a> Invocation<'a> {
         sheet.write()?;
         let grader = self.grader(there, &submission.files, &pristine, &mut sheet.grade)?;
         let sheet = RefCell::new(sheet);
-        if let Some(code) = until_signal(&grader, &sheet, options.tied)? {
+        if let Some(code) = grade_until_interrupted(&grader, &sheet, options.tied)? {
             return sheet.borrow_mut().write().map(|()| code);
         }
         let grade = sheet.into_inner().grade;
         // Record no times in a handout's workspace, which belongs to the student.
         if grader.is_typical.get() && options.workspace.is_none() {
-            duration::record(workspace, &grader.labs, grader.jobs, &grade);
+            duration::record_grading_time(workspace, &grader.labs, grader.jobs, &grade);
         }
-        self.close(&grade)
+        self.print_result(&grade)
     }
 
     /// Creates the score sheet, with the policy's tests for these labs, none of which has run yet.
-    fn sheet(&self, labs: &[Lab], pristine: &Files) -> ScoreSheet {
+    fn new_score_sheet(&self, labs: &[Lab], pristine: &Files) -> ScoreSheet {
         let isolate = format!("{:?}", self.options.isolate);
         let version = Version {
-            tests: files::version(
-                pristine.iter().filter(|(path, _)| !self.student_files.is_students(path)),
+            tests: files::version_hash(
+                pristine.iter().filter(|(path, _)| !self.student_files.is_student_file(path)),
             ),
-            policy: files::version([("policy.toml", &self.policy.text), ("--isolate", &isolate)]),
+            policy: files::version_hash([
+                ("policy.toml", &self.policy.text),
+                ("--isolate", &isolate),
+            ]),
         };
         // If the submission contains no lab, list all tests of the policy, with zero points.
         let wanted = |part: &str| {
@@ -229,21 +237,22 @@ impl<'a> Invocation<'a> {
         let options = self.options;
         let files = overlay(pristine, &labs, theirs, &self.student_files)?;
         let can_isolate = labs.iter().any(|lab| lab.edition() == Edition::default());
-        let cache = options.cache.clone().unwrap_or_else(|| self.workspace.join(CACHE));
+        let cache =
+            options.cache.clone().unwrap_or_else(|| self.workspace.join(DEFAULT_BUILD_CACHE));
         let mut grader =
             Grader::new(cache, files, labs, options.jobs.map_or_else(cores, NonZero::get))?;
         (grader.build_limit, grader.total_limit) = (self.policy.build, self.policy.total);
         grader.has_no_deadline = options.tied;
-        if options.isolate != Isolate::Never && can_isolate {
+        if options.isolate != IsolationSetting::Never && can_isolate {
             let isolation = grader.isolation.insert(Isolation::new(
                 &self.workspace,
                 pristine,
                 options.isolate,
             )?);
-            if let Some(place) = global_state::find(theirs, pristine) {
+            if let Some(place) = global_state::find_global_state(theirs, pristine) {
                 isolation.has_global_state = true;
                 grade.notes.push(format!(
-                    "{place}: can outlive a server, so each server runs in its own process"
+                    "{place}: this state could survive the crash of a server, so each server runs in its own process"
                 ));
             }
         }
@@ -251,12 +260,12 @@ impl<'a> Invocation<'a> {
     }
 
     /// Prints the points and any problems with the grading, and returns the exit code.
-    fn close(&self, grade: &Grade) -> io::Result<u8> {
+    fn print_result(&self, grade: &Grade) -> io::Result<u8> {
         if !self.options.by_student {
             grade
                 .notes
                 .iter()
-                .filter(|text| text.starts_with(ISOLATION_GAP))
+                .filter(|text| text.starts_with(ISOLATION_NOTE_PREFIX))
                 .for_each(|gap| note(gap));
         }
         match &grade.build {
@@ -265,12 +274,13 @@ impl<'a> Invocation<'a> {
             Build::Unfinished | Build::Done => {}
         }
         let totals = grade.totals();
-        let (points, most, percent) = (totals.points, totals.points_max, totals.share() * 100.0);
+        let (points, most, percent) =
+            (totals.points, totals.points_max, totals.share_of_points() * 100.0);
         line(&format!(
             "points: {points} of {most} ({percent:.1} %); reports: {}",
             self.out.display()
         ))?;
-        if let Some((lost, fault)) = grade.ungraded() {
+        if let Some((lost, fault)) = grade.ungraded_points_and_reason() {
             let why = fault.lines().collect::<Vec<_>>().join("; ");
             note(&format!("ungraded: tests worth {lost} points must be run again: {why}"));
             return Ok(HARNESS_FAULT);
@@ -285,7 +295,7 @@ impl<'a> Invocation<'a> {
 
 /// Grades the submission, and returns `None` when that is done. Returns an exit code instead if a
 /// signal interrupts grading, or if `tied` is set and standard input is closed.
-fn until_signal(
+fn grade_until_interrupted(
     grader: &Grader,
     sheet: &RefCell<ScoreSheet>,
     tied: bool,
@@ -295,7 +305,7 @@ fn until_signal(
         let mut signals = Signals::new()?;
         tokio::select! {
             code = signals.next() => Ok(Some(code)),
-            () = end_of_input(), if tied => Ok(Some(PARENT_GONE)),
+            () = end_of_input(), if tied => Ok(Some(PARENT_GONE_EXIT_CODE)),
             result = grader.grade(sheet) => result.map(|()| None),
         }
     });

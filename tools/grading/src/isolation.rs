@@ -12,7 +12,7 @@ use std::{
 use protocol::{Kind, TestCase, course::is_my_test};
 
 use super::{
-    options::Isolate,
+    options::IsolationSetting,
     scratch::{read_folder, replace},
     submission::Files,
 };
@@ -20,20 +20,21 @@ use handout::{Lab, white_box};
 
 /// The folder of the crates that replace the lab solutions when the tests are built without the
 /// submission.
-const STAND_INS: &str = "tests/isolation/stand-ins";
+const REPLACEMENT_CRATES_FOLDER: &str = "tests/isolation/stand-ins";
 /// The environment variable that tells a run where the programs with the code under test are.
-pub(super) const HOSTS: &str = "LAB_HOSTS";
+pub(super) const HOST_PROGRAMS_ENV_VAR: &str = "LAB_HOSTS";
 /// The version line in the workspace's manifest, and its replacement for the build of the tests.
 /// Cargo names artifacts after a crate's version and its path in the workspace, so without this
 /// change they would have the same names as those of the submission's build.
-const VERSION: (&str, &str) = ("\nversion = \"0.1.0\"", "\nversion = \"0.1.0+judge\"");
+const VERSION_LINE_REPLACEMENT: (&str, &str) =
+    ("\nversion = \"0.1.0\"", "\nversion = \"0.1.0+judge\"");
 
 /// The files and settings for isolated runs, in which each of a submission's servers has its own
 /// process.
 pub(super) struct Isolation {
     /// The workspace in which the tests are built.
     pub(super) files: Files,
-    setting: Isolate,
+    setting: IsolationSetting,
     /// Whether the submission has [state](super::global_state) that can outlive its servers.
     pub(super) has_global_state: bool,
 }
@@ -48,13 +49,21 @@ pub(super) enum RunMode {
 }
 
 impl Isolation {
-    pub(super) fn new(workspace: &Path, pristine: &Files, setting: Isolate) -> io::Result<Self> {
-        Ok(Self { files: files(workspace, pristine)?, setting, has_global_state: false })
+    pub(super) fn new(
+        workspace: &Path,
+        pristine: &Files,
+        setting: IsolationSetting,
+    ) -> io::Result<Self> {
+        Ok(Self {
+            files: test_workspace_files(workspace, pristine)?,
+            setting,
+            has_global_state: false,
+        })
     }
 
     /// Returns whether all runs must be isolated, even if the submission does not need it.
     pub(super) fn isolates_always(&self) -> bool {
-        self.setting == Isolate::Always
+        self.setting == IsolationSetting::Always
     }
 
     /// Returns the modes in which the test must pass with the seed at index `index`.
@@ -75,44 +84,44 @@ impl Isolation {
             // A bounded scenario (a search of all schedules with a few faults) consists of about a
             // thousand runs, and starting the server processes would take longer than each run.
             _ if case.kind == Kind::World => &[RunMode::Shared],
-            _ if is_my_test(case.name) || !Lab::of_part(case.part).is_some_and(isolates) => {
+            _ if is_my_test(case.name) || !Lab::of_part(case.part).is_some_and(can_be_isolated) => {
                 &[RunMode::Shared]
             }
-            Isolate::Always => &[RunMode::Isolated],
+            IsolationSetting::Always => &[RunMode::Isolated],
             // Run without isolation first, because a failure in that mode is reported in more
             // detail and is faster for the student to replay.
-            Isolate::First if index == 0 => &[RunMode::Shared, RunMode::Isolated],
-            Isolate::First if needs_shared_memory || self.has_global_state && has_time => {
+            IsolationSetting::First if index == 0 => &[RunMode::Shared, RunMode::Isolated],
+            IsolationSetting::First if needs_shared_memory || self.has_global_state && has_time => {
                 &[RunMode::Isolated]
             }
-            Isolate::First | Isolate::Never => &[RunMode::Shared],
+            IsolationSetting::First | IsolationSetting::Never => &[RunMode::Shared],
         }
     }
 }
 
 /// Returns whether each server of this lab can run in its own process.
-fn isolates(lab: Lab) -> bool {
+fn can_be_isolated(lab: Lab) -> bool {
     cfg!(target_os = "linux") && lab.supports_isolation()
 }
 
 /// Returns the programs that each host one server of these labs.
-pub(super) fn hosts(labs: &[Lab]) -> Vec<&'static str> {
-    let isolated = labs.iter().filter(|lab| isolates(**lab));
+pub(super) fn server_host_programs(labs: &[Lab]) -> Vec<&'static str> {
+    let isolated = labs.iter().filter(|lab| can_be_isolated(**lab));
     isolated.flat_map(|lab| lab.row().server_programs).copied().collect()
 }
 
 /// Returns the test programs that are built without the code of these labs.
-pub(super) fn tests(labs: &[Lab]) -> Vec<&'static str> {
-    labs.iter().copied().filter(|lab| isolates(*lab)).map(Lab::suite).collect()
+pub(super) fn isolated_test_programs(labs: &[Lab]) -> Vec<&'static str> {
+    labs.iter().copied().filter(|lab| can_be_isolated(*lab)).map(Lab::suite).collect()
 }
 
 /// Returns the workspace in which the tests are built without the submission. The crates in
-/// `STAND_INS` replace the solutions of the labs that can be isolated.
-fn files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
+/// `REPLACEMENT_CRATES_FOLDER` replace the solutions of the labs that can be isolated.
+fn test_workspace_files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
     let mut files = pristine.clone();
-    for lab in Lab::ALL.into_iter().filter(|lab| isolates(*lab)) {
+    for lab in Lab::ALL.into_iter().filter(|lab| can_be_isolated(*lab)) {
         let mut there = Files::new();
-        let stand_in = Path::new(STAND_INS).join(lab.folder());
+        let stand_in = Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.folder());
         // A handout contains the replacement crates only for its own labs.
         if !workspace.join(&stand_in).is_dir() {
             continue;
@@ -126,6 +135,8 @@ fn files(workspace: &Path, pristine: &Files) -> io::Result<Files> {
             .extend(there.into_iter().filter_map(|(path, bytes)| Some((moved(path).ok()?, bytes))));
         white_box::disable(&mut files, lab);
     }
-    replace(&mut files, Path::new("Cargo.toml"), |text| text.replacen(VERSION.0, VERSION.1, 1));
+    replace(&mut files, Path::new("Cargo.toml"), |text| {
+        text.replacen(VERSION_LINE_REPLACEMENT.0, VERSION_LINE_REPLACEMENT.1, 1)
+    });
     Ok(files)
 }

@@ -76,8 +76,8 @@ use runner::{
 use tokio::runtime::{Builder, Runtime};
 
 use invocation::Invocation;
-use policy::{HIDDEN_SEEDS, Policy};
-use sandbox::{CONFINE_ARGUMENT, CONFINED_ARGUMENT};
+use policy::{HIDDEN_SEEDS_ENV_VAR, Policy};
+use sandbox::{INNER_HELPER_ARGUMENT, OUTER_HELPER_ARGUMENT};
 use student_files::StudentFiles;
 use submission::Submission;
 
@@ -85,14 +85,14 @@ use submission::Submission;
 /// in the arguments. Every program that grades must call this first.
 pub fn run_sandbox_helper_if_requested() {
     let is_guard =
-        |argument: OsString| argument == CONFINE_ARGUMENT || argument == CONFINED_ARGUMENT;
+        |argument: OsString| argument == OUTER_HELPER_ARGUMENT || argument == INNER_HELPER_ARGUMENT;
     if env::args_os().nth(1).is_some_and(is_guard) {
         sandbox::main()
     }
 }
 
 /// Where submissions are built by default, in the workspace.
-const CACHE: &str = "target/grade";
+const DEFAULT_BUILD_CACHE: &str = "target/grade";
 
 /// Grades, writes reports, and returns the exit code.
 ///
@@ -100,7 +100,7 @@ const CACHE: &str = "target/grade";
 /// If a report cannot be written, or a system operation fails.
 pub fn grade(options: &Options) -> io::Result<u8> {
     if options.print_policy {
-        return line(policy::DEFAULT.trim_end()).map(|()| PASSED);
+        return line(policy::DEFAULT_POLICY_TOML.trim_end()).map(|()| PASSED);
     }
     let Some(file) = &options.check_policy else {
         return Invocation::new(options).map_or_else(usage_error, |order| order.run());
@@ -108,7 +108,8 @@ pub fn grade(options: &Options) -> io::Result<u8> {
     let policy =
         hidden_seeds().and_then(|hidden| Policy::read(Some(file), hidden, &suites::cases(), &[]));
     policy.map_or_else(usage_error, |policy| {
-        let duration = duration::table(&handout::find().unwrap_or_default(), &policy);
+        let duration =
+            duration::format_time_estimates(&handout::find().unwrap_or_default(), &policy);
         line((policy.overview() + &duration).trim_end()).map(|()| PASSED)
     })
 }
@@ -127,10 +128,10 @@ pub struct Prepared {
 /// # Errors
 /// Fails if the workspace cannot be read, or the submission would be refused.
 pub fn prepare(submission: &Path, workspace: &Path) -> io::Result<Prepared> {
-    let (rules, pristine) = (StudentFiles::load(), scratch::pristine(workspace)?);
+    let (rules, pristine) = (StudentFiles::load(), scratch::read_original_files(workspace)?);
     let mut submission = Submission::find(submission);
     let labs = submission.default_labs();
-    submission.take(&labs, &rules, &pristine, workspace).map_err(io::Error::other)?;
+    submission.read_graded_files(&labs, &rules, &pristine, workspace).map_err(io::Error::other)?;
     let files = overlay::overlay(&pristine, &labs, &submission.files, &rules)?;
     Ok(Prepared { files, notes: submission.notes })
 }
@@ -153,8 +154,10 @@ fn cores() -> usize {
 
 /// Reads the hidden seeds from the environment.
 fn hidden_seeds() -> Result<Option<String>> {
-    match env::var(HIDDEN_SEEDS) {
-        Err(env::VarError::NotUnicode(_)) => Err(anyhow!("{HIDDEN_SEEDS} is not valid UTF-8")),
+    match env::var(HIDDEN_SEEDS_ENV_VAR) {
+        Err(env::VarError::NotUnicode(_)) => {
+            Err(anyhow!("{HIDDEN_SEEDS_ENV_VAR} is not valid UTF-8"))
+        }
         other => Ok(other.ok()),
     }
 }

@@ -47,7 +47,7 @@ pub struct Options {
     #[arg(long, value_name = "J")]
     pub(super) jobs: Option<NonZeroUsize>,
     /// Exit with status 1 if the score is below P percent
-    #[arg(long, value_name = "P", value_parser = percent)]
+    #[arg(long, value_name = "P", value_parser = parse_percent)]
     pub(super) fail_under: Option<f64>,
     /// The workspace with the original tests and labs [default: the one that lab was built from]
     #[arg(long, value_name = "DIR")]
@@ -64,7 +64,7 @@ pub struct Options {
         default_value = "first",
         overrides_with = "isolate"
     )]
-    pub(super) isolate: Isolate,
+    pub(super) isolate: IsolationSetting,
     /// Also write fingerprint.json, with the SHA-256 hash of each graded file
     #[arg(long)]
     pub(super) fingerprint: bool,
@@ -84,7 +84,7 @@ pub struct Options {
 
 /// Which runs of a test are isolated, so that their servers share only the network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, ValueEnum)]
-pub(super) enum Isolate {
+pub(super) enum IsolationSetting {
     /// No run. All servers are in the test's process
     Never,
     /// The first seed of each test, or every seed if the submission has global state
@@ -94,7 +94,7 @@ pub(super) enum Isolate {
     Always,
 }
 
-fn percent(text: &str) -> Result<f64> {
+fn parse_percent(text: &str) -> Result<f64> {
     let percent: f64 = text.parse().map_err(|_| anyhow!("not a number"))?;
     if (0.0..=100.0).contains(&percent) {
         Ok(percent)

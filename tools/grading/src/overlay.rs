@@ -11,14 +11,14 @@ use toml_edit::{DocumentMut, Item, Table, value};
 use xtask::old_layouts;
 
 use crate::{
-    scratch::{document, members},
+    scratch::{parse_toml_file, workspace_members},
     student_files::{StudentFiles, source_folder},
     submission::Files,
 };
 
 /// The modules of `mapreduce` that an older handout had in the folder `server`, outside the files
 /// that students submit.
-const MAPREDUCE_SERVER: [&str; 13] = [
+const OLD_MAPREDUCE_SERVER_MODULES: [&str; 13] = [
     "checkpoint",
     "command",
     "contents",
@@ -50,9 +50,10 @@ pub(super) fn overlay(
     let mut with_own_design = Vec::new();
     for lab in labs.iter().map(|lab| lab.original()) {
         let path = Path::new(lab.folder()).join("Cargo.toml");
-        let manifest = without_unsafe(document(&files, &path)?);
+        let manifest = forbid_unsafe_code(parse_toml_file(&files, &path)?);
         files.insert(path, manifest.into_bytes());
-        if !lab.row().known_to.is_empty() && !is_guided(lab, &files, pristine, rules)? {
+        if !lab.row().known_to.is_empty() && !is_from_guided_handout(lab, &files, pristine, rules)?
+        {
             white_box::disable(&mut files, lab);
             with_own_design.push(lab);
         }
@@ -81,9 +82,14 @@ fn with_earlier_labs(labs: &[Lab]) -> Vec<Lab> {
 
 /// Returns whether a solution has all source files of a guided handout. If so, it was written by
 /// filling in the reference's functions, and white-box tests may use its internals.
-fn is_guided(lab: Lab, files: &Files, pristine: &Files, rules: &StudentFiles) -> io::Result<bool> {
+fn is_from_guided_handout(
+    lab: Lab,
+    files: &Files,
+    pristine: &Files,
+    rules: &StudentFiles,
+) -> io::Result<bool> {
     let has_all = |sources: Vec<PathBuf>| sources.iter().all(|path| files.contains_key(path));
-    if rules.earlier_guided(lab).is_some_and(has_all) {
+    if rules.files_of_older_guided_handout(lab).is_some_and(has_all) {
         return Ok(true);
     }
     white_box::guided_sources(pristine, lab).map(has_all).map_err(io::Error::other)
@@ -97,7 +103,9 @@ fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
         let Ok(name) = path.strip_prefix(source_folder(Lab::MAPREDUCE)) else { continue };
         if name.starts_with("given") {
             files.insert(folder.join(name), bytes.clone());
-        } else if MAPREDUCE_SERVER.iter().any(|module| name.with_extension("") == Path::new(module))
+        } else if OLD_MAPREDUCE_SERVER_MODULES
+            .iter()
+            .any(|module| name.with_extension("") == Path::new(module))
         {
             files.insert(folder.join("server").join(name), bytes.clone());
         }
@@ -106,7 +114,7 @@ fn add_old_mapreduce_paths(files: &mut Files, pristine: &Files) {
 
 /// Adds the provided modules at the paths where a Raft from an older handout expects them.
 fn add_old_raft_paths(files: &mut Files, submitted: &Files) {
-    let sources = in_folder(submitted, Lab::RAFT).map(|(_, bytes)| &**bytes);
+    let sources = source_files_of_lab(submitted, Lab::RAFT).map(|(_, bytes)| &**bytes);
     let in_src = old_layouts::expects_provided_in_src(sources);
     for (name, text) in old_layouts::re_exports(in_src) {
         files.insert(Path::new(Lab::RAFT.folder()).join(name), text.into());
@@ -120,11 +128,11 @@ fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::R
     let mut needed: Vec<&str> = labs.iter().flat_map(|&lab| Scope::blank(lab).folders()).collect();
     for &lab in labs {
         // Staff try their policy on the reference solution, which may use further crates.
-        if in_folder(files, lab).eq(in_folder(pristine, lab)) {
+        if source_files_of_lab(files, lab).eq(source_files_of_lab(pristine, lab)) {
             needed.extend(lab.reference_uses().map(Lab::folder));
         }
     }
-    let mut hidden = members(files)?;
+    let mut hidden = workspace_members(files)?;
     hidden.retain(|member| !needed.contains(&member.as_str()));
     for (path, text) in files.iter_mut() {
         let is_hidden = hidden.iter().any(|member| path.starts_with(member));
@@ -136,12 +144,12 @@ fn hide_other_crates(files: &mut Files, labs: &[Lab], pristine: &Files) -> io::R
 }
 
 /// Returns the files in the source folder of `lab`.
-fn in_folder(files: &Files, lab: Lab) -> impl Iterator<Item = (&PathBuf, &Vec<u8>)> {
+fn source_files_of_lab(files: &Files, lab: Lab) -> impl Iterator<Item = (&PathBuf, &Vec<u8>)> {
     let folder = source_folder(lab);
     files.iter().filter(move |(path, _)| path.starts_with(&folder))
 }
 
-fn without_unsafe(mut manifest: DocumentMut) -> String {
+fn forbid_unsafe_code(mut manifest: DocumentMut) -> String {
     let mut rust = Table::new();
     rust["unsafe_code"] = value("forbid");
     let mut lints = Table::new();
@@ -156,12 +164,12 @@ mod tests {
     use handout::Handout;
 
     use super::*;
-    use crate::scratch::pristine;
+    use crate::scratch::read_original_files;
 
     /// Returns the root folder of this workspace, and its original files.
     fn workspace() -> (PathBuf, Files) {
         let root = handout::find().expect("the tests run in the workspace");
-        let files = pristine(&root).expect("the workspace is readable");
+        let files = read_original_files(&root).expect("the workspace is readable");
         (root, files)
     }
 
@@ -217,7 +225,7 @@ mod tests {
     #[test]
     fn graded_crates_forbid_unsafe() {
         let manifest = "[package]\nname = \"raft\"\n\n[lints]\nworkspace = true\n";
-        let changed = without_unsafe(manifest.parse().expect("valid TOML"));
+        let changed = forbid_unsafe_code(manifest.parse().expect("valid TOML"));
         assert_eq!(
             changed,
             "[package]\nname = \"raft\"\n\n[lints.rust]\nunsafe_code = \"forbid\"\n"

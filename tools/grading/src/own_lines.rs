@@ -11,7 +11,7 @@ use handout::{Handout, Lab, Scope};
 use sha2::{Digest, Sha256};
 
 use super::{
-    scratch::{FIXTURES, read_folder},
+    scratch::{TEST_SOLUTIONS_FOLDER, read_folder},
     submission::Files,
 };
 
@@ -19,39 +19,43 @@ use super::{
 /// `}` and `return;`, occur in every solution.
 const LINE_LENGTH_MIN: usize = 20;
 /// The minimum number of shared lines that counts as evidence of copying.
-pub(super) const LINES_MIN: usize = 20;
+pub(super) const COPIED_LINES_MIN: usize = 20;
 /// The percentage of a student's own lines that must be shared to count as copying.
 pub(super) const COPIED_PERCENT: usize = 50;
 
 /// Returns the sorted hashes of the student's own lines, ignoring comments and indentation.
-pub(super) fn of(files: &Files, pristine: &Files) -> Vec<u64> {
-    let ours: HashSet<u64> = lines(pristine, "").collect();
-    let own: BTreeSet<u64> = lines(files, "").filter(|line| !ours.contains(line)).collect();
+pub(super) fn student_line_hashes(files: &Files, pristine: &Files) -> Vec<u64> {
+    let ours: HashSet<u64> = line_hashes(pristine, "").collect();
+    let own: BTreeSet<u64> = line_hashes(files, "").filter(|line| !ours.contains(line)).collect();
     own.into_iter().collect()
 }
 
 /// If a submission mostly matches one of our solutions of this lab, returns a sentence for staff
 /// that names it. Lines from a handout do not count.
-pub(super) fn copied(
+pub(super) fn copied_solution_note(
     files: &Files,
     lab: Lab,
     pristine: &Files,
     workspace: &Path,
 ) -> Option<String> {
-    let mut solutions =
-        vec![(lab.folder().to_owned(), lines(pristine, lab.folder()).collect::<HashSet<u64>>())];
-    for entry in fs::read_dir(workspace.join(FIXTURES)).into_iter().flatten().flatten() {
+    let mut solutions = vec![(
+        lab.folder().to_owned(),
+        line_hashes(pristine, lab.folder()).collect::<HashSet<u64>>(),
+    )];
+    for entry in fs::read_dir(workspace.join(TEST_SOLUTIONS_FOLDER)).into_iter().flatten().flatten()
+    {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let (folder, mut solution) = (format!("{FIXTURES}/{name}"), Files::new());
+        let (folder, mut solution) = (format!("{TEST_SOLUTIONS_FOLDER}/{name}"), Files::new());
         if name.ends_with(&format!("-{}", lab.solution()))
             && read_folder(workspace, Path::new(&folder), &mut solution).is_ok()
         {
-            solutions.push((folder, lines(&solution, "").collect()));
+            solutions.push((folder, line_hashes(&solution, "").collect()));
         }
     }
-    let mut own: HashSet<u64> = lines(files, lab.folder()).collect();
-    let looks_copied =
-        |common: usize, own: usize| common >= LINES_MIN && common * 100 >= own * COPIED_PERCENT;
+    let mut own: HashSet<u64> = line_hashes(files, lab.folder()).collect();
+    let looks_copied = |common: usize, own: usize| {
+        common >= COPIED_LINES_MIN && common * 100 >= own * COPIED_PERCENT
+    };
     // Drop the solutions that share too few lines before subtracting the handout's lines, because
     // generating handouts is slow.
     solutions.retain(|(_, solution)| looks_copied(own.intersection(solution).count(), own.len()));
@@ -62,7 +66,7 @@ pub(super) fn copied(
         let handout = Handout::lab_folder_only(workspace, &scope).ok()?;
         let given =
             handout.files().map(|(path, bytes)| (path.to_owned(), bytes.to_owned())).collect();
-        let given: HashSet<u64> = lines(&given, "").collect();
+        let given: HashSet<u64> = line_hashes(&given, "").collect();
         own.retain(|line| !given.contains(line));
     }
     let common = |(_, solution): &(String, HashSet<u64>)| own.intersection(solution).count();
@@ -70,14 +74,14 @@ pub(super) fn copied(
         solutions.iter().map(|one| (&one.0, common(one))).max_by_key(|(_, common)| *common)?;
     looks_copied(common, own.len()).then(|| {
         format!(
-            "{} % of the lines that the student wrote are also in our {name}",
+            "{} % of the lines that the student wrote are also in our solution in {name}",
             common * 100 / own.len()
         )
     })
 }
 
 /// Returns the hashes of the lines of all Rust files in this folder.
-fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
+fn line_hashes(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
     let is_source = move |path: &Path| {
         path.starts_with(folder) && path.extension().is_some_and(|kind| kind == "rs")
     };
@@ -85,12 +89,12 @@ fn lines(files: &Files, folder: &str) -> impl Iterator<Item = u64> {
         .iter()
         .filter(move |(path, _)| is_source(path))
         .map(|(_, bytes)| String::from_utf8_lossy(bytes));
-    texts.flat_map(|text| text.lines().filter_map(number).collect::<Vec<_>>())
+    texts.flat_map(|text| text.lines().filter_map(hash_line).collect::<Vec<_>>())
 }
 
 /// Hashes a line without its comment and whitespace, or returns `None` if it is too short to
 /// compare. The hash has 48 bits, so that it is exact in JSON, whose numbers have 53 bits.
-fn number(line: &str) -> Option<u64> {
+fn hash_line(line: &str) -> Option<u64> {
     let code: String = line.split("//").next()?.split_whitespace().collect();
     let is_distinctive = code.chars().count() >= LINE_LENGTH_MIN;
     let digest = is_distinctive.then(|| Sha256::digest(code.as_bytes()))?;
@@ -106,8 +110,8 @@ mod tests {
         let files = |text: &str| Files::from([("raft/src/lib.rs".into(), text.into())]);
         let ours = files("let term = state.current_term;\n");
         let theirs = "    let  term = state.current_term; // mine\nlet votes = self.votes.len() + 1;\n}\n// a comment that is long enough\n";
-        assert_eq!(of(&files(theirs), &ours).len(), 1);
-        assert_eq!(of(&files(theirs), &files(theirs)), [0; 0]);
+        assert_eq!(student_line_hashes(&files(theirs), &ours).len(), 1);
+        assert_eq!(student_line_hashes(&files(theirs), &files(theirs)), [0; 0]);
     }
 
     /// Copies of our solutions are recognized, and students who started from a handout are not
@@ -116,7 +120,7 @@ mod tests {
     #[test]
     fn copies_of_our_solutions_are_recognized() {
         let root = handout::find().expect("the tests run in the workspace");
-        let pristine = crate::scratch::pristine(&root).expect("it can be read");
+        let pristine = crate::scratch::read_original_files(&root).expect("it can be read");
         let of_lab = |files: &Files, from: &str| -> Files {
             let moved =
                 |path: &Path| Some(Path::new("raft/src").join(path.strip_prefix(from).ok()?));
@@ -127,11 +131,11 @@ mod tests {
         let output = |mut files: Files| {
             assert!(!files.is_empty());
             files.insert("raft/src/mine.rs".into(), own.clone().into_bytes());
-            copied(&files, Lab::RAFT, &pristine, &root)
+            copied_solution_note(&files, Lab::RAFT, &pristine, &root)
         };
         assert!(
             output(of_lab(&pristine, "raft/src"))
-                .is_some_and(|output| output.ends_with("are also in our raft"))
+                .is_some_and(|output| output.ends_with("are also in our solution in raft"))
         );
         let (name, mut other) = ("tests/solutions/classic-raft", Files::new());
         read_folder(&root, Path::new(name), &mut other).expect("it can be read");

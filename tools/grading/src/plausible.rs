@@ -8,9 +8,10 @@ use super::result::TestGrade;
 
 /// The tests whose bytes are checked, and the minimum number of bytes. These tests must send ten
 /// commands of 5,000 random letters to each of two followers.
-const BYTES: ([&str; 2], u64) = (["TestRPCBytes2B", "TestRPCBytes3B"], 2 * 10 * 5_000);
+const BYTE_COUNT_TESTS_AND_MINIMUM: ([&str; 2], u64) =
+    (["TestRPCBytes2B", "TestRPCBytes3B"], 2 * 10 * 5_000);
 /// The parts in which each clerk operation needs at least one request.
-const SERVICES: [&str; 3] = ["3A", "3B", "kvraft1"];
+const PARTS_WITH_CLERK_REQUESTS: [&str; 3] = ["3A", "3B", "kvraft1"];
 
 /// Returns a sentence for each test that passed with implausibly little traffic.
 pub(super) fn implausible_results(tests: &[TestGrade]) -> Vec<String> {
@@ -22,14 +23,15 @@ pub(super) fn implausible_results(tests: &[TestGrade]) -> Vec<String> {
 fn implausible_result(test: &TestGrade) -> Option<String> {
     let passed = test.runs.iter().filter(|run| run.failure.is_none());
     passed.flat_map(|run| &run.sections).find_map(|section| {
-        let (what, there, needed) = if BYTES.0.contains(&test.name.as_str()) {
-            ("bytes", section.bytes, BYTES.1)
-        } else if SERVICES.contains(&test.part.as_str()) {
+        let (what, there, needed) = if BYTE_COUNT_TESTS_AND_MINIMUM.0.contains(&test.name.as_str())
+        {
+            ("bytes", section.bytes, BYTE_COUNT_TESTS_AND_MINIMUM.1)
+        } else if PARTS_WITH_CLERK_REQUESTS.contains(&test.part.as_str()) {
             ("requests", section.rpcs, section.operations)
         } else {
             return None;
         };
-        let elsewhere = "do its servers or clerks share memory or files?";
+        let elsewhere = "do the submission's servers or clerks share memory or files?";
         (there < needed).then(|| {
             format!(
                 "{}: passed with {there} {what}, but at least {needed} must be sent; {elsewhere}",
@@ -42,12 +44,12 @@ fn implausible_result(test: &TestGrade) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::report::tests::mixed;
+    use crate::report::tests::grade_with_mixed_results;
 
     #[test]
     fn a_test_that_passes_with_too_little_traffic_is_reported() {
         let noted = |part: &str, name: &str, rpcs, bytes, operations| {
-            let mut test = mixed().tests.swap_remove(0);
+            let mut test = grade_with_mixed_results().tests.swap_remove(0);
             (test.part, test.name) = (part.to_owned(), name.to_owned());
             let section = &mut test.runs[0].sections[0];
             (section.rpcs, section.bytes, section.operations) = (rpcs, bytes, operations);

@@ -12,8 +12,8 @@ use super::{
     isolation,
     result::Build,
     score_sheet::ScoreSheet,
-    scratch::Scratch,
-    submission::OURS_IS_USED,
+    scratch::ScratchWorkspace,
+    submission::REFERENCE_USED_NOTE,
 };
 
 /// The wall time limit of a build that has no outside deadline. The first build on a machine
@@ -26,32 +26,32 @@ impl Grader {
     pub(super) async fn build(&self, sheet: &RefCell<ScoreSheet>) -> io::Result<bool> {
         // Opening the cache blocks while another process builds there.
         let cache = self.cache.clone();
-        let scratch = tokio::task::spawn_blocking(move || Scratch::open(&cache))
+        let scratch = tokio::task::spawn_blocking(move || ScratchWorkspace::open(&cache))
             .await
             .map_err(io::Error::other)??;
-        let differs = scratch.place(&self.files)?;
+        let differs = scratch.sync_workspace(&self.files)?;
         let is_new = scratch.is_new();
         if is_new {
             note("building the tests, which takes a few minutes the first time on this machine");
         }
         let mut wanted = build::programs(self.labs.iter().map(|lab| lab.suite()));
         if self.isolation.is_some() {
-            wanted.extend(isolation::hosts(&self.labs));
+            wanted.extend(isolation::server_host_programs(&self.labs));
         }
         let builder = self.builder(&scratch, &scratch.workspace);
-        sheet.borrow_mut().grade.notes.extend(builder.isolation_gap()?);
-        let mut built = builder.build(&wanted, &self.programs()).await?;
+        sheet.borrow_mut().grade.notes.extend(builder.missing_landlock_note()?);
+        let mut built = builder.build(&wanted, &self.programs_folder()).await?;
         if built.is_ok() {
             built = self.build_tests(&scratch).await?;
         }
-        if built.is_ok() && sheet.borrow().has_my_tests() {
-            self.build_my_tests(&scratch, sheet).await?;
+        if built.is_ok() && sheet.borrow().has_custom_tests() {
+            self.build_custom_tests(&scratch, sheet).await?;
         }
         let mut sheet = sheet.borrow_mut();
         let errors = match built {
             Ok(()) => {
                 if is_new {
-                    scratch.is_built()?;
+                    scratch.mark_as_built()?;
                     self.restart_clock()?;
                 }
                 self.is_typical.set(differs && !is_new);
@@ -73,9 +73,13 @@ impl Grader {
         };
         // If an earlier lab such as Raft is not graded, our solution replaced the student's, and it
         // may lack items that the submission uses. Explain this next to the compiler's errors.
-        let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(OURS_IS_USED));
+        let ours = sheet.grade.notes.iter().filter(|note| note.ends_with(REFERENCE_USED_NOTE));
         let ours: String = ours
-            .map(|note| format!("note: {note}, which may lack items that yours has\n"))
+            .map(|note| {
+                format!(
+                    "note: {note}, which may lack functions or types that your own solution has\n"
+                )
+            })
             .collect();
         sheet.grade.build = Build::Failed(ours + &errors);
         sheet.finish().map(|()| false)
@@ -83,13 +87,15 @@ impl Grader {
 
     /// Builds the separate program with the staff's own tests. If it does not compile with this
     /// submission, those tests are ungraded.
-    async fn build_my_tests(
+    async fn build_custom_tests(
         &self,
-        scratch: &Scratch,
+        scratch: &ScratchWorkspace,
         sheet: &RefCell<ScoreSheet>,
     ) -> io::Result<()> {
-        let built =
-            self.builder(scratch, &scratch.workspace).build(&[MY_TESTS], &self.programs()).await?;
+        let built = self
+            .builder(scratch, &scratch.workspace)
+            .build(&[MY_TESTS], &self.programs_folder())
+            .await?;
         if let Err(BuildError::Broken(errors)) = built {
             let first = first_error(&errors);
             let note = format!(
@@ -100,7 +106,7 @@ impl Grader {
         Ok(())
     }
 
-    fn builder<'a>(&'a self, scratch: &'a Scratch, workspace: &'a Path) -> Builder<'a> {
+    fn builder<'a>(&'a self, scratch: &'a ScratchWorkspace, workspace: &'a Path) -> Builder<'a> {
         let cpu_time = self.build_limit;
         let has_no_deadline = self.has_no_deadline || scratch.is_new();
         let wall = if has_no_deadline {
@@ -114,13 +120,17 @@ impl Grader {
 
     /// Builds the tests without the submission, if isolation needs them. They contain only our
     /// code, so a failure is not the submission's fault.
-    async fn build_tests(&self, scratch: &Scratch) -> io::Result<Result<(), BuildError>> {
-        let tests = isolation::tests(&self.labs);
+    async fn build_tests(&self, scratch: &ScratchWorkspace) -> io::Result<Result<(), BuildError>> {
+        let tests = isolation::isolated_test_programs(&self.labs);
         let Some(judge) = self.isolation.as_ref().filter(|_| !tests.is_empty()) else {
             return Ok(Ok(()));
         };
-        scratch.place_judge(&judge.files)?;
-        match self.builder(scratch, &scratch.judge).build(&tests, &self.tests()).await? {
+        scratch.sync_test_workspace(&judge.files)?;
+        match self
+            .builder(scratch, &scratch.judge)
+            .build(&tests, &self.test_programs_folder())
+            .await?
+        {
             Err(BuildError::Broken(errors)) => {
                 Err(io::Error::other(format!("the tests cannot be built:\n{errors}")))
             }

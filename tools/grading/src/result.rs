@@ -184,7 +184,7 @@ pub(super) struct LeaderboardEntry {
 impl Grade {
     /// Returns the total points and the counts of passed and failed tests so far.
     pub(super) fn totals(&self) -> Totals {
-        Totals::of(&self.tests)
+        Totals::sum_tests(&self.tests)
     }
 
     /// Returns the parts of the course, each with its tests and their totals.
@@ -195,9 +195,9 @@ impl Grade {
     /// Returns the maximum points of the tests that are ungraded because of a problem with the
     /// grader or the machine, and the message of the first problem. Returns `None` if no test is
     /// ungraded.
-    pub(super) fn ungraded(&self) -> Option<(f64, &str)> {
+    pub(super) fn ungraded_points_and_reason(&self) -> Option<(f64, &str)> {
         let tests = || self.tests.iter().filter(|test| test.status == Status::Ungraded);
-        Some((Totals::of(tests()).points_max, tests().find_map(TestGrade::fault)?))
+        Some((Totals::sum_tests(tests()).points_max, tests().find_map(TestGrade::ungraded_reason)?))
     }
 
     /// Returns the runs of all tests.
@@ -208,7 +208,7 @@ impl Grade {
 
 impl Build {
     /// Returns the state as one word, for tables.
-    pub(super) fn word(&self) -> &'static str {
+    pub(super) fn state_name(&self) -> &'static str {
         match self {
             Self::Unfinished => "unfinished",
             Self::Done => "done",
@@ -250,7 +250,7 @@ impl TestGrade {
     }
 
     /// Returns the message of the problem that left this test ungraded, if there was one.
-    pub(super) fn fault(&self) -> Option<&str> {
+    pub(super) fn ungraded_reason(&self) -> Option<&str> {
         self.failures()
             .find(|(_, failure)| is_inconclusive(failure))
             .map(|(_, failure)| &*failure.message)

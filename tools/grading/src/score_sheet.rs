@@ -10,12 +10,12 @@ use protocol::{Failure, FailureKind, RunRecord, course::is_my_test};
 
 use super::{
     files, plausible,
-    policy::{Planned, Policy, Seed},
+    policy::{PlannedTest, Policy, Seed},
     report,
     result::{
         Grade, LeaderboardEntry, RunGrade, Status, TestGrade, Version, Visibility, is_inconclusive,
     },
-    text::{Keep, shorten},
+    text::{PartToKeep, shorten},
 };
 
 /// How many bytes are kept from the end of a failed run's output.
@@ -24,15 +24,15 @@ const OUTPUT_BYTES_MAX: usize = 8 << 10;
 /// help the reader.
 const MESSAGE_BYTES_MAX: usize = 4 << 10;
 /// The maximum number of entries that are kept in each of a failure's `servers` and `places`.
-const SERVERS_MAX: usize = 32;
+const FAILURE_DETAILS_MAX: usize = 32;
 /// The advice for a run that was still making progress when it timed out.
-const MORE_TIME: &str =
+const INCREASE_TIME_LIMIT_HINT: &str =
     "\nfix: increase wall_seconds under [defaults] in the policy, and grade again";
 
 /// A grade that is being filled in, with the plan of its tests and the folder for its reports.
 pub(super) struct ScoreSheet {
     pub(super) grade: Grade,
-    tests: Vec<Planned>,
+    tests: Vec<PlannedTest>,
     leaderboard: bool,
     out: PathBuf,
     started: Instant,
@@ -44,10 +44,10 @@ impl ScoreSheet {
         submission: String,
         version: Version,
         policy: &Policy,
-        tests: Vec<Planned>,
+        tests: Vec<PlannedTest>,
         out: &Path,
     ) -> Self {
-        let (all, visibility) = (tests.iter().map(not_run).collect(), policy.visibility);
+        let (all, visibility) = (tests.iter().map(initial_test_grade).collect(), policy.visibility);
         let grade = Grade { submission, version, tests: all, visibility, ..Grade::default() };
         Self {
             grade,
@@ -59,12 +59,12 @@ impl ScoreSheet {
     }
 
     /// Returns the plan of the test at `index`.
-    pub(super) fn planned(&self, index: usize) -> Planned {
+    pub(super) fn planned_test(&self, index: usize) -> PlannedTest {
         self.tests[index].clone()
     }
 
     /// Returns whether any of the staff's own tests must be run.
-    pub(super) fn has_my_tests(&self) -> bool {
+    pub(super) fn has_custom_tests(&self) -> bool {
         self.tests.iter().any(|test| is_my_test(test.case.name))
     }
 
@@ -75,7 +75,7 @@ impl ScoreSheet {
     }
 
     /// Records a run of the test at `index`. Returns whether the test is finished.
-    pub(super) fn add(&mut self, index: usize, run: RunGrade) -> bool {
+    pub(super) fn record_run(&mut self, index: usize, run: RunGrade) -> bool {
         self.add_warning(index, &run);
         let test = &mut self.grade.tests[index];
         let is_fault = run.failure.as_ref().is_some_and(is_inconclusive);
@@ -89,7 +89,7 @@ impl ScoreSheet {
         let done = test.runs.len() as u64;
         let over = done == planned || rule.is_settled(passed, done - passed, planned);
         if over {
-            let share = rule.share(passed, planned);
+            let share = rule.share_of_points(passed, planned);
             test.points = test.points_max * share;
             test.status = if share == 1.0 { Status::Passed } else { Status::Failed };
         }
@@ -107,10 +107,10 @@ impl ScoreSheet {
         {
             return;
         }
-        let replay = report::replay(test, &RunGrade { strict: true, ..run.clone() });
+        let replay = report::replay_command(test, &RunGrade { strict: true, ..run.clone() });
         let warning = run.warning.as_deref().unwrap_or_default();
         self.add_finding(format!(
-            "{}: a warning, which costs no points: {warning}; {replay}",
+            "{}: a warning, which costs no points: {warning}; replay: {replay}",
             test.part
         ));
     }
@@ -143,7 +143,11 @@ impl ScoreSheet {
         for (test, planned) in self.grade.tests.iter_mut().zip(&self.tests) {
             let Some(seed) = planned.seeds.get(test.runs.len()) else { continue };
             if test.status == Status::NotRun {
-                test.runs.push(not_started(*seed, FailureKind::Machine, why.to_owned()));
+                test.runs.push(run_that_could_not_start(
+                    *seed,
+                    FailureKind::Machine,
+                    why.to_owned(),
+                ));
                 test.status = Status::Ungraded;
             }
         }
@@ -152,7 +156,7 @@ impl ScoreSheet {
 
     /// Completes the grade and writes the reports. Ungraded tests must be run again.
     pub(super) fn finish(&mut self) -> io::Result<()> {
-        self.grade.finished = self.grade.ungraded().is_none();
+        self.grade.finished = self.grade.ungraded_points_and_reason().is_none();
         self.grade.look_at = plausible::implausible_results(&self.grade.tests);
         self.grade.look_at.extend(self.grade.findings.iter().cloned());
         let complete = self.grade.tests.iter().all(|test| test.status == Status::Passed);
@@ -164,7 +168,7 @@ impl ScoreSheet {
 }
 
 /// Returns the initial grade of a test, which has no runs and no points yet.
-fn not_run(test: &Planned) -> TestGrade {
+fn initial_test_grade(test: &PlannedTest) -> TestGrade {
     let planned = test.seeds.len() as u64;
     let title = test.case.title;
     TestGrade {
@@ -179,7 +183,7 @@ fn not_run(test: &Planned) -> TestGrade {
         status: Status::NotRun,
         points: 0.0,
         points_max: test.points,
-        rule: test.rule.words(planned),
+        rule: test.rule.to_policy_text(planned),
         planned,
         runs: Vec::new(),
         cause: Vec::new(),
@@ -189,7 +193,7 @@ fn not_run(test: &Planned) -> TestGrade {
 }
 
 /// Returns the result of a run that could not start, through no fault of the submission.
-pub(super) fn not_started(seed: Seed, kind: FailureKind, message: String) -> RunGrade {
+pub(super) fn run_that_could_not_start(seed: Seed, kind: FailureKind, message: String) -> RunGrade {
     let failure = Failure {
         kind,
         message,
@@ -212,7 +216,7 @@ pub(super) fn not_started(seed: Seed, kind: FailureKind, message: String) -> Run
 pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGrade {
     let RunRecord { seed, failure, warning, sections, seconds, wall_seconds, .. } = record;
     let output = if failure.is_some() {
-        shorten(output, Keep::End(OUTPUT_BYTES_MAX))
+        shorten(output, PartToKeep::End(OUTPUT_BYTES_MAX))
     } else {
         String::new()
     };
@@ -221,7 +225,7 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
         hidden,
         isolated: false,
         strict: false,
-        warning: warning.map(|warning| shorten(&warning, Keep::Start(MESSAGE_BYTES_MAX))),
+        warning: warning.map(|warning| shorten(&warning, PartToKeep::Start(MESSAGE_BYTES_MAX))),
         failure: failure.map(truncated),
         sections,
         seconds,
@@ -231,10 +235,10 @@ pub(super) fn run_grade(record: RunRecord, hidden: bool, output: &str) -> RunGra
 }
 
 fn truncated(failure: Failure) -> Failure {
-    let short = |text: &String| shorten(text, Keep::Start(MESSAGE_BYTES_MAX));
+    let short = |text: &String| shorten(text, PartToKeep::Start(MESSAGE_BYTES_MAX));
     let [servers, places] = [&failure.servers, &failure.places]
-        .map(|all| all.iter().take(SERVERS_MAX).map(short).collect());
-    let fix = if failure.kind == FailureKind::Slow { MORE_TIME } else { "" };
+        .map(|all| all.iter().take(FAILURE_DETAILS_MAX).map(short).collect());
+    let fix = if failure.kind == FailureKind::Slow { INCREASE_TIME_LIMIT_HINT } else { "" };
     let message = short(&failure.message) + fix;
     Failure { message, servers, places, ..failure }
 }

@@ -15,13 +15,13 @@ use xtask::files::{Mirror, list};
 use super::{lock::Lock, submission::Files};
 
 /// The top-level files of the workspace that affect the build.
-const FILES: [&str; 5] =
+const TOP_LEVEL_BUILD_FILES: [&str; 5] =
     ["Cargo.lock", "Cargo.toml", "clippy.toml", "rust-toolchain.toml", "rustfmt.toml"];
 /// The folder of solutions that are not workspace members.
-pub(super) const FIXTURES: &str = "tests/solutions";
+pub(super) const TEST_SOLUTIONS_FOLDER: &str = "tests/solutions";
 
 /// The scratch workspace and its target folder, locked by this process.
-pub(super) struct Scratch {
+pub(super) struct ScratchWorkspace {
     pub(super) workspace: PathBuf,
     /// The workspace for the tests that are built without the submission.
     pub(super) judge: PathBuf,
@@ -31,7 +31,7 @@ pub(super) struct Scratch {
     _lock: Lock,
 }
 
-impl Scratch {
+impl ScratchWorkspace {
     /// Opens the scratch workspace in `cache`, waiting while another process builds there.
     ///
     /// # Errors
@@ -46,7 +46,7 @@ impl Scratch {
             return Err(io::Error::other(format!("--cache {} {what}", cache.display())));
         }
         let lock = lock(&cache)?;
-        let folders = ["workspace", "judge", "tests", TARGET].map(|name| cache.join(name));
+        let folders = ["workspace", "judge", "tests", TARGET_FOLDER].map(|name| cache.join(name));
         folders.iter().try_for_each(fs::create_dir_all)?;
         let [workspace, judge, tests, target] = folders;
         let scratch = Self { workspace, judge, tests, target, _lock: lock };
@@ -56,28 +56,28 @@ impl Scratch {
     /// Returns true if no build has completed here yet. The first build takes minutes, whatever the
     /// submission.
     pub(super) fn is_new(&self) -> bool {
-        !self.target.join(BUILT).exists()
+        !self.target.join(BUILT_MARKER_FILE).exists()
     }
 
     /// Records that a build has completed.
-    pub(super) fn is_built(&self) -> io::Result<()> {
-        fs::write(self.target.join(BUILT), "")
+    pub(super) fn mark_as_built(&self) -> io::Result<()> {
+        fs::write(self.target.join(BUILT_MARKER_FILE), "")
     }
 
     /// Makes the workspace contain exactly these files. Returns whether any of them changed.
-    pub(super) fn place(&self, files: &Files) -> io::Result<bool> {
-        place(&self.workspace, files)
+    pub(super) fn sync_workspace(&self, files: &Files) -> io::Result<bool> {
+        sync_folder(&self.workspace, files)
     }
 
     /// Makes the workspace for the tests contain exactly these files. Its `Cargo.lock` is kept,
     /// because Cargo rewrites it there to match the lab crates.
-    pub(super) fn place_judge(&self, files: &Files) -> io::Result<()> {
+    pub(super) fn sync_test_workspace(&self, files: &Files) -> io::Result<()> {
         let lock = Path::new("Cargo.lock");
         let mut files = files.clone();
         if let Ok(written) = fs::read(self.judge.join(lock)) {
             files.insert(lock.into(), written);
         }
-        place(&self.judge, &files).map(drop)
+        sync_folder(&self.judge, &files).map(drop)
     }
 }
 
@@ -88,38 +88,38 @@ pub(super) fn lock(cache: &Path) -> io::Result<Lock> {
 
 /// Returns whether a build has completed in this cache.
 pub(super) fn is_built(cache: &Path) -> bool {
-    cache.join(TARGET).join(BUILT).exists()
+    cache.join(TARGET_FOLDER).join(BUILT_MARKER_FILE).exists()
 }
 
-const TARGET: &str = "target";
+const TARGET_FOLDER: &str = "target";
 /// A marker file that exists after the first build.
-const BUILT: &str = "built";
+const BUILT_MARKER_FILE: &str = "built";
 /// The lock file, which also identifies a folder as a cache.
 const LOCK: &str = "lock";
 
 /// Makes a folder contain exactly these files, by writing changed files and removing extra ones.
 /// Returns whether anything changed.
-fn place(workspace: &Path, files: &Files) -> io::Result<bool> {
+fn sync_folder(workspace: &Path, files: &Files) -> io::Result<bool> {
     let mut mirror = Mirror::new(workspace);
     files.iter().try_for_each(|(path, bytes)| mirror.write(path, bytes))?;
     mirror.finish()
 }
 
 /// Reads the original files of the workspace.
-pub(super) fn pristine(workspace: &Path) -> io::Result<Files> {
+pub(super) fn read_original_files(workspace: &Path) -> io::Result<Files> {
     let mut files = Files::new();
-    for name in FILES.iter().filter(|name| workspace.join(name).is_file()) {
+    for name in TOP_LEVEL_BUILD_FILES.iter().filter(|name| workspace.join(name).is_file()) {
         files.insert(name.into(), fs::read(workspace.join(name))?);
     }
-    for member in members(&files)? {
+    for member in workspace_members(&files)? {
         read_folder(workspace, Path::new(&member), &mut files)?;
     }
     Ok(files)
 }
 
 /// Returns the folders of the workspace's members.
-pub(super) fn members(files: &Files) -> io::Result<Vec<String>> {
-    let manifest = document(files, Path::new("Cargo.toml"))?;
+pub(super) fn workspace_members(files: &Files) -> io::Result<Vec<String>> {
+    let manifest = parse_toml_file(files, Path::new("Cargo.toml"))?;
     let members = manifest["workspace"]["members"].as_array();
     Ok(members
         .into_iter()
@@ -131,7 +131,7 @@ pub(super) fn members(files: &Files) -> io::Result<Vec<String>> {
 /// Reads all sources in a folder of the workspace.
 pub(super) fn read_folder(workspace: &Path, folder: &Path, files: &mut Files) -> io::Result<()> {
     for (path, original) in
-        list(&workspace.join(folder), folder, &|path| path == Path::new(FIXTURES))?
+        list(&workspace.join(folder), folder, &|path| path == Path::new(TEST_SOLUTIONS_FOLDER))?
     {
         files.insert(path, fs::read(original)?);
     }
@@ -146,7 +146,7 @@ pub(super) fn replace(files: &mut Files, path: &Path, change: impl FnOnce(&str) 
 }
 
 /// Parses one of the files as TOML.
-pub(super) fn document(files: &Files, path: &Path) -> io::Result<DocumentMut> {
+pub(super) fn parse_toml_file(files: &Files, path: &Path) -> io::Result<DocumentMut> {
     let broken = |problem: String| io::Error::other(format!("{}: {problem}", path.display()));
     let bytes = files.get(path).ok_or_else(|| broken("the file is missing".into()))?;
     let text = str::from_utf8(bytes).map_err(|error| broken(error.to_string()))?;
@@ -160,19 +160,23 @@ mod tests {
     #[test]
     fn the_workspace_has_exactly_the_placed_files() {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");
-        let scratch = Scratch::open(dir.path()).expect("it is free");
+        let scratch = ScratchWorkspace::open(dir.path()).expect("it is free");
         let files = |list: &[(&str, &str)]| -> Files {
             list.iter().map(|(path, text)| (path.into(), (*text).into())).collect()
         };
-        scratch.place(&files(&[("a/b.rs", "1"), ("c.rs", "2")])).expect("it can be written");
+        scratch
+            .sync_workspace(&files(&[("a/b.rs", "1"), ("c.rs", "2")]))
+            .expect("it can be written");
         let kept = fs::metadata(scratch.workspace.join("c.rs"))
             .and_then(|file| file.modified())
             .expect("it is there");
         // Replace a folder with a file, and a file with a folder.
         scratch
-            .place(&files(&[("a", "3"), ("c.rs", "2"), ("d/e.rs", "4")]))
+            .sync_workspace(&files(&[("a", "3"), ("c.rs", "2"), ("d/e.rs", "4")]))
             .expect("it can be written");
-        scratch.place(&files(&[("a/b.rs", "1"), ("c.rs", "2")])).expect("it can be written");
+        scratch
+            .sync_workspace(&files(&[("a/b.rs", "1"), ("c.rs", "2")]))
+            .expect("it can be written");
         assert!(!scratch.workspace.join("d/e.rs").exists());
         assert_eq!(fs::read(scratch.workspace.join("a/b.rs")).expect("it is there"), b"1");
         let now = fs::metadata(scratch.workspace.join("c.rs"))
@@ -186,7 +190,7 @@ mod tests {
         let dir = tempfile::tempdir().expect("a temporary folder can be made");
         fs::create_dir(dir.path().join("workspace")).expect("it can be made");
         fs::write(dir.path().join("workspace/thesis.tex"), "years").expect("it can be written");
-        let refused = Scratch::open(dir.path()).err().expect("it is not ours").to_string();
+        let refused = ScratchWorkspace::open(dir.path()).err().expect("it is not ours").to_string();
         assert!(refused.contains("contains files that lab grade did not create"), "{refused}");
     }
 }

@@ -18,7 +18,7 @@ use runner::{
 use super::{
     files::read_report,
     report::{
-        CLASSROOM,
+        CLASSROOM_JSON,
         classroom::{Classroom, Outcome, Part},
     },
     usage_error,
@@ -57,7 +57,7 @@ pub struct Options {
 /// # Errors
 /// If standard output is closed, or a file cannot be written.
 pub fn step(options: &Options) -> io::Result<u8> {
-    let part = match find(&options.out, &options.part) {
+    let part = match read_part_result(&options.out, &options.part) {
         Ok(part) => part,
         Err(problem) => return usage_error(problem),
     };
@@ -67,13 +67,13 @@ pub fn step(options: &Options) -> io::Result<u8> {
         let line = format!("result={}\n", part.result);
         OpenOptions::new().create(true).append(true).open(file)?.write_all(line.as_bytes())?;
     }
-    io::stdout().write_all(text(&part).as_bytes())?;
+    io::stdout().write_all(format_part_result(&part).as_bytes())?;
     Ok(if part.status == Outcome::Pass { PASSED } else { FAILED })
 }
 
 /// Finds the requested part in the results that `lab grade` wrote to `out`.
-fn find(out: &Path, name: &str) -> Result<Part> {
-    let file = out.join(CLASSROOM);
+fn read_part_result(out: &Path, name: &str) -> Result<Part> {
+    let file = out.join(CLASSROOM_JSON);
     let classroom: Classroom =
         read_report(&file, &format!("; run `lab grade … --out {}` first", shell::path(out)))?;
     let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
@@ -84,7 +84,7 @@ fn find(out: &Path, name: &str) -> Result<Part> {
 }
 
 /// Formats the verdict and points of each test in the part, followed by the part's total.
-fn text(part: &Part) -> String {
+fn format_part_result(part: &Part) -> String {
     let mut text = String::new();
     for test in part.tests().unwrap_or_default() {
         let word = match test.status {
@@ -105,7 +105,7 @@ mod tests {
     use runner::exit::USAGE;
 
     use super::*;
-    use crate::report::{tests::mixed, write_all};
+    use crate::report::{tests::grade_with_mixed_results, write_all};
 
     fn options(out: &Path, part: &str, result: Option<PathBuf>) -> Options {
         Options { out: out.to_owned(), part: part.to_owned(), result }
@@ -116,7 +116,7 @@ mod tests {
     #[test]
     fn the_exit_code_is_the_verdict() {
         let folder = tempfile::tempdir().expect("a folder");
-        write_all(&mixed(), folder.path()).expect("written");
+        write_all(&grade_with_mixed_results(), folder.path()).expect("written");
         let output = folder.path().join("github-output");
         let ask =
             |part| step(&options(folder.path(), part, Some(output.clone()))).expect("output works");
@@ -132,15 +132,16 @@ mod tests {
     #[test]
     fn bad_options_are_refused() {
         let folder = tempfile::tempdir().expect("a folder");
-        let complaint = |part| find(folder.path(), part).err().expect("a refusal").to_string();
+        let complaint =
+            |part| read_part_result(folder.path(), part).err().expect("a refusal").to_string();
         assert!(complaint("2A").contains("lab grade … --out"));
-        write_all(&mixed(), folder.path()).expect("written");
+        write_all(&grade_with_mixed_results(), folder.path()).expect("written");
         assert!(
             complaint("2Z").contains("has no part 2Z; its parts are 2A 2B"),
             "{}",
             complaint("2Z")
         );
-        fs::write(folder.path().join(CLASSROOM), "{").expect("written");
+        fs::write(folder.path().join(CLASSROOM_JSON), "{").expect("written");
         assert!(complaint("2A").contains("is not a valid report of lab grade"));
         assert_eq!(step(&options(folder.path(), "2A", None)).expect("no output"), USAGE);
     }

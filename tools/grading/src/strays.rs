@@ -1,8 +1,8 @@
 //! Kills processes that runs leave behind.
 //!
 //! Without namespaces, a process can leave its group and outlive its run. If this process adopts
-//! orphans ([`adopt`]), such a process becomes our child. Any child that we did not start is a
-//! stray.
+//! orphans ([`adopt_orphans`]), such a process becomes our child. Any child that we did not start
+//! is a stray.
 
 #[cfg(target_os = "linux")]
 mod system {
@@ -20,12 +20,12 @@ mod system {
     use runner::family::started;
 
     /// Makes this process the parent of all orphaned descendants from now on.
-    pub(crate) fn adopt() -> io::Result<()> {
+    pub(crate) fn adopt_orphans() -> io::Result<()> {
         Ok(prctl::set_child_subreaper(true)?)
     }
 
     /// Kills the children that we did not start, and then their children, which we inherit.
-    pub(crate) fn kill_strays() {
+    pub(crate) fn kill_orphaned_processes() {
         let ours = started();
         loop {
             let strays: Vec<Pid> =
@@ -64,13 +64,13 @@ mod system {
     use std::io;
 
     /// Does nothing, because orphans always go to the init process on this system.
-    pub(crate) fn adopt() -> io::Result<()> {
+    pub(crate) fn adopt_orphans() -> io::Result<()> {
         Ok(())
     }
 
     /// Does nothing, because this system cannot tell the processes that a run left behind from
     /// other processes.
-    pub(crate) fn kill_strays() {}
+    pub(crate) fn kill_orphaned_processes() {}
 }
 
-pub(super) use system::{adopt, kill_strays};
+pub(super) use system::{adopt_orphans, kill_orphaned_processes};

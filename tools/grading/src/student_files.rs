@@ -41,22 +41,22 @@ impl StudentFiles {
     pub(super) fn includes(&self, lab: Lab, file: &Path) -> bool {
         file.starts_with(source_folder(lab))
             && file.extension().is_some_and(|extension| extension == "rs")
-            && self.given_path(file).is_none()
+            && self.enclosing_provided_path(file).is_none()
     }
 
     /// Returns whether a file may be a student's work for any lab.
-    pub(super) fn is_students(&self, file: &Path) -> bool {
+    pub(super) fn is_student_file(&self, file: &Path) -> bool {
         Lab::ALL.iter().any(|&lab| self.includes(lab, file))
     }
 
     /// Returns the file or folder provided by the course that `file` belongs to, if there is one.
-    pub(super) fn given_path(&self, file: &Path) -> Option<&Path> {
+    pub(super) fn enclosing_provided_path(&self, file: &Path) -> Option<&Path> {
         self.given.iter().map(PathBuf::as_path).find(|given| file.starts_with(given))
     }
 
     /// Returns the source files of an earlier version of the lab's guided handout, or `None` if the
     /// white-box tests support no earlier version.
-    pub(super) fn earlier_guided(&self, lab: Lab) -> Option<Vec<PathBuf>> {
+    pub(super) fn files_of_older_guided_handout(&self, lab: Lab) -> Option<Vec<PathBuf>> {
         let names = self.earlier_guided.get(lab.solution())?;
         Some(names.iter().map(|name| source_folder(lab).join(name)).collect())
     }
@@ -79,6 +79,6 @@ mod tests {
         }
         // The tests of Lab 1 take their measurements through these MapReduce applications, so a
         // student's version of them must not be used.
-        assert!(!rules.is_students(Path::new("mapreduce/src/given/apps/timing.rs")));
+        assert!(!rules.is_student_file(Path::new("mapreduce/src/given/apps/timing.rs")));
     }
 }

@@ -26,7 +26,7 @@ pub(crate) struct Totals {
 
 impl Totals {
     /// Sums these tests.
-    pub(crate) fn of<'a, T: Scored + 'a>(tests: impl IntoIterator<Item = &'a T>) -> Self {
+    pub(crate) fn sum_tests<'a, T: Scored + 'a>(tests: impl IntoIterator<Item = &'a T>) -> Self {
         let mut all = Self::default();
         for (status, points, points_max) in tests.into_iter().map(T::score) {
             all.points += points;
@@ -41,7 +41,7 @@ impl Totals {
     }
 
     /// Returns the share of the points that were earned, from 0 to 1.
-    pub(crate) fn share(&self) -> f64 {
+    pub(crate) fn share_of_points(&self) -> f64 {
         if self.points_max > 0.0 { (self.points / self.points_max).clamp(0.0, 1.0) } else { 0.0 }
     }
 }
@@ -56,7 +56,7 @@ pub(crate) struct Part<'a, T> {
 /// Groups tests by part. They must be in the course's order.
 pub(crate) fn parts<T: Scored>(tests: &[T]) -> impl Iterator<Item = Part<'_, T>> {
     let parts = tests.chunk_by(|one, next| one.part() == next.part());
-    parts.map(|tests| Part { name: tests[0].part(), tests, totals: Totals::of(tests) })
+    parts.map(|tests| Part { name: tests[0].part(), tests, totals: Totals::sum_tests(tests) })
 }
 
 /// Rounds to a millionth, so that twenty points shared by six tests add up to twenty again.

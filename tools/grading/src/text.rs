@@ -9,7 +9,7 @@ use itertools::Itertools;
 const BYTES_MAX: usize = 64 << 10;
 
 /// Characters that change the direction of text, and could make a verdict read backwards.
-const DIRECTIONS: [RangeInclusive<char>; 4] = [
+const TEXT_DIRECTION_CHARACTERS: [RangeInclusive<char>; 4] = [
     '\u{61c}'..='\u{61c}',
     '\u{200e}'..='\u{200f}',
     '\u{2028}'..='\u{202e}',
@@ -17,21 +17,22 @@ const DIRECTIONS: [RangeInclusive<char>; 4] = [
 ];
 
 /// XML forbids these characters although they are not control characters.
-const FORBIDDEN: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
+const FORBIDDEN_IN_XML: [char; 2] = ['\u{FFFE}', '\u{FFFF}'];
 
 /// Removes escape sequences and control characters other than line breaks and tabs, which makes the
 /// text safe for a terminal and for every report.
 pub(crate) fn clean(raw: &str) -> String {
-    let lines = strip_ansi_codes(raw).replace("\r\n", "\n").replace(FORBIDDEN, "\u{FFFD}");
-    let turns = |letter: &char| DIRECTIONS.iter().any(|range| range.contains(letter));
+    let lines = strip_ansi_codes(raw).replace("\r\n", "\n").replace(FORBIDDEN_IN_XML, "\u{FFFD}");
+    let turns =
+        |letter: &char| TEXT_DIRECTION_CHARACTERS.iter().any(|range| range.contains(letter));
     let kept =
         |letter: &char| !letter.is_control() && !turns(letter) || matches!(letter, '\n' | '\t');
-    shorten(&lines.chars().filter(kept).collect::<String>(), Keep::Page(BYTES_MAX))
+    shorten(&lines.chars().filter(kept).collect::<String>(), PartToKeep::Page(BYTES_MAX))
 }
 
 /// Which part of a long text [`shorten`] keeps.
 #[derive(Clone, Copy)]
-pub(crate) enum Keep {
+pub(crate) enum PartToKeep {
     /// This many bytes from the start, with the truncation marker on the same line.
     Start(usize),
     /// This many bytes from the start, with the truncation marker on its own line.
@@ -43,21 +44,21 @@ pub(crate) enum Keep {
 }
 
 /// Truncates `text` as `keep` specifies, and adds a marker if anything was removed.
-pub(crate) fn shorten(text: &str, keep: Keep) -> String {
+pub(crate) fn shorten(text: &str, keep: PartToKeep) -> String {
     let start = |bytes| text.split_at(text.floor_char_boundary(bytes));
     match keep {
-        Keep::Start(most) if text.len() > most => {
+        PartToKeep::Start(most) if text.len() > most => {
             let (kept, rest) = start(most);
             format!("{kept}… [{} more bytes]", rest.len())
         }
-        Keep::Page(most) if text.len() > most => {
+        PartToKeep::Page(most) if text.len() > most => {
             format!("{}\n[the rest is not shown]", start(most).0)
         }
-        Keep::End(most) if text.len() > most => {
+        PartToKeep::End(most) if text.len() > most => {
             let dropped = text.ceil_char_boundary(text.len() - most);
             format!("[{dropped} earlier bytes dropped]…{}", &text[dropped..])
         }
-        Keep::Lines(most) if text.lines().count() > most => {
+        PartToKeep::Lines(most) if text.lines().count() > most => {
             let (kept, more) = (text.lines().take(most).join("\n"), text.lines().count() - most);
             format!("{kept}\n[{more} further lines not shown]\n")
         }
@@ -101,12 +102,12 @@ mod tests {
     #[test]
     fn long_text_is_truncated_at_a_character_boundary() {
         for (keep, expected) in [
-            (Keep::Start(1), "… [7 more bytes]"),
-            (Keep::Page(4), "ü\nb\n[the rest is not shown]"),
-            (Keep::End(1), "[7 earlier bytes dropped]…"),
-            (Keep::Lines(2), "ü\nb\n[1 further lines not shown]\n"),
-            (Keep::Start(7), "ü\nb\nü"),
-            (Keep::Lines(3), "ü\nb\nü"),
+            (PartToKeep::Start(1), "… [7 more bytes]"),
+            (PartToKeep::Page(4), "ü\nb\n[the rest is not shown]"),
+            (PartToKeep::End(1), "[7 earlier bytes dropped]…"),
+            (PartToKeep::Lines(2), "ü\nb\n[1 further lines not shown]\n"),
+            (PartToKeep::Start(7), "ü\nb\nü"),
+            (PartToKeep::Lines(3), "ü\nb\nü"),
         ] {
             assert_eq!(shorten("ü\nb\nü", keep), expected);
         }

@@ -13,15 +13,15 @@ pub(super) struct Token {
 }
 
 /// Returns a file's tokens in order. Returns none for invalid Rust, which the compiler will report.
-pub(super) fn of(source: &[u8]) -> Vec<Token> {
+pub(super) fn tokenize(source: &[u8]) -> Vec<Token> {
     let mut tokens = Vec::new();
     let stream = str::from_utf8(source).ok().and_then(|text| TokenStream::from_str(text).ok());
-    stream.into_iter().for_each(|stream| add(stream, false, &mut tokens));
+    stream.into_iter().for_each(|stream| append_tokens(stream, false, &mut tokens));
     tokens
 }
 
 /// Appends the tokens of `stream` to `tokens`, including those inside brackets.
-fn add(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
+fn append_tokens(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
     let (mut marks, mut is_imported) = (String::new(), is_within_use);
     for token in stream {
         let line = token.span().start().line;
@@ -38,7 +38,7 @@ fn add(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
                     Delimiter::Parenthesis | Delimiter::None => ("(", ")"),
                 };
                 push(open.to_owned(), is_imported);
-                add(group.stream(), is_imported, tokens);
+                append_tokens(group.stream(), is_imported, tokens);
                 tokens.push(Token { text: close.to_owned(), line, is_imported });
             }
             other => {
@@ -51,7 +51,7 @@ fn add(stream: TokenStream, is_within_use: bool, tokens: &mut Vec<Token>) {
 }
 
 /// Returns the crate name that starts a path at index `at`, if a path starts there.
-pub(super) fn root(tokens: &[Token], at: usize) -> Option<&str> {
+pub(super) fn path_root_at(tokens: &[Token], at: usize) -> Option<&str> {
     let text = |place: Option<usize>| {
         place.and_then(|place| tokens.get(place)).map_or("", |token| &token.text)
     };

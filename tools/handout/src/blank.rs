@@ -6,18 +6,18 @@ use std::{fs, path::Path};
 use crate::{Error, Files, Lab, Scope, white_box, workspace};
 
 /// The empty implementations, with one folder for each solution crate.
-const SOLUTIONS: &str = "tools/handout/blank-solutions";
+const BLANK_SOLUTIONS_FOLDER: &str = "tools/handout/blank-solutions";
 
 /// A test for `cargo test` whose name tells the student how to run the lab's real tests.
-const POINTER_TEST: &str = "tests.rs";
+const HOW_TO_TEST_HINT_FILE: &str = "tests.rs";
 
 /// Returns the folder of a lab's empty implementation.
 pub(crate) fn folder(lab: Lab) -> String {
-    format!("{SOLUTIONS}/{}", lab.solution())
+    format!("{BLANK_SOLUTIONS_FOLDER}/{}", lab.solution())
 }
 
 /// Returns the reference's files and folders that are provided whatever the student's design.
-fn provided(lab: Lab) -> &'static [&'static str] {
+fn provided_paths(lab: Lab) -> &'static [&'static str] {
     match lab.original() {
         Lab::MAPREDUCE => &["examples/corpus.rs", "src/given"],
         Lab::SHARDKV => &["src/place.rs"],
@@ -27,10 +27,15 @@ fn provided(lab: Lab) -> &'static [&'static str] {
 
 /// Replaces the lab's solution with the empty implementation, and removes the tests that depend on
 /// the reference's internals.
-pub(crate) fn replace(files: &mut Files, workspace: &Path, scope: &Scope) -> Result<(), Error> {
+pub(crate) fn replace_with_blank_solution(
+    files: &mut Files,
+    workspace: &Path,
+    scope: &Scope,
+) -> Result<(), Error> {
     let lab = scope.lab();
-    replace_solution(files, lab, &workspace.join(folder(lab)), provided(lab))?;
-    let (part, path) = (scope.parts()[0], workspace.join(SOLUTIONS).join(POINTER_TEST));
+    replace_solution(files, lab, &workspace.join(folder(lab)), provided_paths(lab))?;
+    let (part, path) =
+        (scope.parts()[0], workspace.join(BLANK_SOLUTIONS_FOLDER).join(HOW_TO_TEST_HINT_FILE));
     let test = fs::read_to_string(&path).map_err(|error| Error::Io(path, error))?;
     let test = test.replace("make_test_PART", &format!("make_test_{}", part.to_lowercase()));
     files.insert(Path::new(lab.folder()).join("tests/lab.rs"), test.replace("PART", part).into());

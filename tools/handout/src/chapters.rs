@@ -4,14 +4,14 @@ use std::path::{Path, PathBuf};
 
 use crate::{Files, Lab, Scope};
 
-const FOLDER: &str = "docs/src";
-const IMAGES: &str = "docs/src/img";
+const CHAPTERS_FOLDER: &str = "docs/src";
+const IMAGES_FOLDER: &str = "docs/src/img";
 
 /// A chapter's file name without `.md`, its title, and its description.
 type Chapter = (&'static str, &'static str, &'static str);
 
 /// The chapters in every handout.
-const COMMON: [Chapter; 7] = [
+const COMMON_CHAPTERS: [Chapter; 7] = [
     ("from-go", "From Go to Rust", "the course's Go idioms in Rust, and where `println!` prints"),
     ("hand-in", "Handing in", "what to submit, how it is graded, and how to preview your points"),
     ("debugging", "Debugging", "how to find the cause of a failed run"),
@@ -22,16 +22,16 @@ const COMMON: [Chapter; 7] = [
 ];
 
 /// The chapter for labs that run in the simulator.
-const SEARCH: Chapter =
+const SEARCH_CHAPTER: Chapter =
     ("search", "Searching", "how to shrink a failure, and find bugs that need only a few faults");
 
 /// The chapter for labs that `make play-PART` can show.
-const PLAY: Chapter =
+const PLAY_CHAPTER: Chapter =
     ("play", "Playing", "how to watch your servers in a browser, crash them and drop messages");
 
 /// The schedule files that the documentation's examples replay, each with the lab whose test it is
 /// for.
-const SCHEDULES: [(Lab, &str); 3] = [
+const EXAMPLE_SCHEDULE_FILES: [(Lab, &str); 3] = [
     (Lab::RAFT, "docs/examples/figure-8.schedule"),
     (Lab::RAFT, "docs/pages/2C.schedule"),
     (Lab::KVRAFT, "docs/pages/3A.schedule"),
@@ -40,10 +40,10 @@ const SCHEDULES: [(Lab, &str); 3] = [
 /// Returns the handout's chapters that are not about one particular lab.
 fn general_chapters(scope: &Scope) -> impl Iterator<Item = Chapter> {
     let lab = scope.lab().original().row();
-    COMMON
+    COMMON_CHAPTERS
         .into_iter()
-        .chain(lab.is_playable().then_some(PLAY))
-        .chain(lab.simulated.then_some(SEARCH))
+        .chain(lab.is_playable().then_some(PLAY_CHAPTER))
+        .chain(lab.simulated.then_some(SEARCH_CHAPTER))
 }
 
 /// Returns the files to be handed out: chapters, all pictures, and schedules.
@@ -53,10 +53,10 @@ pub(crate) fn files(scope: &Scope) -> Vec<PathBuf> {
     // instead.
     let earlier = lab.prerequisites().map(Lab::task_page);
     let own = lab.row().pages.iter().chain(lab.original().row().pages).map(ToString::to_string);
-    let general = general_chapters(scope).map(|(name, ..)| format!("{FOLDER}/{name}.md"));
-    let schedules = SCHEDULES.iter().filter(|(lab, _)| scope.contains(*lab));
+    let general = general_chapters(scope).map(|(name, ..)| format!("{CHAPTERS_FOLDER}/{name}.md"));
+    let schedules = EXAMPLE_SCHEDULE_FILES.iter().filter(|(lab, _)| scope.contains(*lab));
     let pages = own.chain(earlier).chain(general).map(PathBuf::from);
-    pages.chain([IMAGES.into()]).chain(schedules.map(|(_, file)| file.into())).collect()
+    pages.chain([IMAGES_FOLDER.into()]).chain(schedules.map(|(_, file)| file.into())).collect()
 }
 
 /// Returns the reading list, as Markdown links relative to the root.
@@ -73,7 +73,7 @@ pub(crate) fn reading_list(scope: &Scope) -> String {
         }
     }
     for (name, title, description) in general_chapters(scope) {
-        list += &format!("* [{title}]({FOLDER}/{name}.md): {description}\n");
+        list += &format!("* [{title}]({CHAPTERS_FOLDER}/{name}.md): {description}\n");
     }
     list
 }
@@ -86,5 +86,5 @@ pub(crate) fn remove_unused_images(files: &mut Files) {
     let pages: String = pages.map(|(_, bytes)| String::from_utf8_lossy(bytes)).collect();
     let is_shown =
         |path: &Path| path.file_name().is_some_and(|name| pages.contains(&*name.to_string_lossy()));
-    files.retain(|path, _| !path.starts_with(IMAGES) || is_shown(path));
+    files.retain(|path, _| !path.starts_with(IMAGES_FOLDER) || is_shown(path));
 }

@@ -11,7 +11,7 @@ use syn::{
 
 use crate::{
     edits::Edits,
-    mark::{self, Body, Mark},
+    mark::{self, BodyReplacement, LabComment},
     modules::{GatedItems, Module, is_cfg},
     scope::Scope,
 };
@@ -32,7 +32,7 @@ pub struct Stub {
 
 /// A source file after the code that students must write has been removed.
 #[derive(Debug, Default)]
-pub(crate) struct CutFile {
+pub(crate) struct StubbedFile {
     pub(crate) text: String,
     pub(crate) stubs: Vec<Stub>,
     /// The original text of the removed code.
@@ -47,23 +47,23 @@ pub(crate) struct CutFile {
 /// # Errors
 /// If the file is not valid Rust, or a mark is misspelled or not above a function. Ignoring such a
 /// mark would hand out the solution.
-pub(crate) fn solution(
+pub(crate) fn stub_out_solution(
     text: &str,
     scope: &Scope,
     module_text: &dyn Fn(&Module) -> String,
-) -> syn::Result<CutFile> {
+) -> syn::Result<StubbedFile> {
     let file = syn::parse_file(text)?;
-    let mut cutter = Cutter {
+    let mut cutter = SolutionRemover {
         scope,
         text,
         edits: Edits::new(text),
-        cut: CutFile::default(),
+        cut: StubbedFile::default(),
         helpers: Vec::new(),
         marks: Vec::new(),
     };
     cutter.visit_file(&file);
     let is_stray = |(number, line): &(usize, &str)| {
-        Mark::looks_like_mark(line) && !cutter.marks.contains(number)
+        LabComment::looks_like_lab_comment(line) && !cutter.marks.contains(number)
     };
     if let Some((number, line)) = (1..).zip(text.lines()).find(is_stray) {
         let problem = format!(
@@ -73,7 +73,7 @@ pub(crate) fn solution(
         return Err(syn::Error::new(Span::call_site(), problem));
     }
     let is_test = |attribute: &Attribute| is_cfg(attribute, &["test"]);
-    let tests = GatedItems::of(&file, &is_test);
+    let tests = GatedItems::find_in_file(&file, &is_test);
     let inline = tests.items.iter().map(|range| text[range.clone()].to_owned());
     let mut texts = inline.chain(tests.modules.iter().map(module_text));
     // If the file's unit tests use a function that was removed because it is marked as `helper`,
@@ -82,25 +82,25 @@ pub(crate) fn solution(
         cutter.cut.modules = tests.modules;
         tests.items.into_iter().for_each(|range| cutter.edits.remove_lines(range));
     }
-    let Cutter { edits, cut, .. } = cutter;
-    Ok(CutFile { text: edits.apply(), ..cut })
+    let SolutionRemover { edits, cut, .. } = cutter;
+    Ok(StubbedFile { text: edits.apply(), ..cut })
 }
 
 /// Finds the functions of a file that have a `// lab:` comment, and removes their bodies.
-struct Cutter<'a> {
+struct SolutionRemover<'a> {
     scope: &'a Scope,
     text: &'a str,
     edits: Edits<'a>,
-    cut: CutFile,
+    cut: StubbedFile,
     helpers: Vec<String>,
     /// The line numbers of the `// lab:` comments found so far, for any part of the lab.
     marks: Vec<usize>,
 }
 
-impl Cutter<'_> {
+impl SolutionRemover<'_> {
     /// Replaces the function's body, or removes the whole function, if its `// lab:` comment names
     /// a part that the student must write.
-    fn function(
+    fn stub_out_if_marked(
         &mut self,
         attributes: &[Attribute],
         signature: &Signature,
@@ -109,22 +109,22 @@ impl Cutter<'_> {
     ) {
         let above = &self.text[..self.text[..whole.start].rfind('\n').unwrap_or(0)];
         let line = above.rsplit('\n').next().unwrap_or_default();
-        let Some(Mark { part, body: kind }) = Mark::parse(line) else { return };
+        let Some(LabComment { part, body: kind }) = LabComment::parse(line) else { return };
         self.marks.push(above.lines().count());
         if !self.scope.parts().contains(&part) {
             return;
         }
-        let (function, text) = (signature.ident.to_string(), mark::task(attributes));
+        let (function, text) = (signature.ident.to_string(), mark::task_description(attributes));
         let indentation = self.edits.indentation(whole.end - 1);
         let inner = format!("{indentation}    ");
         let code = match kind {
-            Body::Todo => todo(&format!("Lab {part}: {text}"), &inner),
-            Body::UntilThen(code) => {
+            BodyReplacement::Todo => todo(&format!("Lab {part}: {text}"), &inner),
+            BodyReplacement::UntilThen(code) => {
                 format!(
                     "// You write this in Lab {part}. This placeholder is enough for the earlier parts.\n{inner}{code}"
                 )
             }
-            Body::Helper => {
+            BodyReplacement::Helper => {
                 self.helpers.push(function);
                 self.cut.removed.push(self.text[whole.clone()].to_owned());
                 return self.edits.remove_lines(above.len() - line.len()..whole.end);
@@ -137,7 +137,7 @@ impl Cutter<'_> {
     }
 }
 
-impl<'ast> Visit<'ast> for Cutter<'_> {
+impl<'ast> Visit<'ast> for SolutionRemover<'_> {
     fn visit_item_impl(&mut self, item: &'ast ItemImpl) {
         let helpers = self.helpers.len();
         visit::visit_item_impl(self, item);
@@ -150,16 +150,16 @@ impl<'ast> Visit<'ast> for Cutter<'_> {
     }
 
     fn visit_item_fn(&mut self, item: &'ast ItemFn) {
-        self.function(&item.attrs, &item.sig, &item.block, item.span().byte_range());
+        self.stub_out_if_marked(&item.attrs, &item.sig, &item.block, item.span().byte_range());
     }
 
     fn visit_impl_item_fn(&mut self, item: &'ast ImplItemFn) {
-        self.function(&item.attrs, &item.sig, &item.block, item.span().byte_range());
+        self.stub_out_if_marked(&item.attrs, &item.sig, &item.block, item.span().byte_range());
     }
 
     fn visit_trait_item_fn(&mut self, item: &'ast TraitItemFn) {
         if let Some(body) = &item.default {
-            self.function(&item.attrs, &item.sig, body, item.span().byte_range());
+            self.stub_out_if_marked(&item.attrs, &item.sig, body, item.span().byte_range());
         }
     }
 }

@@ -44,18 +44,18 @@ impl<'a> Edits<'a> {
             if range.start < position {
                 continue;
             }
-            append(&mut text, &self.text[position..range.start], is_cut);
+            append_merging_blank_lines(&mut text, &self.text[position..range.start], is_cut);
             position = range.end;
             is_cut = replacement.is_none();
             text += &replacement.unwrap_or_default();
         }
-        append(&mut text, &self.text[position..], is_cut);
+        append_merging_blank_lines(&mut text, &self.text[position..], is_cut);
         if is_cut { text.trim_end().to_owned() + "\n" } else { text }
     }
 }
 
 /// Appends `rest` to `text`. `is_cut` means that lines between the two were removed.
-fn append(text: &mut String, rest: &str, is_cut: bool) {
+fn append_merging_blank_lines(text: &mut String, rest: &str, is_cut: bool) {
     let code = rest.trim_start_matches('\n');
     if !is_cut || code.is_empty() {
         return text.push_str(rest);

@@ -33,7 +33,7 @@ pub enum Error {
     NoPlainKvraft,
     /// No function has a `// lab:` comment for these parts, so there is nothing for the student to
     /// write.
-    #[error("part {} cannot be handed out, because no function is marked for it", .0.join(", "))]
+    #[error("part {} cannot be handed out, because no function has a `// lab:` comment for it", .0.join(", "))]
     NothingMarked(Vec<String>),
     /// A file of the workspace is invalid.
     #[error("{}: {}", .0.display(), .1)]

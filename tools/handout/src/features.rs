@@ -20,8 +20,8 @@ use crate::{
     workspace::{self, Files},
 };
 
-/// Removes the code that needs one of `features` from all files below a folder. [`TEST`] also
-/// counts as a feature.
+/// Removes the code that needs one of `features` from all files below a folder.
+/// [`TEST_PSEUDO_FEATURE`] also counts as a feature.
 pub(crate) fn remove(files: &mut Files, folder: &Path, features: &[&str]) -> Result<(), Error> {
     let is_source =
         |path: &&PathBuf| path.starts_with(folder) && path.extension().is_some_and(|e| e == "rs");
@@ -37,17 +37,17 @@ pub(crate) fn remove(files: &mut Files, folder: &Path, features: &[&str]) -> Res
 }
 
 /// A name that can be passed to [`remove`] like a feature, to remove the code under `#[cfg(test)]`.
-pub(crate) const TEST: &str = "test";
+pub(crate) const TEST_PSEUDO_FEATURE: &str = "test";
 
 /// Returns the text without the code that needs one of `features`, and the modules whose
 /// declarations were removed.
 fn without_features(text: &str, features: &[&str]) -> syn::Result<(String, Vec<Module>)> {
     let is_mentioned = |feature: &&str| text.contains(&format!("feature = {feature:?}"));
-    if !features.contains(&TEST) && !features.iter().any(is_mentioned) {
+    if !features.contains(&TEST_PSEUDO_FEATURE) && !features.iter().any(is_mentioned) {
         return Ok((text.to_owned(), Vec::new()));
     }
     let file = syn::parse_file(text)?;
-    let mut remover = Remover { features, edits: Edits::new(text), modules: Vec::new() };
+    let mut remover = FeatureRemover { features, edits: Edits::new(text), modules: Vec::new() };
     remover.visit_file(&file);
     Ok((collapse_empty_blocks(&remover.edits.apply()), remover.modules))
 }
@@ -68,17 +68,17 @@ fn collapse_empty_blocks(text: &str) -> String {
 }
 
 /// Visits a file and removes the code that needs one of `features`.
-struct Remover<'a> {
+struct FeatureRemover<'a> {
     features: &'a [&'a str],
     edits: Edits<'a>,
     modules: Vec<Module>,
 }
 
-impl Remover<'_> {
+impl FeatureRemover<'_> {
     /// If `node` needs one of the features, removes it and returns true, so that the caller can
     /// skip its children. Otherwise removes only its `cfg` attributes that are now always true, and
     /// returns false.
-    fn removes(&mut self, node: &(impl ToTokens + Spanned)) -> bool {
+    fn remove_if_disabled(&mut self, node: &(impl ToTokens + Spanned)) -> bool {
         for attribute in outer_attributes(node.to_token_stream()) {
             match self.evaluate_cfg(&attribute) {
                 Some(false) => {
@@ -102,8 +102,8 @@ impl Remover<'_> {
     /// Evaluates a condition with the features off. Returns `None` if it depends on something else.
     fn evaluate(&self, condition: &Meta) -> Option<bool> {
         match condition {
-            Meta::Path(path) if path.is_ident(TEST) => {
-                self.features.contains(&TEST).then_some(false)
+            Meta::Path(path) if path.is_ident(TEST_PSEUDO_FEATURE) => {
+                self.features.contains(&TEST_PSEUDO_FEATURE).then_some(false)
             }
             Meta::NameValue(pair) if pair.path.is_ident("feature") => {
                 let name = pair.value.to_token_stream().to_string();
@@ -143,14 +143,14 @@ fn outer_attributes(tokens: TokenStream) -> Vec<Attribute> {
 macro_rules! visits {
     ($($visit:ident $node:ident)*) => {
         $(fn $visit(&mut self, node: &'ast syn::$node) {
-            if !self.removes(node) {
+            if !self.remove_if_disabled(node) {
                 visit::$visit(self, node);
             }
         })*
     };
 }
 
-impl<'ast> Visit<'ast> for Remover<'_> {
+impl<'ast> Visit<'ast> for FeatureRemover<'_> {
     visits! {
         visit_arm Arm
         visit_field Field
@@ -163,13 +163,13 @@ impl<'ast> Visit<'ast> for Remover<'_> {
 
     fn visit_stmt(&mut self, node: &'ast syn::Stmt) {
         // `visit_item` handles statements that are items.
-        if matches!(node, syn::Stmt::Item(_)) || !self.removes(node) {
+        if matches!(node, syn::Stmt::Item(_)) || !self.remove_if_disabled(node) {
             visit::visit_stmt(self, node);
         }
     }
 
     fn visit_item(&mut self, node: &'ast syn::Item) {
-        if self.removes(node) {
+        if self.remove_if_disabled(node) {
             self.modules.extend(module_of(node));
         } else {
             visit::visit_item(self, node);

@@ -67,9 +67,9 @@ pub use rules::{POLICY, Rules};
 pub use scope::{KvraftKind, Scope, Style};
 pub use workspace::{Files, enclosing_workspace, find, is_handout};
 
-use cut::CutFile;
-use links::Omitted;
-use workspace::{TASK_PAGE, WITHOUT_TESTS};
+use cut::StubbedFile;
+use links::OmittedContent;
+use workspace::{CRATES_WITH_OMITTED_TESTS, TASK_PAGE};
 
 /// The crates whose unit tests need the reference solutions.
 const TESTED_WITH_REFERENCE: [&str; 2] = ["tools/grading", "tools/handout"];
@@ -89,7 +89,7 @@ impl Handout {
     /// Fails if the folder is not the reference, or no function is marked for a requested part.
     pub fn new(workspace: &Path, scope: &Scope) -> Result<Handout, Error> {
         let mut handout = Self::without_solution(workspace, scope, |_| true)?;
-        handout.adapt(scope)?;
+        handout.adapt_workspace_files(scope)?;
         handout.remove_dead_references(workspace, scope)?;
         let has_stub = |part: &&str| handout.stubs.iter().any(|(_, stub)| stub.part == **part);
         let missing: Vec<String> = scope
@@ -125,16 +125,16 @@ impl Handout {
         files.retain(|path, _| is_wanted(path));
         real_servers::remove(&mut files)?;
         for tool in TESTED_WITH_REFERENCE {
-            features::remove(&mut files, Path::new(tool), &[features::TEST])?;
+            features::remove(&mut files, Path::new(tool), &[features::TEST_PSEUDO_FEATURE])?;
         }
         let mut handout = Handout { files, stubs: Vec::new(), removed: Vec::new() };
         if scope.style() == Style::Blank {
-            blank::replace(&mut handout.files, workspace, scope)?;
+            blank::replace_with_blank_solution(&mut handout.files, workspace, scope)?;
         } else {
-            handout.cut(scope)?;
+            handout.stub_out_student_code(scope)?;
         }
         if scope.kvraft() == KvraftKind::Course {
-            plain_kvraft::replace(&mut handout.files, workspace, scope)?;
+            plain_kvraft::replace_with_plain_kvraft(&mut handout.files, workspace, scope)?;
         }
         Ok(handout)
     }
@@ -177,17 +177,17 @@ impl Handout {
 
     /// Removes the code that the student must write from the lab's source files, and records what
     /// was removed.
-    fn cut(&mut self, scope: &Scope) -> Result<(), Error> {
+    fn stub_out_student_code(&mut self, scope: &Scope) -> Result<(), Error> {
         let src = Path::new(scope.lab().folder()).join("src");
         let is_solution =
             |path: &&PathBuf| path.extension() == Some(OsStr::new("rs")) && path.starts_with(&src);
         for path in self.files.keys().filter(is_solution).cloned().collect::<Vec<_>>() {
             let Some(text) = self.text(&path)? else { continue };
-            let cut = cut::solution(&text, scope, &|module| {
+            let cut = cut::stub_out_solution(&text, scope, &|module| {
                 workspace::module_text(&self.files, &path, module)
             });
             let cut = cut.map_err(|error| Error::Invalid(path.clone(), error.to_string()))?;
-            let CutFile { text, stubs, removed, modules } = cut;
+            let StubbedFile { text, stubs, removed, modules } = cut;
             self.files.insert(path.clone(), text.into());
             self.stubs.extend(stubs.into_iter().map(|stub| (path.clone(), stub)));
             self.removed.extend(removed);
@@ -199,13 +199,13 @@ impl Handout {
     }
 
     /// Adapts the manifests, the lock file and the example tests, and generates the first pages.
-    fn adapt(&mut self, scope: &Scope) -> Result<(), Error> {
+    fn adapt_workspace_files(&mut self, scope: &Scope) -> Result<(), Error> {
         let Some(root) = self.text(Path::new("Cargo.toml"))? else { return Ok(()) };
         let omitted = manifest::omitted_crates(&root, scope)
             .map_err(|error| Error::Invalid("Cargo.toml".into(), error.to_string()))?;
         self.edit_toml("Cargo.toml", |root| manifest::adapt_workspace(root, scope, &omitted))?;
         self.edit_toml("Cargo.lock", |lock| manifest::adapt_lock_file(lock, &omitted))?;
-        for folder in WITHOUT_TESTS {
+        for folder in CRATES_WITH_OMITTED_TESTS {
             let path = format!("{folder}/Cargo.toml");
             self.edit_toml(&path, |tool| manifest::remove_dependencies(tool, &omitted))?;
         }
@@ -215,7 +215,7 @@ impl Handout {
         };
         remove_examples(&mut self.files, |lab| scope.contains(lab), has_own_design);
         self.files.insert("README.md".into(), pages::readme(scope).into());
-        let page = pages::task(scope, &self.stubs().collect::<Vec<_>>());
+        let page = pages::render_task_page(scope, &self.stubs().collect::<Vec<_>>());
         self.files.insert(TASK_PAGE.into(), page.into());
         Ok(())
     }
@@ -242,20 +242,20 @@ impl Handout {
         let names = scope.omitted_names();
         for path in self.files.keys().filter(is_page).cloned().collect::<Vec<_>>() {
             let Some(text) = self.text(&path)? else { continue };
-            let text = pages::adapt(&text, scope);
+            let text = pages::adapt_page_to_scope(&text, scope);
             let is_present = |named: &Path| self.files.keys().any(|path| path.starts_with(named));
             // Ignore `target`, because a handout must not depend on whether the reference was
             // built.
             let is_omitted = |named: &Path| {
                 !named.starts_with("target") && workspace.join(named).exists() && !is_present(named)
             };
-            let omitted = Omitted {
+            let omitted = OmittedContent {
                 file: &is_omitted,
                 names: &names,
                 tests_end_in_part: scope.lab().edition() == Edition::Spring2022,
                 word: &is_unknown,
             };
-            let text = links::without_omitted(&text, &path, &omitted);
+            let text = links::remove_omitted_passages(&text, &path, &omitted);
             self.files.insert(path, text.into());
         }
         chapters::remove_unused_images(&mut self.files);
@@ -332,8 +332,10 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     handout.write(dir)?;
     let (parts, first) = (scope.parts().join(", "), scope.parts()[0]);
     let task = match scope.style() {
-        Style::Guided => format!("you write {} functions of part {parts}", handout.stubs.len()),
-        Style::Blank => format!("you design and write part {parts}"),
+        Style::Guided => {
+            format!("your task is to write {} functions of part {parts}", handout.stubs.len())
+        }
+        Style::Blank => format!("your task is to design and write part {parts}"),
     };
     let make = format!("make -C {}", shell::path(dir));
     let mut text = format!("{}: {task}\n", dir.display());

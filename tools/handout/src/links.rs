@@ -22,7 +22,7 @@ fn regex(text: &str) -> Regex {
 }
 
 /// Describes what a handout omits.
-pub(crate) struct Omitted<'a> {
+pub(crate) struct OmittedContent<'a> {
     /// Returns whether a file exists only in the full workspace.
     pub(crate) file: &'a dyn Fn(&Path) -> bool,
     /// The names of the omitted parts and labs, as they appear in targets such as `make test-3A`.
@@ -36,11 +36,15 @@ pub(crate) struct Omitted<'a> {
 /// Removes everything from a page that names something omitted. Table rows and commands are removed
 /// individually, and anything else as a whole paragraph, along with the text that only introduced
 /// it. `page` is the page's path.
-pub(crate) fn without_omitted(text: &str, page: &Path, omitted: &Omitted<'_>) -> String {
+pub(crate) fn remove_omitted_passages(
+    text: &str,
+    page: &Path,
+    omitted: &OmittedContent<'_>,
+) -> String {
     let mentions_omitted = |text: &str| {
         let in_tests = TEST_PART.captures_iter(text).filter(|_| omitted.tests_end_in_part);
         let mut parts = TARGET_PART.captures_iter(text).chain(in_tests);
-        paths(text, page).iter().any(|path| (omitted.file)(path))
+        mentioned_paths(text, page).iter().any(|path| (omitted.file)(path))
             || parts.any(|part| omitted.names.iter().any(|name| *name == part[1]))
             || tests_and_targets(text).iter().any(|word| (omitted.word)(word))
     };
@@ -48,11 +52,11 @@ pub(crate) fn without_omitted(text: &str, page: &Path, omitted: &Omitted<'_>) ->
         |line: &str| ["|", "make ", "less ", "* "].iter().any(|start| line.starts_with(start));
     let mut kept: Vec<String> = Vec::new();
     let mut previous_was_removed = false;
-    for block in blocks(text) {
+    for block in split_markdown_blocks(text) {
         // Also remove a picture that follows a removed paragraph, since it is meaningless alone.
         previous_was_removed &= block.is_empty() || block.starts_with("![");
         let stays = |item: &&String| !is_row(item) || !mentions_omitted(item);
-        let all = items(&block);
+        let all = split_lines_or_list_items(&block);
         let others: Vec<&str> =
             all.iter().filter(|item| !is_row(item)).map(String::as_str).collect();
         let left: Vec<&str> = all.iter().filter(stays).map(String::as_str).collect();
@@ -75,7 +79,7 @@ pub(crate) fn without_omitted(text: &str, page: &Path, omitted: &Omitted<'_>) ->
 }
 
 /// Splits a page into paragraphs, tables, lists, and whole code blocks.
-fn blocks(text: &str) -> Vec<String> {
+fn split_markdown_blocks(text: &str) -> Vec<String> {
     let mut blocks = vec![String::new()];
     let mut is_code = false;
     for line in text.lines() {
@@ -94,7 +98,7 @@ fn blocks(text: &str) -> Vec<String> {
 }
 
 /// Splits a block into lines, or a list into its items.
-fn items(block: &str) -> Vec<String> {
+fn split_lines_or_list_items(block: &str) -> Vec<String> {
     let mut items: Vec<String> = Vec::new();
     for line in block.lines() {
         match items.last_mut() {
@@ -108,19 +112,19 @@ fn items(block: &str) -> Vec<String> {
 }
 
 /// Returns the level of a heading, or 0 for any other line.
-fn depth(line: &str) -> usize {
+fn heading_level(line: &str) -> usize {
     let marks = line.len() - line.trim_start_matches('#').len();
     if line[marks..].starts_with(' ') { marks } else { 0 }
 }
 
 /// Removes headings whose sections are empty.
 fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
-    let is_heading = |block: &str| depth(block) > 0 && !block.contains('\n');
+    let is_heading = |block: &str| heading_level(block) > 0 && !block.contains('\n');
     for at in (1..blocks.len()).rev() {
         let next = blocks
             .get(at + 1)
-            .map_or(1, |next| if is_heading(next) { depth(next) } else { usize::MAX });
-        if is_heading(&blocks[at]) && next <= depth(&blocks[at]) {
+            .map_or(1, |next| if is_heading(next) { heading_level(next) } else { usize::MAX });
+        if is_heading(&blocks[at]) && next <= heading_level(&blocks[at]) {
             blocks.remove(at);
         }
     }
@@ -129,14 +133,14 @@ fn without_empty_sections(mut blocks: Vec<String>) -> Vec<String> {
 
 /// Returns the test names and `make` commands in a text, except words that only look like tests.
 pub(crate) fn tests_and_targets(text: &str) -> Vec<String> {
-    const NOT_TESTS: [&str; 3] = ["TestMine", "TestCase", "TestName"];
+    const NON_TEST_PREFIXES: [&str; 3] = ["TestMine", "TestCase", "TestName"];
     let found = WORD.captures_iter(text).map(|captures| captures[0].to_owned());
-    found.filter(|word| !NOT_TESTS.iter().any(|prefix| word.starts_with(prefix))).collect()
+    found.filter(|word| !NON_TEST_PREFIXES.iter().any(|prefix| word.starts_with(prefix))).collect()
 }
 
 /// Returns the possible paths in a text. Link targets are resolved relative to the page, and words
 /// in code relative to both the page and the root.
-fn paths(text: &str, page: &Path) -> Vec<PathBuf> {
+fn mentioned_paths(text: &str, page: &Path) -> Vec<PathBuf> {
     let folder = page.parent().unwrap_or(Path::new(""));
     let commands = text.lines().filter(|line| line.trim_start_matches("$ ").starts_with("make "));
     let code = CODE.find_iter(text).map(|found| found.as_str()).chain(commands);
@@ -216,13 +220,13 @@ make hint TEST=TestBasic3A
 
 $ make watch-3A
 ";
-        let omitted = Omitted {
+        let omitted = OmittedContent {
             file: &|path| path.starts_with("gone"),
             names: &["3A".into(), "3".into()],
             tests_end_in_part: true,
             word: &|word| word == "TestGone",
         };
-        let kept = without_omitted(text, Path::new("a/README.md"), &omitted);
+        let kept = remove_omitted_passages(text, Path::new("a/README.md"), &omitted);
         let expected = "\
 # Title
 

@@ -8,18 +8,18 @@ use syn::{Attribute, Expr, Lit, Meta};
 use crate::Lab;
 
 /// The text that every mark starts with.
-const START: &str = "// lab:";
+const LAB_COMMENT_PREFIX: &str = "// lab:";
 
 /// A parsed comment that marks a function for students to write: `// lab: 2A`, `// lab: 2A, helper`
 /// or `// lab: 2C, until then: None`.
-pub(crate) struct Mark<'a> {
+pub(crate) struct LabComment<'a> {
     /// The part in which the student writes the function, such as `2A`.
     pub(crate) part: &'a str,
-    pub(crate) body: Body<'a>,
+    pub(crate) body: BodyReplacement<'a>,
 }
 
 /// What replaces a marked function's body in a handout.
-pub(crate) enum Body<'a> {
+pub(crate) enum BodyReplacement<'a> {
     /// A `todo!` that says what to do.
     Todo,
     /// Nothing. The whole function is removed, because only our solution needs it.
@@ -29,27 +29,29 @@ pub(crate) enum Body<'a> {
     UntilThen(&'a str),
 }
 
-impl<'a> Mark<'a> {
+impl<'a> LabComment<'a> {
     /// Returns whether this line starts like a `// lab:` comment. It may still be malformed.
-    pub(crate) fn looks_like_mark(line: &str) -> bool {
-        line.trim_start().starts_with(START)
+    pub(crate) fn looks_like_lab_comment(line: &str) -> bool {
+        line.trim_start().starts_with(LAB_COMMENT_PREFIX)
     }
 
     /// Parses a `// lab:` comment, or returns `None` if the line is not a valid one.
     pub(crate) fn parse(line: &'a str) -> Option<Self> {
-        let rest = line.trim().strip_prefix(START)?.trim_start();
+        let rest = line.trim().strip_prefix(LAB_COMMENT_PREFIX)?.trim_start();
         let (part, body) = match rest.split_once(", ") {
-            None => (rest, Body::Todo),
-            Some((part, "helper")) => (part, Body::Helper),
-            Some((part, more)) => (part, Body::UntilThen(more.strip_prefix("until then: ")?)),
+            None => (rest, BodyReplacement::Todo),
+            Some((part, "helper")) => (part, BodyReplacement::Helper),
+            Some((part, more)) => {
+                (part, BodyReplacement::UntilThen(more.strip_prefix("until then: ")?))
+            }
         };
-        Lab::of_part(part).is_some_and(Lab::has_guided_style).then_some(Mark { part, body })
+        Lab::of_part(part).is_some_and(Lab::has_guided_style).then_some(LabComment { part, body })
     }
 }
 
 /// Returns the student's task: the first paragraph of a function's documentation as one line,
 /// without links and emphasis.
-pub(crate) fn task(attributes: &[Attribute]) -> String {
+pub(crate) fn task_description(attributes: &[Attribute]) -> String {
     static LINK: LazyLock<Regex> =
         LazyLock::new(|| Regex::new(r"\[(`?[^\]]*`?)\](\([^)]*\))?").expect("a valid expression"));
     let lines = attributes.iter().filter_map(documentation).take_while(|line| !line.is_empty());

@@ -36,14 +36,14 @@ pub(crate) struct GatedItems<'a> {
 }
 
 impl<'a> GatedItems<'a> {
-    pub(crate) fn of(file: &File, is_gate: &'a dyn Fn(&Attribute) -> bool) -> Self {
+    pub(crate) fn find_in_file(file: &File, is_gate: &'a dyn Fn(&Attribute) -> bool) -> Self {
         let mut gated = GatedItems { is_gate, items: Vec::new(), modules: Vec::new() };
         gated.visit_file(file);
         gated
     }
 
     /// Records `node` if it has a matching attribute, and returns whether it does.
-    fn records(&mut self, attributes: &[Attribute], node: &impl Spanned) -> bool {
+    fn record_if_gated(&mut self, attributes: &[Attribute], node: &impl Spanned) -> bool {
         let is_gated = attributes.iter().any(self.is_gate);
         if is_gated {
             self.items.push(node.span().byte_range());
@@ -54,7 +54,7 @@ impl<'a> GatedItems<'a> {
 
 impl<'ast> Visit<'ast> for GatedItems<'_> {
     fn visit_item(&mut self, item: &'ast Item) {
-        if !self.records(attributes_of(item), item) {
+        if !self.record_if_gated(attributes_of(item), item) {
             return visit::visit_item(self, item);
         }
         self.modules.extend(module_of(item));

@@ -50,7 +50,7 @@ pub(crate) fn replace_section(text: &str, name: &str, replacement: Option<&str>)
 
 /// Removes a page's sections about omitted labs. For a blank handout, also removes those about the
 /// reference's functions, and points links to the handout's empty implementation.
-pub(crate) fn adapt(text: &str, scope: &Scope) -> String {
+pub(crate) fn adapt_page_to_scope(text: &str, scope: &Scope) -> String {
     let is_blank = scope.style() == Style::Blank;
     let mut text = replace_section(text, "guided", is_blank.then_some(""));
     for lab in Lab::ALL {
@@ -68,14 +68,16 @@ pub(crate) fn adapt(text: &str, scope: &Scope) -> String {
 }
 
 /// Returns `HANDOUT.md`, with the commands and all functions that are left to be written.
-pub(crate) fn task(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
+pub(crate) fn render_task_page(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     let (lab, first) = (scope.lab(), scope.parts()[0]);
-    let mut steps = if scope.style() == Style::Blank { BLANK } else { GUIDED }.to_owned();
+    let mut steps =
+        if scope.style() == Style::Blank { BLANK_INSTRUCTIONS } else { GUIDED_INSTRUCTIONS }
+            .to_owned();
     if lab.has_guided_style() || lab.original() != lab {
-        steps += if scope.style() == Style::Blank { INTERFACE_FILE } else { "" };
+        steps += if scope.style() == Style::Blank { INTERFACE_FILE_PARAGRAPH } else { "" };
     }
     if scope.kvraft() == KvraftKind::Course {
-        steps += PLAIN_KVRAFT;
+        steps += PLAIN_KVRAFT_PARAGRAPH;
     }
     let mut page = format!("# Your task: {lab}\n{steps}\n```\n");
     let mut command = |command: &str, comment: &str| {
@@ -89,7 +91,7 @@ pub(crate) fn task(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     command(&format!("watch-{first}"), "runs the tests whenever you save, the failed ones first");
     command("hint TEST=NAME", "explains what a test checks and why it usually fails");
     command("hand-in", "creates the archive to submit, and shows its points");
-    page += &format!("```\n{ADVICE}{}", chapters::reading_list(scope));
+    page += &format!("```\n{GENERAL_ADVICE}{}", chapters::reading_list(scope));
     let mut page = page
         .replace("TASK_PAGE", &lab.task_page())
         .replace("FOLDER", lab.folder())
@@ -105,28 +107,28 @@ pub(crate) fn task(scope: &Scope, stubs: &[(&Path, &Stub)]) -> String {
     page
 }
 
-const GUIDED: &str = "
+const GUIDED_INSTRUCTIONS: &str = "
 Read the lab page, [TASK_PAGE](TASK_PAGE), and then write the functions that are listed below. Each
 of them already has its signature and documentation, and a `todo!` that says what it must do. The
 tests use only the interface on the lab page, so you may delete the rest if you prefer another design.
 ";
 
-const BLANK: &str = "
+const BLANK_INSTRUCTIONS: &str = "
 1. Read the lab page, [TASK_PAGE](TASK_PAGE). It describes the task, its rules, and the interface that the tests use.
 2. Answer the questions in [FOLDER/STRUCTURE.md](FOLDER/STRUCTURE.md) on paper. The design is the harder half of the lab.
 3. Write your solution in `FOLDER/src`. The code there compiles, but does nothing yet.
 ";
 
-const INTERFACE_FILE: &str = "
+const INTERFACE_FILE_PARAGRAPH: &str = "
 `SUITE/src/interface.rs` shows how the tests call your code.
 ";
 
-const PLAIN_KVRAFT: &str = "
+const PLAIN_KVRAFT_PARAGRAPH: &str = "
 The crate `kvraft` is a typical solution of Lab 3. It stores keys and values, and has no layers that
 another service could reuse. You may copy code from it, or from your own solution of Lab 3.
 ";
 
-const ADVICE: &str = "
+const GENERAL_ADVICE: &str = "
 Do not share a target folder (`CARGO_TARGET_DIR`) with another copy of this workspace, because cargo
 confuses crates of the same name. If you have done another lab on this machine,
 `make reuse FROM=../its-folder` copies its compiled dependencies, which halves the first build.

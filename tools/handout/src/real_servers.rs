@@ -8,7 +8,7 @@ use toml_edit::{Array, DocumentMut, Item, TableLike, Value};
 use crate::{Error, Files, features, manifest};
 
 /// The features of the lab crates and the framework that only real servers use.
-const FEATURES: [&str; 8] =
+const REAL_SERVER_FEATURES: [&str; 8] =
     ["disk", "faults", "programs", "programs-tests", "read-index", "server", "servers", "tcp"];
 
 /// Removes everything that only real servers use. Code is recognised by its feature gate, wherever
@@ -40,11 +40,11 @@ pub(crate) fn remove(files: &mut Files) -> Result<(), Error> {
 /// # Errors
 /// Fails if one of the files is not valid Rust.
 pub fn remove_from_sources(files: &mut Files, folder: &Path) -> Result<(), Error> {
-    features::remove(files, folder, &FEATURES)
+    features::remove(files, folder, &REAL_SERVER_FEATURES)
 }
 
 fn has_server_feature(features: &dyn TableLike) -> bool {
-    FEATURES.iter().any(|feature| features.contains_key(feature))
+    REAL_SERVER_FEATURES.iter().any(|feature| features.contains_key(feature))
 }
 
 /// Removes the programs, tests, benchmarks and examples that need one of the features, and returns
@@ -76,14 +76,14 @@ fn remove_targets(document: &mut DocumentMut) -> Vec<PathBuf> {
 }
 
 fn is_server_feature(feature: &Value) -> bool {
-    feature.as_str().is_some_and(|feature| FEATURES.contains(&feature))
+    feature.as_str().is_some_and(|feature| REAL_SERVER_FEATURES.contains(&feature))
 }
 
 /// Removes the features, and the dependencies that no remaining feature needs.
 fn remove_features(document: &mut DocumentMut) {
     let Some(features) = document["features"].as_table_like_mut() else { return };
     let mut unused: Vec<String> = Vec::new();
-    for feature in FEATURES {
+    for feature in REAL_SERVER_FEATURES {
         let enabled =
             features.remove(feature).and_then(|item| item.as_array().cloned()).unwrap_or_default();
         let enabled = enabled

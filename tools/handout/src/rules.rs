@@ -7,7 +7,7 @@ use crate::{Files, pages};
 /// The policy file's path in a handout.
 pub const POLICY: &str = "policy.toml";
 /// The page that describes the policy.
-const PAGE: &str = "docs/src/hand-in.md";
+const HAND_IN_PAGE: &str = "docs/src/hand-in.md";
 
 /// The part of a policy that students may see.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ pub struct Rules {
 /// Adds the rules to a handout's files.
 pub(crate) fn add(files: &mut Files, rules: &Rules) {
     files.insert(POLICY.into(), rules.policy.clone().into_bytes());
-    let Some(page) = files.get_mut(Path::new(PAGE)) else { return };
+    let Some(page) = files.get_mut(Path::new(HAND_IN_PAGE)) else { return };
     *page =
         pages::replace_section(&String::from_utf8_lossy(page), "policy", Some(&rules.description))
             .into_bytes();

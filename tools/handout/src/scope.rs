@@ -27,7 +27,7 @@ pub enum KvraftKind {
 
 /// The folders of the crates that belong to no lab, each with the labs that need it. If no lab is
 /// listed, every handout contains the crate. Crates that are missing here are never handed out.
-const SUPPORT: &[(&str, &[&str])] = &[
+const SUPPORT_CRATES: &[(&str, &[&str])] = &[
     ("labgob", &[]),
     ("labrpc", &[]),
     ("support/known-tokio", &[]),
@@ -141,7 +141,7 @@ impl Scope {
         let used = self.lab.prerequisites().flat_map(Lab::reference_uses);
         let solutions = labs().chain(used).map(Lab::folder);
         let suites = labs().map(|lab| lab.row().suite_folder);
-        let support = SUPPORT.iter().filter(|(_, needed_by)| {
+        let support = SUPPORT_CRATES.iter().filter(|(_, needed_by)| {
             needed_by.is_empty() || labs().any(|lab| needed_by.contains(&lab.name()))
         });
         let mut folders: Vec<_> =

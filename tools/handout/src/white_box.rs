@@ -10,16 +10,16 @@ use crate::{Error, Files, Lab, features, real_servers};
 
 /// The feature that enables a suite's white-box tests, and the feature that enables its Redis
 /// clients for the real servers.
-const FEATURES: [&str; 2] = ["inside", "redis"];
+const WHITE_BOX_FEATURES: [&str; 2] = ["inside", "redis"];
 
 /// Turns off the white-box tests of `lab`'s solution in the manifest of every suite that has some.
 pub fn disable(files: &mut Files, lab: Lab) {
     for suite in lab.row().known_to.iter().filter_map(|suite| lab_with(suite)) {
-        disable_in(files, Path::new(suite.suite_folder));
+        disable_in_suite(files, Path::new(suite.suite_folder));
     }
 }
 
-fn disable_in(files: &mut Files, suite: &Path) {
+fn disable_in_suite(files: &mut Files, suite: &Path) {
     if let Some(manifest) = files.get_mut(&suite.join("Cargo.toml")) {
         *manifest = without_white_box_tests(&String::from_utf8_lossy(manifest)).into();
     }
@@ -28,8 +28,8 @@ fn disable_in(files: &mut Files, suite: &Path) {
 /// Removes the code of the white-box tests from the suite of `lab`.
 pub(crate) fn remove(files: &mut Files, lab: Lab) -> Result<(), Error> {
     let suite = Path::new(lab.row().suite_folder);
-    disable_in(files, suite);
-    features::remove(files, suite, &FEATURES)
+    disable_in_suite(files, suite);
+    features::remove(files, suite, &WHITE_BOX_FEATURES)
 }
 
 /// Returns the source files that every solution from a guided handout of `lab` has. These are the
@@ -44,6 +44,6 @@ pub fn guided_sources(workspace: &Files, lab: Lab) -> Result<Vec<PathBuf>, Error
         path.starts_with(folder.join("src")) || *path == folder.join("Cargo.toml")
     });
     real_servers::remove(&mut files)?;
-    features::remove(&mut files, folder, &[features::TEST])?;
+    features::remove(&mut files, folder, &[features::TEST_PSEUDO_FEATURE])?;
     Ok(files.into_keys().filter(|path| path.starts_with(folder.join("src"))).collect())
 }

@@ -15,7 +15,7 @@ pub(crate) const TASK_PAGE: &str = "HANDOUT.md";
 
 /// The general files of the workspace, such as its build configuration, that are handed out. The
 /// remaining ones are needed only for work on the reference solutions.
-const FILES: &[&str] = &[
+const GENERAL_WORKSPACE_FILES: &[&str] = &[
     ".gitignore",
     ".vscode/settings.json",
     "Cargo.lock",
@@ -37,12 +37,13 @@ const IN_MEMORY_LOG: &str = "tests/solutions/stand-in-raft";
 
 /// The folder of the crates that replace the lab solutions in the test programs when each server
 /// has its own process, as in `make test-2A ISOLATE=1`.
-const STAND_INS: &str = "tests/isolation/stand-ins";
+const REPLACEMENT_CRATES_FOLDER: &str = "tests/isolation/stand-ins";
 
-/// The folder of a crate's own tests. It is handed out unless the crate is in `WITHOUT_TESTS`.
-const OWN_TESTS: &str = "tests";
+/// The folder of a crate's own tests. It is handed out unless the crate is in
+/// `CRATES_WITH_OMITTED_TESTS`.
+const CRATE_TESTS_FOLDER: &str = "tests";
 /// The crates whose tests are omitted, because they cover the framework or the whole documentation.
-pub(crate) const WITHOUT_TESTS: [&str; 9] = [
+pub(crate) const CRATES_WITH_OMITTED_TESTS: [&str; 9] = [
     "tools/xtask",
     "tools/lab",
     "tools/watch",
@@ -87,13 +88,14 @@ fn is_workspace(folder: &Path) -> bool {
 /// Reads the files that are handed out, unchanged. This needs neither git nor a repository.
 pub(crate) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
     let mut files = Files::new();
-    for name in FILES {
+    for name in GENERAL_WORKSPACE_FILES {
         if workspace.join(name).is_file() {
             files.insert(name.into(), fs::read(workspace.join(name))?);
         }
     }
     for folder in scope.folders() {
-        let own_tests = (!WITHOUT_TESTS.contains(&folder)).then_some(OWN_TESTS);
+        let own_tests =
+            (!CRATES_WITH_OMITTED_TESTS.contains(&folder)).then_some(CRATE_TESTS_FOLDER);
         for name in CRATE_ENTRIES.into_iter().chain(own_tests) {
             read_all(workspace, Path::new(folder).join(name), &mut files)?;
         }
@@ -106,7 +108,7 @@ pub(crate) fn read(workspace: &Path, scope: &Scope) -> io::Result<Files> {
         read_all(workspace, IN_MEMORY_LOG.into(), &mut files)?;
     }
     for lab in Lab::ALL.into_iter().filter(|lab| lab.supports_isolation() && scope.contains(*lab)) {
-        read_all(workspace, Path::new(STAND_INS).join(lab.folder()), &mut files)?;
+        read_all(workspace, Path::new(REPLACEMENT_CRATES_FOLDER).join(lab.folder()), &mut files)?;
     }
     Ok(files)
 }

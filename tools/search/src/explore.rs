@@ -19,7 +19,7 @@ pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
     if scenarios.is_empty() {
         note(&format!(
             "error: there is no scenario to explore for `{name}`\n  the scenarios are: {}",
-            all_scenarios()
+            all_scenario_names()
         ));
         return Ok(NOTHING_MATCHED);
     }
@@ -58,7 +58,7 @@ fn scenarios(patterns: &[String]) -> Vec<TestCase> {
 }
 
 /// Returns the names of all scenarios, separated by commas, for an error message.
-fn all_scenarios() -> String {
+fn all_scenario_names() -> String {
     let scenarios = suites::cases().into_iter().filter(|case| case.kind == Kind::World);
     let names: Vec<&str> = scenarios.map(|case| case.name).collect();
     if names.is_empty() { "none in this build".to_owned() } else { names.join(", ") }

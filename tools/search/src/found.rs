@@ -19,7 +19,7 @@ use search::{Found, Limits};
 use serde::Serialize;
 use trace::Trace;
 
-use crate::{shape::shape, summary::summary};
+use crate::{shape::failure_signature, summary::summary};
 
 /// The report of a failing schedule.
 #[derive(Debug, Serialize)]
@@ -70,15 +70,17 @@ pub(crate) async fn replay_and_save(
     let events = trace::folder().join(trace::file_name(case.part, case.name, seed, trace::SHRUNK));
     let schedule = events.with_extension("schedule");
     let (replay, message) =
-        (replay_line(case, seed, &schedule), first_line(&found.failure.message));
+        (replay_command(case, seed, &schedule), first_line(&found.failure.message));
     back_up_if_edited(&schedule, &events)?;
-    keep(&schedule, &format!("# {message}\n# {replay}\n{}", found.schedule))?;
+    write_creating_folder(&schedule, &format!("# {message}\n# {replay}\n{}", found.schedule))?;
     let (play, mode) = (Play::Schedule(schedule.clone()), TraceMode::File(events.clone()));
     let again = match traced {
         Some(trace) => fs::copy(trace, &events).map(|_| Some(found.failure.clone()))?,
         None => run(case, seed, play, mode, Limits::default()).await.record.failure,
     };
-    let is_same = again.as_ref().is_some_and(|again| shape(again) == shape(&found.failure));
+    let is_same = again
+        .as_ref()
+        .is_some_and(|again| failure_signature(again) == failure_signature(&found.failure));
     // Only the parent process knows where a run hangs, so two reports of the same hang may have
     // different messages.
     let is_known = is_same || found.failure.kind == FailureKind::Hang;
@@ -121,7 +123,7 @@ pub(crate) async fn run(
 }
 
 /// Writes a file, creating its folder if necessary.
-pub(crate) fn keep(file: &Path, text: &str) -> io::Result<()> {
+pub(crate) fn write_creating_folder(file: &Path, text: &str) -> io::Result<()> {
     let cannot = |error: io::Error| {
         io::Error::new(error.kind(), format!("cannot write {}: {error}", file.display()))
     };
@@ -171,7 +173,7 @@ impl FailureReport {
                 text +=
                     &format!("    the run fails with these decisions, and no other faults{own}:\n");
             }
-            let shown = self.decisions.len().min(SHOWN_MAX);
+            let shown = self.decisions.len().min(SHOWN_DECISIONS_MAX);
             text += &lines(&self.decisions[..shown]);
             if self.decisions.len() > shown {
                 text +=
@@ -211,11 +213,8 @@ impl FailureReport {
         if !self.cause.is_empty() {
             text += &format!("    what is wrong:\n{}", lines(&self.cause));
         }
-        text += &format!(
-            "    events: {}\n    schedule: {}\n",
-            self.events.display(),
-            self.schedule.display()
-        );
+        let (events, schedule) = (self.events.display(), self.schedule.display());
+        text += &format!("    events: {events}\n    schedule: {schedule}\n");
         text + &format!(
             "    replay: {}\n    page: make view FILE={}",
             self.replay,
@@ -225,33 +224,35 @@ impl FailureReport {
 }
 
 /// The maximum number of decisions that a report shows.
-const SHOWN_MAX: usize = 10;
+const SHOWN_DECISIONS_MAX: usize = 10;
 
 /// Returns the decisions that a report lists, and the number of omitted delays. All faults are
 /// listed. The normal message delays follow if there are only a few decisions in total.
 fn decisions_to_show(schedule: &Schedule) -> (Vec<String>, usize) {
     let (delays, faults): (Vec<_>, Vec<_>) =
         schedule.decisions().iter().partition(|decision| decision.verb == Verb::Takes);
-    let shown = if faults.len() + delays.len() <= SHOWN_MAX { delays.len() } else { 0 };
+    let shown = if faults.len() + delays.len() <= SHOWN_DECISIONS_MAX { delays.len() } else { 0 };
     let decisions = faults.into_iter().chain(delays[..shown].iter().copied());
-    (decisions.map(explained).collect(), delays.len() - shown)
+    (decisions.map(describe_decision).collect(), delays.len() - shown)
 }
 
 /// Formats a decision, with an explanation for cryptic lines such as `cut 2 of 0: happens`.
-fn explained(decision: &Decision) -> String {
+fn describe_decision(decision: &Decision) -> String {
     match decision.about.split_once(" of ").filter(|_| decision.verb == Verb::Happens) {
-        Some((fault, "the servers")) => format!("{decision} (the test's own {fault})"),
-        Some((fault, server)) => format!("{decision} (the test's own {fault} of server {server})"),
+        Some((fault, "the servers")) => format!("{decision} (the test itself causes {fault})"),
+        Some((fault, server)) => {
+            format!("{decision} (the test itself causes {fault} of server {server})")
+        }
         None => decision.to_string(),
     }
 }
 
 /// The maximum number of lines of a failure message, and of characters per line.
-const MESSAGE: [usize; 2] = [5, 110];
+const MESSAGE_MAX_LINES_AND_WIDTH: [usize; 2] = [5, 110];
 
 /// Shortens a message to a few short lines. A value is joined to the line that introduces it.
 fn shortened(message: &str) -> String {
-    let [lines_max, width] = MESSAGE;
+    let [lines_max, width] = MESSAGE_MAX_LINES_AND_WIDTH;
     let mut lines: Vec<String> = Vec::new();
     for line in message.lines() {
         match lines.last_mut().filter(|last| last.ends_with(':')) {
@@ -262,7 +263,7 @@ fn shortened(message: &str) -> String {
     lines.iter().take(lines_max).map(|line| trace::cut(line, width)).collect::<Vec<_>>().join("\n")
 }
 
-fn replay_line(case: &TestCase, seed: u64, schedule: &Path) -> String {
+fn replay_command(case: &TestCase, seed: u64, schedule: &Path) -> String {
     let pattern = select::pattern(case, &suites::cases());
     let schedule = shell::path(schedule);
     format!(
@@ -316,10 +317,10 @@ mod tests {
     /// The test's own server faults are worded differently from other decisions.
     #[test]
     fn a_fault_of_the_test_is_explained() {
-        let explained = |line| explained(&Decision::read(line).expect("a decision"));
+        let explained = |line| describe_decision(&Decision::read(line).expect("a decision"));
         assert_eq!(
             explained("cut 2 of 0: happens"),
-            "cut 2 of 0: happens (the test's own cut 2 of server 0)"
+            "cut 2 of 0: happens (the test itself causes cut 2 of server 0)"
         );
         assert_eq!(explained("save 2 of 0: crash"), "save 2 of 0: crash");
     }

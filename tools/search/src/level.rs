@@ -18,7 +18,7 @@ use crate::{
 /// The parameters of one level of the search. A level tries the schedules with one particular
 /// number of faults.
 #[derive(Clone, Copy)]
-pub(crate) struct Level<'a> {
+pub(crate) struct SearchLevel<'a> {
     pub(crate) case: TestCase,
     /// The suite that contains the scenario.
     pub(crate) suite: &'a Suite,
@@ -42,9 +42,9 @@ pub(crate) struct Outcome {
 }
 
 /// A search stops by itself when its time is up. Its process then has this long to exit.
-const GRACE: Duration = Duration::from_secs(30);
+const EXIT_GRACE_PERIOD: Duration = Duration::from_secs(30);
 
-impl Level<'_> {
+impl SearchLevel<'_> {
     /// Runs the search.
     ///
     /// # Errors
@@ -53,7 +53,7 @@ impl Level<'_> {
         let folder = tempfile::tempdir()?;
         let started = Instant::now();
         if self.faults == 0 {
-            let fault_free = self.fault_free(&folder.path().join("fault_free")).await?;
+            let fault_free = self.run_without_faults(&folder.path().join("fault_free")).await?;
             return Ok(Outcome { took: started.elapsed(), ..fault_free });
         }
         let shares = self.options.jobs as u64;
@@ -69,7 +69,7 @@ impl Level<'_> {
             start: self.options.start.clone(),
         };
         let mut searches: FuturesUnordered<_> =
-            (0..shares).map(|share| self.share(order(share))).collect();
+            (0..shares).map(|share| self.run_search_process(order(share))).collect();
         let mut all = Outcome { is_whole: true, ..Outcome::default() };
         while let Some(share) = searches.next().await {
             let share = share?;
@@ -86,7 +86,7 @@ impl Level<'_> {
 
     /// Executes the only schedule that has no additional faults. This is a normal test run, so its
     /// guard thread reports where it hangs.
-    async fn fault_free(&self, file: &Path) -> io::Result<Outcome> {
+    async fn run_without_faults(&self, file: &Path) -> io::Result<Outcome> {
         fs::write(file, "")?;
         let ended = self.run(Play::Schedule(file.to_owned()), Limits::default()).await;
         match ended.record.failure {
@@ -104,9 +104,9 @@ impl Level<'_> {
     }
 
     /// Runs one search process on its share of the schedules, and returns its outcome.
-    async fn share(&self, order: SearchOrder) -> io::Result<Outcome> {
+    async fn run_search_process(&self, order: SearchOrder) -> io::Result<Outcome> {
         let report = order.report.clone();
-        let limits = Limits { wall: Some(self.time + GRACE), ..Limits::default() };
+        let limits = Limits { wall: Some(self.time + EXIT_GRACE_PERIOD), ..Limits::default() };
         let ended = self.run(Play::Search(order), limits).await;
         let outcome = read(&report)?;
         match ended.record.failure {

@@ -8,16 +8,16 @@ use std::{
 use protocol::{Start, TestCase};
 use runner::{output::grouped, suites::Suite};
 
-use crate::{Found, level::Level};
+use crate::{Found, level::SearchLevel};
 
 /// The assumed number of schedules per second and process, until the rate has been measured.
-const USUAL_RATE: f64 = 1000.0;
+const ASSUMED_SCHEDULES_PER_SECOND: f64 = 1000.0;
 /// The fraction of the remaining time that the search plans to use. The rest is a margin, because
 /// the estimates are inexact.
-const PLANNED: f64 = 0.8;
+const TIME_BUDGET_FRACTION: f64 = 0.8;
 /// The minimum number of schedules for measuring the rate. With fewer, starting the processes takes
 /// most of the time.
-const SAMPLE_MIN: u64 = 500;
+const SCHEDULES_TO_MEASURE_RATE_MIN: u64 = 500;
 
 /// The options of a search.
 #[derive(Clone, Debug)]
@@ -39,7 +39,7 @@ pub struct SearchOptions {
 
 /// How many of the schedules with one particular number of faults were tried.
 #[derive(Debug, Default, PartialEq)]
-struct Tried {
+struct LevelCoverage {
     tried: u64,
     /// The estimated total number of schedules.
     total: u64,
@@ -56,7 +56,7 @@ struct Scenario<'a> {
 /// Estimates the number of schedules with one more fault, given the numbers of schedules with 0, 1,
 /// 2 … faults. Each known schedule can be extended by any single fault, but the same faults in a
 /// different order count only once.
-fn expected(schedules: &[u64]) -> u64 {
+fn estimate_next_level_size(schedules: &[u64]) -> u64 {
     match schedules {
         [] => 1,
         [_] => 0,
@@ -72,7 +72,7 @@ pub struct Search<'a> {
     deadline: Instant,
     /// Schedules per second, for all processes together.
     rate: f64,
-    levels: Vec<Tried>,
+    levels: Vec<LevelCoverage>,
     /// The tests that were skipped for this solution, each with the reason.
     skipped: Vec<String>,
 }
@@ -85,11 +85,13 @@ impl<'a> Search<'a> {
         scenarios: impl IntoIterator<Item = (TestCase, &'a Suite)>,
     ) -> Self {
         // The run in which the search starts has already been executed.
-        let known = options.start.as_ref().map(|_| Tried { tried: 1, total: 1, is_whole: true });
+        let known =
+            options.start.as_ref().map(|_| LevelCoverage { tried: 1, total: 1, is_whole: true });
         let schedules: Vec<u64> = known.iter().map(|level| level.tried).collect();
         let scenario = |(case, suite)| Scenario { case, suite, schedules: schedules.clone() };
         let scenarios = scenarios.into_iter().map(scenario).collect();
-        let (deadline, rate) = (Instant::now() + options.time, USUAL_RATE * options.jobs as f64);
+        let (deadline, rate) =
+            (Instant::now() + options.time, ASSUMED_SCHEDULES_PER_SECOND * options.jobs as f64);
         Search {
             options,
             scenarios,
@@ -111,8 +113,8 @@ impl<'a> Search<'a> {
     ) -> io::Result<Option<(TestCase, Found)>> {
         for faults in self.levels.len()..=self.options.faults {
             let (started, mut tried) =
-                (Instant::now(), Tried { is_whole: true, ..Tried::default() });
-            let found = self.level(faults, &mut tried).await?;
+                (Instant::now(), LevelCoverage { is_whole: true, ..LevelCoverage::default() });
+            let found = self.search_with_fault_count(faults, &mut tried).await?;
             let (runs, took) = (tried.tried, started.elapsed().as_secs_f64());
             let is_over = !tried.is_whole || self.scenarios.is_empty();
             self.levels.push(tried);
@@ -140,23 +142,25 @@ impl<'a> Search<'a> {
             // If the search starts in the middle of a run, the total number of schedules is not
             // known in advance.
             [_, first] if self.options.start.is_some() && !first.is_whole => format!(
-                "{} schedules with 1 fault tried, and there are more; none breaks an invariant",
+                "{} schedules with 1 fault tried, but more such schedules exist; none breaks an invariant",
                 grouped(first.tried)
             ),
-            levels => [&[sentence(levels)][..], &self.skipped].concat().join("\nnot tried: "),
+            levels => {
+                [&[describe_coverage(levels)][..], &self.skipped].concat().join("\nnot tried: ")
+            }
         }
     }
 
     /// Searches all scenarios with this many faults. Each gets an equal share of the remaining
     /// time.
-    async fn level(
+    async fn search_with_fault_count(
         &mut self,
         faults: usize,
-        all: &mut Tried,
+        all: &mut LevelCoverage,
     ) -> io::Result<Option<(TestCase, Found)>> {
         let (count, mut skipped) = (self.scenarios.len(), Vec::new());
         for place in 0..count {
-            let expected = expected(&self.scenarios[place].schedules);
+            let expected = estimate_next_level_size(&self.scenarios[place].schedules);
             let left = self.deadline.saturating_duration_since(Instant::now());
             if left.is_zero() {
                 all.is_whole = false;
@@ -164,11 +168,12 @@ impl<'a> Search<'a> {
                 continue;
             }
             let time = left / (count - place) as u32;
-            let fraction = self.fraction(expected, time);
+            let fraction = self.fraction_that_fits_in_time(expected, time);
             let Scenario { case, suite, .. } = self.scenarios[place];
-            let outcome = Level { case, suite, options: self.options, faults, fraction, time }
-                .search()
-                .await?;
+            let outcome =
+                SearchLevel { case, suite, options: self.options, faults, fraction, time }
+                    .search()
+                    .await?;
             all.tried += outcome.tried;
             if let Some(found) = outcome.found {
                 return Ok(Some((case, found)));
@@ -178,7 +183,7 @@ impl<'a> Search<'a> {
                 self.skipped.push(why);
                 continue;
             }
-            if outcome.tried > SAMPLE_MIN {
+            if outcome.tried > SCHEDULES_TO_MEASURE_RATE_MIN {
                 self.rate = outcome.tried as f64 / outcome.took.as_secs_f64();
             }
             let is_whole = outcome.is_whole && fraction >= 1.0;
@@ -193,19 +198,23 @@ impl<'a> Search<'a> {
 
     /// Returns the fraction of the choices for a schedule's last fault that can be tried in `time`,
     /// given `expected` schedules.
-    fn fraction(&self, expected: u64, time: Duration) -> f64 {
-        (self.rate * time.as_secs_f64() * PLANNED / expected.max(1) as f64).min(1.0)
+    fn fraction_that_fits_in_time(&self, expected: u64, time: Duration) -> f64 {
+        (self.rate * time.as_secs_f64() * TIME_BUDGET_FRACTION / expected.max(1) as f64).min(1.0)
     }
 }
 
 /// Describes how many schedules were tried with each number of faults, without finding a failure.
-fn sentence(levels: &[Tried]) -> String {
+fn describe_coverage(levels: &[LevelCoverage]) -> String {
     let whole = levels.iter().take_while(|level| level.is_whole).count();
     let all: u64 = levels[..whole].iter().map(|level| level.tried).sum();
     let mut text = match whole {
         0 => "no search was completed".to_owned(),
         _ if all == 0 => return "no scenario can be run with this solution".to_owned(),
-        _ => format!("all {} schedules with at most {} tried", grouped(all), plural(whole - 1)),
+        _ => format!(
+            "all {} schedules with at most {} tried",
+            grouped(all),
+            format_fault_count(whole - 1)
+        ),
     };
     if let Some(fraction) = levels.get(whole) {
         text += &format!(
@@ -219,12 +228,12 @@ fn sentence(levels: &[Tried]) -> String {
 }
 
 /// Formats a number of faults, such as `1 fault` or `2 faults`.
-fn plural(faults: usize) -> String {
+fn format_fault_count(faults: usize) -> String {
     if faults == 1 { "1 fault".to_owned() } else { format!("{faults} faults") }
 }
 
 fn with_faults(faults: usize) -> String {
-    format!("with {}", plural(faults))
+    format!("with {}", format_fault_count(faults))
 }
 
 #[cfg(test)]
@@ -233,23 +242,27 @@ mod tests {
 
     #[test]
     fn the_summary_claims_only_what_was_tried() {
-        let whole = |tried| Tried { tried, total: tried, is_whole: true };
-        let fraction = Tried { tried: 1200, total: 2_345_678, is_whole: false };
+        let whole = |tried| LevelCoverage { tried, total: tried, is_whole: true };
+        let fraction = LevelCoverage { tried: 1200, total: 2_345_678, is_whole: false };
         assert_eq!(
-            sentence(&[whole(1), whole(140), whole(41_092)]),
+            describe_coverage(&[whole(1), whole(140), whole(41_092)]),
             "all 41,233 schedules with at most 2 faults tried, none breaks an invariant"
         );
         assert_eq!(
-            sentence(&[whole(1), whole(140), fraction]),
+            describe_coverage(&[whole(1), whole(140), fraction]),
             "all 141 schedules with at most 1 fault tried, and 1,200 of about 2,345,678 with 2 faults, none breaks an invariant"
         );
-        assert_eq!(sentence(&[whole(0)]), "no scenario can be run with this solution");
+        assert_eq!(describe_coverage(&[whole(0)]), "no scenario can be run with this solution");
     }
 
     #[test]
     fn the_size_of_the_next_level_is_estimated() {
         assert_eq!(
-            [expected(&[]), expected(&[1, 100]), expected(&[1, 100, 5000])],
+            [
+                estimate_next_level_size(&[]),
+                estimate_next_level_size(&[1, 100]),
+                estimate_next_level_size(&[1, 100, 5000])
+            ],
             [1, 5000, 166_666]
         );
     }

@@ -7,7 +7,7 @@ use protocol::Failure;
 ///
 /// A violated invariant is identified by its name alone, because the servers and the term vary
 /// between runs.
-pub(crate) fn shape(failure: &Failure) -> String {
+pub(crate) fn failure_signature(failure: &Failure) -> String {
     let first = failure.message.lines().next().unwrap_or_default();
     let invariant = first
         .split_once("): ")
@@ -39,7 +39,9 @@ mod tests {
 
     #[test]
     fn failures_that_differ_only_in_numbers_are_the_same() {
-        let same = |one: &str, other: &str| shape(&failure(one)) == shape(&failure(other));
+        let same = |one: &str, other: &str| {
+            failure_signature(&failure(one)) == failure_signature(&failure(other))
+        };
         assert!(same(
             "one(17) failed to reach agreement\naccepted once",
             "one(4) failed to reach agreement"

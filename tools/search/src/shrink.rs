@@ -23,8 +23,8 @@ use search::{Found, Limits};
 use crate::{
     answer::Answer,
     cli,
-    found::{keep, replay_and_save, run},
-    shape::shape,
+    found::{replay_and_save, run, write_creating_folder},
+    shape::failure_signature,
 };
 
 /// Shrinks, reports, and returns the exit code.
@@ -72,10 +72,10 @@ pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
         (&recorded, failure),
         (deadline, first.record.wall_seconds),
     );
-    let smallest = shrinker.smallest(recorded.decisions()).await?;
+    let smallest = shrinker.smallest_failing_schedule(recorded.decisions()).await?;
     if smallest.is_none() && !shrinker.is_out_of_time() {
         note(
-            "error: a replay of the run's own faults fails differently, so the code under test is not deterministic",
+            "error: a replay with the same faults does not fail like the original run, so the code under test is not deterministic",
         );
         return Ok(HARNESS_FAULT);
     }
@@ -146,7 +146,7 @@ impl<'a> Shrinker<'a> {
 
     /// Returns the smallest schedule found in time, or `None` if not even the full schedule fails
     /// in the same way.
-    async fn smallest(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
+    async fn smallest_failing_schedule(&self, all: &[Decision]) -> io::Result<Option<Schedule>> {
         let is_relevant =
             |decision: &&Decision| self.with_test_faults || decision.verb != Verb::Happens;
         let all: Vec<Decision> = all.iter().filter(is_relevant).cloned().collect();
@@ -158,7 +158,8 @@ impl<'a> Shrinker<'a> {
         // Shrink the faults first, because they are few and interesting, while normal delays are
         // many.
         let is_delay = |decision: &Decision| decision.verb == Verb::Takes;
-        let (delays, faults) = self.without_kinds(all).await?.into_iter().partition(is_delay);
+        let (delays, faults) =
+            self.remove_unneeded_decision_kinds(all).await?.into_iter().partition(is_delay);
         let (faults, is_whole) = self.minimize(faults, &delays).await?;
         self.is_unfinished.set(!is_whole);
         let (delays, _) = self.minimize(delays, &faults).await?;
@@ -186,7 +187,10 @@ impl<'a> Shrinker<'a> {
 
     /// Removes whole kinds of decisions at once. Most decisions are message delays, which rarely
     /// matter.
-    async fn without_kinds(&self, mut kept: Vec<Decision>) -> io::Result<Vec<Decision>> {
+    async fn remove_unneeded_decision_kinds(
+        &self,
+        mut kept: Vec<Decision>,
+    ) -> io::Result<Vec<Decision>> {
         let kinds: [&[Verb]; 5] = [
             &[Verb::Takes, Verb::Fails, Verb::Waits, Verb::Again, Verb::Lost],
             &[Verb::Takes, Verb::Fails, Verb::Waits],
@@ -240,7 +244,7 @@ impl<'a> Shrinker<'a> {
         let mut plays = Vec::new();
         for (place, candidate) in candidates.iter().enumerate() {
             let file = self.folder.join(format!("candidate-{place}"));
-            keep(&file, &self.schedule(candidate).to_string())?;
+            write_creating_folder(&file, &self.schedule(candidate).to_string())?;
             plays.push(run(
                 &self.case,
                 self.seed,
@@ -250,9 +254,9 @@ impl<'a> Shrinker<'a> {
             ));
         }
         self.runs.set(self.runs.get() + plays.len() as u64);
-        let wanted = shape(&self.failure);
+        let wanted = failure_signature(&self.failure);
         let ended = join_all(plays).await;
-        let is_equivalent = |failure: &Failure| shape(failure) == wanted;
+        let is_equivalent = |failure: &Failure| failure_signature(failure) == wanted;
         Ok(ended.iter().position(|ended| ended.record.failure.as_ref().is_some_and(is_equivalent)))
     }
 }

@@ -15,15 +15,15 @@ const LINES_MAX: usize = 25;
 const KEY_LINES_MAX: usize = 10;
 const FAULT_LINES_MAX: usize = 6;
 /// Events within about a millisecond count as simultaneous.
-const SAME_MICROS: u64 = 1_500;
+const SIMULTANEOUS_WITHIN_MICROS: u64 = 1_500;
 /// How many lines back to look for a series, in which a server does the same thing for one log
 /// entry after another. There may be a million lines.
-const LOOK_BACK: usize = 50;
+const LOOK_BACK_LINES_MAX: usize = 50;
 /// The maximum number of servers that one line names.
-const NAMED_MAX: usize = 3;
+const SERVERS_PER_LINE_MAX: usize = 3;
 
 /// One line: an event, and the servers that do the same thing at that time.
-struct Line<'a> {
+struct SummaryLine<'a> {
     event: &'a Event,
     sentence: Sentence,
     servers: Vec<String>,
@@ -41,7 +41,7 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
             (way.lines.into_iter().map(|line| (line.micros, line.text)).collect(), FAULT_LINES_MAX)
         }
     };
-    let mut lines: Vec<_> = joined(lines).into_iter().enumerate().collect();
+    let mut lines: Vec<_> = merge_related_lines(lines).into_iter().enumerate().collect();
     lines.sort_by_key(|(place, line)| Reverse((line.sentence.weight, *place)));
     lines.truncate(most);
     lines.sort_by_key(|(place, _)| *place);
@@ -52,7 +52,7 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
 
 /// Returns the candidate lines of the summary, for all events from the start of the test to its
 /// failure.
-fn lines(trace: &Trace) -> Vec<Line<'_>> {
+fn lines(trace: &Trace) -> Vec<SummaryLine<'_>> {
     // The run that wrote the trace could parse this schedule, so it is valid.
     let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
     let (faults, messages, mut outages) =
@@ -62,9 +62,10 @@ fn lines(trace: &Trace) -> Vec<Line<'_>> {
     for (place, event) in trace.events.iter().enumerate() {
         if outages.changes_state(event)
             && Some(place) > begin
-            && let Some(sentence) = fault(&faults, &messages, event).or_else(|| event.sentence())
+            && let Some(sentence) =
+                describe_message_faults(&faults, &messages, event).or_else(|| event.sentence())
         {
-            lines.push(Line { event, sentence, servers: vec![paper_name(event.server())] });
+            lines.push(SummaryLine { event, sentence, servers: vec![paper_name(event.server())] });
         }
         if matches!(event.what(), What::Fails { .. }) {
             break;
@@ -75,14 +76,14 @@ fn lines(trace: &Trace) -> Vec<Line<'_>> {
 
 /// Merges what several servers do at the same time into one line, and keeps only the last line of a
 /// series.
-fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
-    let mut joined: Vec<Line<'_>> = Vec::new();
+fn merge_related_lines(lines: Vec<SummaryLine<'_>>) -> Vec<SummaryLine<'_>> {
+    let mut joined: Vec<SummaryLine<'_>> = Vec::new();
     for line in lines {
-        if let Some(place) = series(&joined, &line) {
+        if let Some(place) = find_previous_in_series(&joined, &line) {
             joined.remove(place);
         }
-        let is_same = |last: &&mut Line<'_>| {
-            last.event.micros().abs_diff(line.event.micros()) < SAME_MICROS
+        let is_same = |last: &&mut SummaryLine<'_>| {
+            last.event.micros().abs_diff(line.event.micros()) < SIMULTANEOUS_WITHIN_MICROS
                 && last.sentence.plural == line.sentence.plural
         };
         let (Some(last), Some(plural)) = (joined.last_mut().filter(is_same), &line.sentence.plural)
@@ -92,7 +93,7 @@ fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
         };
         last.servers.extend(line.servers);
         last.sentence.text = match last.servers.len() {
-            ..=NAMED_MAX => format!("{} {plural}", last.servers.join(", ")),
+            ..=SERVERS_PER_LINE_MAX => format!("{} {plural}", last.servers.join(", ")),
             count => format!("{count} servers {plural}"),
         };
     }
@@ -101,9 +102,12 @@ fn joined(lines: Vec<Line<'_>>) -> Vec<Line<'_>> {
 
 /// Returns the index of the recent line in which the same server did the same thing for another
 /// entry. Minor events and other series do not interrupt a series.
-fn series(earlier: &[Line<'_>], line: &Line<'_>) -> Option<usize> {
-    let recent =
-        earlier.iter().enumerate().rev().take(if line.sentence.is_series { LOOK_BACK } else { 0 });
+fn find_previous_in_series(earlier: &[SummaryLine<'_>], line: &SummaryLine<'_>) -> Option<usize> {
+    let recent = earlier.iter().enumerate().rev().take(if line.sentence.is_series {
+        LOOK_BACK_LINES_MAX
+    } else {
+        0
+    });
     let mut recent = recent.take_while(|(_, other)| {
         other.sentence.is_series || other.sentence.weight <= Weight::Minor
     });
@@ -138,13 +142,13 @@ impl<'a> Outages<'a> {
 }
 
 /// Descriptions of a schedule's faults, by the name of the request or reply.
-type Faults<'a> = HashMap<&'a str, Vec<String>>;
+type FaultsByMessage<'a> = HashMap<&'a str, Vec<String>>;
 
 /// Collects the descriptions of a schedule's message faults, by the name of the request or reply.
-fn faults(schedule: &Schedule) -> Faults<'_> {
-    let mut faults = Faults::new();
+fn faults(schedule: &Schedule) -> FaultsByMessage<'_> {
+    let mut faults = FaultsByMessage::new();
     for decision in schedule.decisions() {
-        if let Some(description) = description(decision) {
+        if let Some(description) = describe_fault(decision) {
             faults.entry(&decision.about).or_default().push(description);
         }
     }
@@ -152,7 +156,11 @@ fn faults(schedule: &Schedule) -> Faults<'_> {
 }
 
 /// Describes the faults that hit the request or reply that this event sends.
-fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<Sentence> {
+fn describe_message_faults(
+    faults: &FaultsByMessage<'_>,
+    messages: &Messages<'_>,
+    event: &Event,
+) -> Option<Sentence> {
     let message = messages.of(event)?;
     let (about, answer) = match event.what() {
         What::Sends { .. } => (message.name(), ""),
@@ -161,8 +169,8 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
     };
     let mut description = faults.get(&*about)?.clone();
     // A delay in reporting a loss to the caller is not a second fault.
-    if description.iter().any(|fault| fault == LOST) {
-        description.retain(|fault| !fault.starts_with(HELD_UP));
+    if description.iter().any(|fault| fault == LOST_PHRASE) {
+        description.retain(|fault| !fault.starts_with(DELAYED_PHRASE));
     }
     let (method, [from, to]) =
         (camel_case(message.method), [message.from, message.to].map(paper_name));
@@ -171,18 +179,18 @@ fn fault(faults: &Faults<'_>, messages: &Messages<'_>, event: &Event) -> Option<
 }
 
 /// Describes a lost, delayed or duplicated message. Returns `None` for any other decision.
-fn description(decision: &Decision) -> Option<String> {
+fn describe_fault(decision: &Decision) -> Option<String> {
     let ms = decision.time.as_millis();
     match decision.verb {
-        Verb::Lost => Some(LOST.to_owned()),
-        Verb::Waits if ms > 0 => Some(format!("{HELD_UP} for {ms} ms")),
+        Verb::Lost => Some(LOST_PHRASE.to_owned()),
+        Verb::Waits if ms > 0 => Some(format!("{DELAYED_PHRASE} for {ms} ms")),
         Verb::Again => Some(format!("arrives once more, {ms} ms later")),
         _ => None,
     }
 }
 
-const LOST: &str = "is lost";
-const HELD_UP: &str = "is held up";
+const LOST_PHRASE: &str = "is lost";
+const DELAYED_PHRASE: &str = "is held up";
 
 /// Converts a method's name to camel case, as the paper writes its RPCs.
 fn camel_case(method: &str) -> String {

@@ -18,7 +18,7 @@ fn output_of(lab: &Lab, code: i32, arguments: &[&str]) -> String {
 
 /// Returns the file name that follows the label `before` in a report.
 #[track_caller]
-fn file(printed: &str, before: &str) -> String {
+fn path_after_label(printed: &str, before: &str) -> String {
     let line = printed.lines().find_map(|line| line.trim().strip_prefix(before));
     line.unwrap_or_else(|| panic!("no `{before}` in:\n{printed}")).to_owned()
 }
@@ -44,7 +44,7 @@ fn one_fault_is_found_and_can_be_played_again() {
             "TEST=TestWorldCounter SEED=1 ARGS='--schedule ",
         ],
     );
-    let schedule = file(&report, "schedule: ");
+    let schedule = path_after_label(&report, "schedule: ");
     let played =
         output_of(&lab, 1, &["test", "TestWorldCounter", "--seed=1", "--schedule", &schedule]);
     contains(&played, &["it counts 3", "SEED=1 ARGS='--schedule "]);
@@ -54,7 +54,7 @@ fn one_fault_is_found_and_can_be_played_again() {
     let (_, spared) = again.split_once("was edited, and is now ").expect("it says so");
     let spared = spared.lines().next().expect("a name");
     assert_eq!(fs::read_to_string(lab.folder.path().join(spared)).expect("it is there"), edited);
-    let trace = fs::read_to_string(file(&report, "events: ")).expect("it is there");
+    let trace = fs::read_to_string(path_after_label(&report, "events: ")).expect("it is there");
     contains(
         trace.lines().next().unwrap_or_default(),
         &["\"reply to add 1 from client to counter: lost\""],
@@ -255,7 +255,8 @@ fn a_saved_test_keeps_its_servers_while_it_shrinks() {
         &report,
         &["1 decision", ": lost\n", "the call got no answer in a run with five servers"],
     );
-    let smallest = fs::read_to_string(file(&report, "schedule: ")).expect("it is there");
+    let smallest =
+        fs::read_to_string(path_after_label(&report, "schedule: ")).expect("it is there");
     assert!(smallest.contains("servers: 5\n"), "{smallest}");
 }
 
@@ -285,8 +286,10 @@ fn a_soak_ends_with_the_smallest_cause_of_its_first_failure() {
 #[test]
 fn view_shows_the_shrunk_run_by_default() {
     let lab = Lab::new();
-    let trace =
-        file(&output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]), "events: ");
+    let trace = path_after_label(
+        &output_of(&lab, 1, &["test", "TestFixtureRepetition", "--seed=1"]),
+        "events: ",
+    );
     let page = |arguments: &[&str]| {
         let printed = output_of(&lab, 0, &[&["view", &trace], arguments].concat());
         let page = printed.lines().find(|line| line.ends_with(".html")).expect("it names the page");

@@ -30,9 +30,9 @@ use crate::{
 };
 
 /// The file that stores the submission's fingerprint at the time of grading.
-const FINGERPRINT: &str = "submission.sha256";
+const FINGERPRINT_FILE: &str = "submission.sha256";
 /// The name of the file that receives the output of `lab grade`.
-const LOG: &str = "lab.log";
+const LOG_FILE: &str = "lab.log";
 /// How long `lab grade` may take to end its runs when it is asked to stop.
 const STOP_TIME_MAX: Duration = Duration::from_secs(10);
 
@@ -49,8 +49,8 @@ pub(super) enum Outcome {
 
 /// Returns whether grading of the submission's current version has finished.
 pub(super) fn is_graded(batch: &Batch, submission: &Submission) -> bool {
-    let then = fs::read_to_string(submission.out.join(FINGERPRINT)).ok();
-    let now = fingerprint::of(batch, submission).ok();
+    let then = fs::read_to_string(submission.out.join(FINGERPRINT_FILE)).ok();
+    let now = fingerprint::hash_grading_inputs(batch, submission).ok();
     then.is_some() && then == now && submission.is_finished()
 }
 
@@ -63,7 +63,7 @@ pub(super) async fn run(
     slot: &Path,
     stop: &mut watch::Receiver<bool>,
 ) -> Outcome {
-    let mut child = match start(batch, submission, command, slot) {
+    let mut child = match spawn_lab_grade(batch, submission, command, slot) {
         Ok(child) => child,
         Err(error) => {
             return Outcome::NotGraded(format!("lab grade could not be started: {error}"));
@@ -94,7 +94,7 @@ async fn stop_requested(stop: &mut watch::Receiver<bool>) {
 }
 
 /// Starts `lab grade` for a submission, with `slot` as its build folder.
-fn start(
+fn spawn_lab_grade(
     batch: &Batch,
     submission: &Submission,
     command: &[OsString],
@@ -103,8 +103,11 @@ fn start(
     fs::create_dir_all(&submission.out)?;
     // Remove the old grade first, so that the submission counts as not graded from here on.
     ignore_not_found(fs::remove_file(submission.out.join(GRADE_JSON)))?;
-    replace(&submission.out.join(FINGERPRINT), fingerprint::of(batch, submission)?.as_bytes())?;
-    let log = File::create(submission.out.join(LOG))?;
+    replace(
+        &submission.out.join(FINGERPRINT_FILE),
+        fingerprint::hash_grading_inputs(batch, submission)?.as_bytes(),
+    )?;
+    let log = File::create(submission.out.join(LOG_FILE))?;
     let (program, arguments) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
     let mut call = Command::new(program);
     call.args(arguments)
@@ -120,7 +123,7 @@ fn start(
 
 /// Decides from the exit status and the log of `lab grade` whether the submission was graded.
 fn outcome_of(submission: &Submission, status: io::Result<ExitStatus>) -> Outcome {
-    let log = fs::read(submission.out.join(LOG)).unwrap_or_default();
+    let log = fs::read(submission.out.join(LOG_FILE)).unwrap_or_default();
     let log = String::from_utf8_lossy(&log);
     // The last line of the log is most likely the reason.
     let last = log.lines().rfind(|line| !line.trim().is_empty());

@@ -1,11 +1,11 @@
 //! The columns of the tables that `lab grade-all` writes. To add a column, add an entry to
-//! `STUDENTS` or `SUBMISSIONS`.
+//! `STUDENT_COLUMNS` or `SUBMISSION_COLUMNS`.
 
 use itertools::Itertools;
 
 use super::{
-    class::Entry,
-    row::Row,
+    class::StudentRecord,
+    row::SubmissionRow,
     table::{
         Cell::{self, Empty, Link, Number, Points, Seconds},
         Table, text,
@@ -15,30 +15,34 @@ use Column::{One, Parts};
 
 /// The heading and cell of each column of `grades.xlsx` and `grades.csv`, which have one row per
 /// student on the list.
-const STUDENTS: &[(&str, CellOf)] = &[
+const STUDENT_COLUMNS: &[(&str, StudentCellFn)] = &[
     ("name", |one| text(&one.student.name)),
     ("number", |one| text(&one.student.number)),
     ("e-mail", |one| text(&one.student.email)),
-    ("submission", |one| text(one.submissions())),
+    ("submission", |one| text(one.submission_names())),
     ("state", |one| text(one.state())),
     ("points", |one| one.standing.points.map_or(Empty, Points)),
-    ("points_max", |one| one.graded().map_or(Empty, |row| Points(row.totals.points_max))),
+    ("points_max", |one| {
+        one.graded_submission().map_or(Empty, |row| Points(row.totals.points_max))
+    }),
     ("points_by_tests", |one| one.standing.tests.map_or(Empty, Points)),
     ("late_days", |one| Number(one.student.late.into())),
     ("extension", |one| Number(one.student.extension.into())),
     ("reason", |one| text(one.reason())),
-    ("page", |one| text(one.graded().map(Row::page).unwrap_or_default())),
+    ("page", |one| {
+        text(one.graded_submission().map(SubmissionRow::report_page_path).unwrap_or_default())
+    }),
 ];
 
 /// The columns of the tables that have one row per submission. Each entry gives the heading in
 /// `summary.csv`, the heading in `index.html`, and the cell. An empty heading omits the column from
 /// that file.
-const SUBMISSIONS: &[Column] = &[
-    One("submission", "submission", |row| Link(row.name.clone(), row.page())),
+const SUBMISSION_COLUMNS: &[Column] = &[
+    One("submission", "submission", |row| Link(row.name.clone(), row.report_page_path())),
     One("state", "", |row| text(row.state)),
     One("build", "", |row| text(row.build)),
     One("points", "points", |row| Points(row.totals.points)),
-    One("points_max", "of", |row| Points(row.totals.points_max)),
+    One("points_max", "maximum", |row| Points(row.totals.points_max)),
     Parts("", "PART"),
     One("passed", "passed", |row| Number(row.totals.passed as f64)),
     One("failed", "failed", |row| Number(row.totals.failed as f64)),
@@ -46,35 +50,37 @@ const SUBMISSIONS: &[Column] = &[
     One("wall_seconds", "seconds", |row| Seconds(row.grade.wall_seconds)),
     Parts("points_PART", ""),
     One("reason", "", |row| text(&row.reason)),
-    One("look_at", "", |row| text(row.look_at())),
-    One("", "state", |row| text(row.state_in_full())),
+    One("look_at", "", |row| text(row.findings_for_staff())),
+    One("", "state", |row| text(row.state_with_details())),
 ];
 
 /// A function that computes one cell of a student's row.
-type CellOf = fn(&Entry<'_>) -> Cell;
+type StudentCellFn = fn(&StudentRecord<'_>) -> Cell;
 
-/// An entry of `SUBMISSIONS`: a single column, or one column for each part of the course.
+/// An entry of `SUBMISSION_COLUMNS`: a single column, or one column for each part of the course.
 enum Column {
-    One(&'static str, &'static str, fn(&Row) -> Cell),
+    One(&'static str, &'static str, fn(&SubmissionRow) -> Cell),
     /// One column of points per part. The part's name replaces `PART` in the heading.
     Parts(&'static str, &'static str),
 }
 
 /// Builds the table that has one row per student.
-pub(super) fn students(entries: &[Entry<'_>]) -> Table {
+pub(super) fn student_table(entries: &[StudentRecord<'_>]) -> Table {
     let mut table = Table::new(entries.len());
-    STUDENTS.iter().for_each(|(heading, cell)| table.add(heading, entries.iter().map(cell)));
+    STUDENT_COLUMNS
+        .iter()
+        .for_each(|(heading, cell)| table.add_column(heading, entries.iter().map(cell)));
     table
 }
 
 /// Builds the table that has one row per submission: for `index.html` if `is_page` is true, and
 /// otherwise for `summary.csv`.
-pub(super) fn submissions(rows: &[Row], is_page: bool) -> Table {
+pub(super) fn submission_table(rows: &[SubmissionRow], is_page: bool) -> Table {
     let mut table = Table::new(rows.len());
-    for column @ (One(csv, page, _) | Parts(csv, page)) in SUBMISSIONS {
+    for column @ (One(csv, page, _) | Parts(csv, page)) in SUBMISSION_COLUMNS {
         match (if is_page { *page } else { *csv }, column) {
             ("", _) => {}
-            (heading, One(.., cell)) => table.add(heading, rows.iter().map(cell)),
+            (heading, One(.., cell)) => table.add_column(heading, rows.iter().map(cell)),
             (heading, Parts(..)) => {
                 for name in
                     rows.iter().flat_map(|row| row.grade.parts()).map(|part| part.name).unique()
@@ -83,7 +89,7 @@ pub(super) fn submissions(rows: &[Row], is_page: bool) -> Table {
                         rows.iter().map(|row| row.grade.parts().find(|part| part.name == name));
                     let cells =
                         parts.map(|part| part.map_or(Empty, |part| Points(part.totals.points)));
-                    table.add(&heading.replace("PART", name), cells);
+                    table.add_column(&heading.replace("PART", name), cells);
                 }
             }
         }

@@ -2,24 +2,23 @@
 
 use itertools::Itertools;
 
-use super::row::Row;
-use crate::own_lines::{COPIED_PERCENT, LINES_MIN};
+use super::row::SubmissionRow;
+use crate::own_lines::{COPIED_LINES_MIN, COPIED_PERCENT};
 
 /// A line is ignored if more than this many submissions, and more than half of the class, contain
 /// it. Such a line comes from the lecture or an older handout.
-const COMMON_LINE_SUBMISSIONS: usize = 5;
+const COMMON_LINE_THRESHOLD: usize = 5;
 
 /// For each row, returns notes naming the other submissions that contain many of the lines that its
 /// student wrote.
-pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
+pub(super) fn suspected_copy_notes(rows: &[SubmissionRow]) -> Vec<Vec<String>> {
     let lines = rows
         .iter()
         .enumerate()
         .flat_map(|(index, row)| row.grade.own_lines.iter().map(move |line| (line, index)));
     let mut holders = lines.into_group_map();
-    holders.retain(|_, rows_with_it| {
-        rows_with_it.len() <= COMMON_LINE_SUBMISSIONS.max(rows.len() / 2)
-    });
+    holders
+        .retain(|_, rows_with_it| rows_with_it.len() <= COMMON_LINE_THRESHOLD.max(rows.len() / 2));
     let own = holders.values().flatten().copied().counts();
     let common = holders
         .values()
@@ -27,7 +26,7 @@ pub(super) fn notes(rows: &[Row]) -> Vec<Vec<String>> {
         .counts();
     let mut notes = vec![Vec::new(); rows.len()];
     for ((one, other), lines) in
-        common.into_iter().filter(|(_, lines)| *lines >= LINES_MIN).sorted()
+        common.into_iter().filter(|(_, lines)| *lines >= COPIED_LINES_MIN).sorted()
     {
         for (here, there) in [(one, other), (other, one)] {
             let percent = lines * 100 / own[&here];
@@ -47,8 +46,8 @@ mod tests {
     use super::*;
     use crate::result::Grade;
 
-    fn row(name: String, own_lines: impl Iterator<Item = u64>) -> Row {
-        Row::new(name, Some(Grade { own_lines: own_lines.collect(), ..Grade::default() }))
+    fn row(name: String, own_lines: impl Iterator<Item = u64>) -> SubmissionRow {
+        SubmissionRow::new(name, Some(Grade { own_lines: own_lines.collect(), ..Grade::default() }))
     }
 
     /// A copy is found even though half the class uses lines from the lecture. The test changes a
@@ -56,10 +55,10 @@ mod tests {
     #[test]
     fn copied_work_is_reported_but_lines_from_the_lecture_are_not() {
         let row = |n: u64| row(format!("student {n}"), (0..100).chain(n * 1000..n * 1000 + 80));
-        let mut rows: Vec<Row> = (1..=20).map(row).collect();
-        assert!(notes(&rows).iter().all(Vec::is_empty));
+        let mut rows: Vec<SubmissionRow> = (1..=20).map(row).collect();
+        assert!(suspected_copy_notes(&rows).iter().all(Vec::is_empty));
         rows[7].grade.own_lines = (0..100).chain(3000..3060).chain(8000..8020).collect();
-        let notes = notes(&rows);
+        let notes = suspected_copy_notes(&rows);
         assert_eq!(notes[7], ["75 % of the lines that the student wrote are also in student 3"]);
         assert_eq!(notes[2], ["75 % of the lines that the student wrote are also in student 8"]);
         assert_eq!(notes.iter().filter(|notes| !notes.is_empty()).count(), 2);
@@ -68,14 +67,14 @@ mod tests {
     /// A solution that several students share is found in a class of any size. The test uses four
     /// copies, each with some original lines.
     #[test]
-    fn four_copies_are_named() {
+    fn a_solution_shared_by_four_students_is_reported() {
         for size in [4, 12, 100] {
             let row = |number: u64| {
                 let from = if number <= 4 { 0 } else { number * 1000 };
                 let own = (from..from + 90).chain(number * 1000 + 500..number * 1000 + 510);
                 row(number.to_string(), own)
             };
-            let notes = notes(&(1..=size).map(row).collect::<Vec<Row>>());
+            let notes = suspected_copy_notes(&(1..=size).map(row).collect::<Vec<SubmissionRow>>());
             let named = |number: u64| {
                 format!("90 % of the lines that the student wrote are also in {number}")
             };

@@ -15,10 +15,10 @@ use crate::{files::hex, submission::archive};
 /// Hashes everything that determines the points: the submission's Rust files and manifests, the
 /// policy, the hidden seeds, and the arguments of `lab grade`. File times are excluded, because a
 /// submission may be downloaded again.
-pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
+pub(super) fn hash_grading_inputs(batch: &Batch, submission: &Submission) -> io::Result<String> {
     let mut files = Vec::new();
     if submission.place.is_dir() {
-        collect(&submission.place, &mut files)?;
+        collect_relevant_files(&submission.place, &mut files)?;
         files.sort();
     } else {
         files.push(submission.place.clone());
@@ -29,20 +29,20 @@ pub(super) fn of(batch: &Batch, submission: &Submission) -> io::Result<String> {
     let is_rule =
         |argument: &&String| !argument.starts_with("--jobs") && !argument.starts_with("--policy");
     for argument in batch.arguments.iter().filter(is_rule) {
-        add(&mut hash, argument.as_bytes());
+        hash_with_length_prefix(&mut hash, argument.as_bytes());
     }
-    add(&mut hash, &batch.rules);
+    hash_with_length_prefix(&mut hash, &batch.rules);
     for file in files {
         let name = file.strip_prefix(&submission.place).unwrap_or(&file);
-        add(&mut hash, name.as_os_str().as_encoded_bytes());
-        add(&mut hash, &read_if_allowed(&file)?);
+        hash_with_length_prefix(&mut hash, name.as_os_str().as_encoded_bytes());
+        hash_with_length_prefix(&mut hash, &read_if_allowed(&file)?);
     }
     Ok(hex(&hash.finalize()))
 }
 
 /// Adds `piece` to the hash. Its length is hashed first, so that the pieces `ab`, `c` give a
 /// different hash than `a`, `bc`.
-fn add(hash: &mut Sha256, piece: &[u8]) {
+fn hash_with_length_prefix(hash: &mut Sha256, piece: &[u8]) {
     hash.update((piece.len() as u64).to_le_bytes());
     hash.update(piece);
 }
@@ -56,13 +56,15 @@ fn read_if_allowed(file: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Returns whether a file is a source file, a manifest, or an archive that may contain them.
-fn counts(name: &str) -> bool {
-    name.ends_with(".rs") || name.ends_with(".toml") || archive::stem(name).is_some()
+fn affects_grade(name: &str) -> bool {
+    name.ends_with(".rs")
+        || name.ends_with(".toml")
+        || archive::strip_supported_extension(name).is_some()
 }
 
 /// Adds the source files, manifests and archives below `folder` to `files`. Hidden folders and
 /// `target` are skipped.
-fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
+fn collect_relevant_files(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == ErrorKind::PermissionDenied => return Ok(()),
         entries => entries?,
@@ -73,8 +75,8 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> io::Result<()> {
         let name = entry.file_name();
         // Symbolic links are not followed, because they could lead anywhere or form a cycle.
         if kind.is_dir() && name != "target" && !name.as_encoded_bytes().starts_with(b".") {
-            collect(&path, files)?;
-        } else if kind.is_file() && counts(&name.to_string_lossy()) {
+            collect_relevant_files(&path, files)?;
+        } else if kind.is_file() && affects_grade(&name.to_string_lossy()) {
             files.push(path);
         }
     }

@@ -31,11 +31,11 @@ pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
                 let [one, two] =
                     [submission, &there].map(|one| one.grade().unwrap_or_default().totals().points);
                 note(&format!(
-                    "{name}: graded twice, with {one} and {two} points; {} is ignored",
+                    "{name}: graded twice, with {one} and {two} points; the second grade, in {}, is ignored",
                     there.out.display()
                 ));
             } else {
-                take(&there.out, &submission.out)?;
+                copy_reports_atomically(&there.out, &submission.out)?;
             }
         }
     }
@@ -43,7 +43,7 @@ pub(super) fn merge(batch: &Batch, others: &[PathBuf]) -> io::Result<()> {
 }
 
 /// Copies a folder of reports and renames it into place, so an interruption leaves no partial copy.
-fn take(from: &Path, to: &Path) -> io::Result<()> {
+fn copy_reports_atomically(from: &Path, to: &Path) -> io::Result<()> {
     let copy = to.with_file_name(".merged");
     [&copy, to].into_iter().try_for_each(|old| ignore_not_found(fs::remove_dir_all(old)))?;
     fs::create_dir_all(&copy)?;

@@ -33,26 +33,30 @@ mod workers;
 
 use std::{ffi::OsString, io, path::PathBuf};
 
-pub(super) use class::Standing;
+pub(super) use class::FinalScore;
 pub use class::{ACCEPT_HELP, AcceptOptions, accept};
 pub use options::{HELP, Options};
 
-use crate::{CACHE, runtime, sandbox::own_program, usage_error};
+use crate::{DEFAULT_BUILD_CACHE, runtime, sandbox::current_executable, usage_error};
 
 /// Grades every submission that is not graded yet, and returns the exit code.
 ///
 /// # Errors
 /// If standard output is closed, or a file cannot be written.
 pub fn grade_all(options: &Options) -> io::Result<u8> {
-    let command = [own_program()?.into_os_string(), OsString::from("grade")];
+    let command = [current_executable()?.into_os_string(), OsString::from("grade")];
     // Staff usually try their policy by grading the reference solution first, so the workspace's
     // cache may contain a build that can be reused.
-    grade_all_with(options, &command, handout::find().map(|workspace| workspace.join(CACHE)))
+    grade_all_with_command(
+        options,
+        &command,
+        handout::find().map(|workspace| workspace.join(DEFAULT_BUILD_CACHE)),
+    )
 }
 
 /// Like `grade_all`, but runs `command` in place of `lab grade`. Reuses the build in the `earlier`
 /// cache, if there is one.
-fn grade_all_with(
+fn grade_all_with_command(
     options: &Options,
     command: &[OsString],
     earlier: Option<PathBuf>,

@@ -16,7 +16,7 @@ use toml_edit::{DocumentMut, Item, visit::Visit};
 
 use super::class::Class;
 use crate::{
-    cores, files::read_report, lock::Lock, options::Isolate, policy::HIDDEN_SEEDS,
+    cores, files::read_report, lock::Lock, options::IsolationSetting, policy::HIDDEN_SEEDS_ENV_VAR,
     report::GRADE_JSON, result::Grade, submission::archive,
 };
 use handout::Lab;
@@ -75,7 +75,7 @@ pub struct Options {
     pub(super) merge: Vec<PathBuf>,
     /// Which runs give each server its own process, as for `lab grade`
     #[arg(long, value_enum, ignore_case = true, value_name = "RUNS")]
-    pub(super) isolate: Option<Isolate>,
+    pub(super) isolate: Option<IsolationSetting>,
     /// A local folder for reusable build artifacts, which shards may share [default: in OUT]
     #[arg(long, value_name = "DIR")]
     pub(super) cache: Option<PathBuf>,
@@ -96,7 +96,7 @@ impl FromStr for Shard {
         let (index, of) = text.split_once('/').ok_or_else(wrong)?;
         let (index, of) = (index.parse().map_err(|_| wrong())?, of.parse().map_err(|_| wrong())?);
         if of == 0 || index == 0 || index > of {
-            bail!("there is no shard {index} of {of}: I goes from 1 to K");
+            bail!("there is no shard {index} of {of}; in I/K, I must be between 1 and K");
         }
         Ok(Self { index, of })
     }
@@ -159,9 +159,9 @@ impl Batch {
         if let Some(other) = options.merge.iter().find(|other| !other.join("graded").is_dir()) {
             bail!("--merge {}: nothing was graded there", other.display());
         }
-        let (rules, late_percent) = rules(options.policy.as_deref())?;
+        let (rules, late_percent) = read_policy_and_late_penalty(options.policy.as_deref())?;
         let out = create_out_folder(&folder, &options.out)?;
-        let submissions = find(&folder, &out, options.shard)?;
+        let submissions = find_submissions(&folder, &out, options.shard)?;
         let names: Vec<&str> =
             submissions.iter().map(|submission| submission.name.as_str()).collect();
         let class = options
@@ -170,13 +170,13 @@ impl Batch {
             .map(|file| Class::read(file, &names, late_percent))
             .transpose()?;
         let shard = format!("{}-of-{}", options.shard.index, options.shard.of);
-        let lock = lock(&out.join(format!(".lock-{shard}")))?;
+        let lock = lock_shard(&out.join(format!(".lock-{shard}")))?;
         let jobs = options.jobs.map_or_else(cores, NonZeroUsize::get);
         // Each shard gets its own default cache, because other machines may share OUT and not every
         // file system makes locks visible to them.
         let cache = options.cache.clone().unwrap_or_else(|| out.join(".cache").join(shard));
         let cache = std::path::absolute(&cache).map_err(|error| path_error(&cache, &error))?;
-        let arguments = arguments(options, (cores() / jobs).max(1))?;
+        let arguments = lab_grade_arguments(options, (cores() / jobs).max(1))?;
         Ok(Self { submissions, out, jobs, arguments, rules, class, cache, _lock: lock })
     }
 }
@@ -191,18 +191,18 @@ fn path_error(path: &Path, error: &io::Error) -> anyhow::Error {
 /// The late penalty is not one of these inputs, because it is deducted afterwards and needs no
 /// regrading. Time limits are left out too, because a submission that ran out of time is not graded
 /// yet anyway.
-fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
-    let mut rules = env::var_os(HIDDEN_SEEDS).unwrap_or_default().into_encoded_bytes();
+fn read_policy_and_late_penalty(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
+    let mut rules = env::var_os(HIDDEN_SEEDS_ENV_VAR).unwrap_or_default().into_encoded_bytes();
     let Some(policy) = policy else { return Ok((rules, 0.0)) };
     let bytes = fs::read(policy).map_err(|error| path_error(policy, &error))?;
     let table = plain_text::decode(&bytes).ok().and_then(|text| text.parse::<DocumentMut>().ok());
     // Leave an invalid policy to `lab grade`, which gives a better error message.
     let Some(mut table) = table else { return Ok(([rules, bytes].concat(), 0.0)) };
-    without(&mut table, "limits", &["total_seconds", "build_seconds"]);
+    remove_settings(&mut table, "limits", &["total_seconds", "build_seconds"]);
     // On the real clock, a run fails if it exceeds `wall_seconds`. The setting can therefore be
     // ignored only if the policy does not use that clock.
     if !uses_real_clock(&table) {
-        without(&mut table, "defaults", &["wall_seconds"]);
+        remove_settings(&mut table, "defaults", &["wall_seconds"]);
     }
     let late = table.remove("late");
     let percent = late.as_ref().and_then(|late| late.get("percent"));
@@ -218,7 +218,7 @@ fn rules(policy: Option<&Path>) -> Result<(Vec<u8>, f64)> {
 }
 
 /// Removes settings from a section, and removes the section if it is then empty.
-fn without(table: &mut DocumentMut, section: &str, settings: &[&str]) {
+fn remove_settings(table: &mut DocumentMut, section: &str, settings: &[&str]) {
     if let Some(inner) = table.get_mut(section).and_then(Item::as_table_like_mut) {
         settings.iter().for_each(|setting| drop(inner.remove(setting)));
         if inner.is_empty() {
@@ -239,7 +239,7 @@ fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
         bail!("--out {given} is inside the submissions; choose a folder next to {inputs}");
     }
     if submissions.starts_with(around.join("graded")) && wanted.exists() {
-        bail!("{inputs} contains the reports of --out {given}, not submissions");
+        bail!("{inputs} contains the reports that were written to --out {given}, not submissions");
     }
     let foreign = ["summary.csv", "index.html"].into_iter().find(|name| wanted.join(name).exists());
     if let Some(file) = foreign.filter(|_| !wanted.join("graded").is_dir()) {
@@ -253,7 +253,7 @@ fn create_out_folder(submissions: &Path, out: &Path) -> Result<PathBuf> {
 
 /// Returns the submissions (folders and archives) in `folder`, sorted by name. Hidden entries are
 /// skipped silently, and other files are skipped with a note.
-fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
+fn find_submissions(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
     let entries = fs::read_dir(folder).map_err(|error| path_error(folder, &error))?;
     let mut found: BTreeMap<String, PathBuf> = BTreeMap::new();
     for entry in entries {
@@ -261,7 +261,8 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
         let Some(file) = path.file_name().map(|name| name.to_string_lossy().into_owned()) else {
             continue;
         };
-        let name = if path.is_dir() { Some(&*file) } else { archive::any_stem(&file) };
+        let name =
+            if path.is_dir() { Some(&*file) } else { archive::strip_any_archive_extension(&file) };
         match name {
             _ if file.starts_with('.') => {}
             None => note(&format!(
@@ -294,10 +295,10 @@ fn find(folder: &Path, out: &Path, shard: Shard) -> Result<Vec<Submission>> {
 }
 
 /// Locks `file`, and fails if another `lab grade-all` is already grading the same shard.
-fn lock(file: &Path) -> Result<Lock> {
+fn lock_shard(file: &Path) -> Result<Lock> {
     let (lock, fix) = (
         Lock::take(file).map_err(|error| path_error(file, &error))?,
-        "wait for it, or divide the work with --shard",
+        "wait until it has finished, or divide the work with --shard",
     );
     lock.ok_or_else(|| {
         anyhow!("another lab grade-all is already grading this shard ({}); {fix}", file.display())
@@ -306,21 +307,21 @@ fn lock(file: &Path) -> Result<Lock> {
 
 /// Returns whether any table of a policy sets `clock = "real"`.
 fn uses_real_clock(policy: &DocumentMut) -> bool {
-    struct Search(bool);
-    impl<'a> Visit<'a> for Search {
+    struct RealClockFinder(bool);
+    impl<'a> Visit<'a> for RealClockFinder {
         fn visit_table_like_kv(&mut self, key: &'a str, item: &'a Item) {
             let is_real = |clock: &str| clock.eq_ignore_ascii_case("real");
             self.0 |= key == "clock" && item.as_str().is_some_and(is_real);
             self.visit_item(item);
         }
     }
-    let mut search = Search(false);
+    let mut search = RealClockFinder(false);
     search.visit_document(policy);
     search.0
 }
 
 /// Returns the arguments that are passed to every `lab grade`.
-fn arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
+fn lab_grade_arguments(options: &Options, jobs: usize) -> Result<Vec<String>> {
     let mut arguments = vec![format!("--jobs={jobs}")];
     if let Some(policy) = &options.policy {
         let path = std::path::absolute(policy).map_err(|error| path_error(policy, &error))?;

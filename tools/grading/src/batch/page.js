@@ -3,12 +3,14 @@
 for (const head of document.querySelectorAll('th')) {
   let down = false;
   head.onclick = () => {
-    const body = head.closest('table').tBodies[0], at = head.cellIndex;
-    const value = row => row.cells[at].textContent;
-    const order = (a, b) => value(a).localeCompare(value(b), undefined, { numeric: true });
-    const number = row => parseFloat(value(row));
-    const numbers = (a, b) => isNaN(number(a) - number(b)) ? order(a, b) : number(a) - number(b);
-    const rows = [...body.rows].sort(at === 0 ? order : numbers);
+    const body = head.closest('table').tBodies[0], column = head.cellIndex;
+    const cellText = row => row.cells[column].textContent;
+    const compareText = (a, b) =>
+      cellText(a).localeCompare(cellText(b), undefined, { numeric: true });
+    const cellNumber = row => parseFloat(cellText(row));
+    const compareNumbers = (a, b) =>
+      isNaN(cellNumber(a) - cellNumber(b)) ? compareText(a, b) : cellNumber(a) - cellNumber(b);
+    const rows = [...body.rows].sort(column === 0 ? compareText : compareNumbers);
     body.replaceChildren(...(down ? rows.reverse() : rows));
     down = !down;
   };

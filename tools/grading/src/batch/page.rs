@@ -4,31 +4,31 @@ use itertools::Itertools;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::{
-    class::{Class, NAMED_MAX},
+    class::{Class, LISTED_NAMES_MAX},
     columns, outliers,
-    row::{GRADED, NOT_GRADED, NOT_YET, Row, count, graded},
+    row::{GRADED, NOT_GRADED, NOT_YET_GRADED, SubmissionRow, count_in_state, graded_rows},
     table::{Cell, Table, text},
 };
 use crate::text::clean;
 
 /// The number of bars in the histogram.
-const BARS: usize = 10;
+const HISTOGRAM_BARS: usize = 10;
 
 /// Renders the page.
-pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
+pub(super) fn page(rows: &[SubmissionRow], class: Option<&Class>) -> String {
     let page = html! {
         (DOCTYPE)
         html lang="en" {
             head { meta charset="utf-8"; title { "Grades" } style { (PreEscaped(include_str!("page.css"))) } }
             body {
                 h1 { "Grades" }
-                p { (count(rows, GRADED)) " graded, " (count(rows, NOT_GRADED)) " not graded, " (count(rows, NOT_YET)) " not yet" }
-                p { (versions(rows).unwrap_or_default()) }
-                @if let Some(class) = class { (notices(class, rows)) }
-                (columns::submissions(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))
-                (distribution(rows))
-                (tests(rows))
-                (to_review(rows))
+                p { (count_in_state(rows, GRADED)) " graded, " (count_in_state(rows, NOT_GRADED)) " not graded, " (count_in_state(rows, NOT_YET_GRADED)) " not yet" }
+                p { (mixed_versions_warning(rows).unwrap_or_default()) }
+                @if let Some(class) = class { (render_class_notices(class, rows)) }
+                (columns::submission_table(rows, true).html(|index| Some(rows[index].state.replace(' ', "-"))))
+                (render_score_histogram(rows))
+                (render_results_by_test(rows))
+                (render_submissions_to_review(rows))
                 script { (PreEscaped(include_str!("page.js"))) }
             }
         }
@@ -37,10 +37,13 @@ pub(super) fn page(rows: &[Row], class: Option<&Class>) -> String {
 }
 
 /// Returns a warning if the submissions were graded by different versions of the tests.
-pub(super) fn versions(rows: &[Row]) -> Option<String> {
-    let versions = graded(rows).counts_by(|row| &row.grade.version.tests);
-    let list =
-        versions.iter().sorted().map(|(version, count)| format!("{count} by {version}")).join(", ");
+pub(super) fn mixed_versions_warning(rows: &[SubmissionRow]) -> Option<String> {
+    let versions = graded_rows(rows).counts_by(|row| &row.grade.version.tests);
+    let list = versions
+        .iter()
+        .sorted()
+        .map(|(version, count)| format!("version {version} graded {count} of the submissions"))
+        .join(", ");
     let (count, fix) = (versions.len(), "to use one version, grade again with a new --out");
     (count > 1).then(|| format!("{count} versions of the tests were used ({list}): {fix}"))
 }
@@ -50,13 +53,13 @@ fn list(items: &[String]) -> Markup {
 }
 
 /// Renders the notices about the class, such as missing or late submissions.
-fn notices(class: &Class, rows: &[Row]) -> Markup {
+fn render_class_notices(class: &Class, rows: &[SubmissionRow]) -> Markup {
     html! {
         h2 { "Class" }
         p { (class.size()) " students; their points are in " a href="grades.xlsx" { "grades.xlsx" } }
         @for (heading, items) in class.notices(rows) {
             // Collapse a long list, because it would push the rest of the page out of view.
-            @if items.len() > NAMED_MAX {
+            @if items.len() > LISTED_NAMES_MAX {
                 details { summary { (heading) ": " (items.len()) } (list(&items)) }
             } @else if !items.is_empty() {
                 h3 { (heading) ": " (items.len()) } (list(&items))
@@ -66,11 +69,13 @@ fn notices(class: &Class, rows: &[Row]) -> Markup {
 }
 
 /// Renders a histogram of the submissions' scores.
-fn distribution(rows: &[Row]) -> Markup {
-    let shares: Vec<f64> = graded(rows).map(|row| row.totals.share()).collect();
-    let mut bars = [0; BARS];
+fn render_score_histogram(rows: &[SubmissionRow]) -> Markup {
+    let shares: Vec<f64> = graded_rows(rows).map(|row| row.totals.share_of_points()).collect();
+    let mut bars = [0; HISTOGRAM_BARS];
     // A full score belongs in the last bar.
-    shares.iter().for_each(|share| bars[((share * BARS as f64) as usize).min(BARS - 1)] += 1);
+    shares.iter().for_each(|share| {
+        bars[((share * HISTOGRAM_BARS as f64) as usize).min(HISTOGRAM_BARS - 1)] += 1
+    });
     let most = bars.into_iter().max().unwrap_or(1);
     let quartiles =
         outliers::quartiles(shares).map(|all| all.map(|share| format!("{:.0} %", share * 100.0)));
@@ -79,29 +84,29 @@ fn distribution(rows: &[Row]) -> Markup {
             h2 { "Distribution of points" }
             p { "The median score is " (middle) ". A quarter of the submissions score " (low) " or less, and a quarter " (high) " or more." }
             ul.bars { @for (bar, count) in bars.into_iter().enumerate() {
-                li { (bar * 100 / BARS) " to " ((bar + 1) * 100 / BARS) " %" span style={ "width: " (count * 300 / most) "px" } {} (count) }
+                li { (bar * 100 / HISTOGRAM_BARS) " to " ((bar + 1) * 100 / HISTOGRAM_BARS) " %" span style={ "width: " (count * 300 / most) "px" } {} (count) }
             } }
         }
     }
 }
 
 /// Renders a table of the points that the class lost on each test.
-fn tests(rows: &[Row]) -> Markup {
-    let tests = outliers::by_test(rows);
+fn render_results_by_test(rows: &[SubmissionRow]) -> Markup {
+    let tests = outliers::class_totals_by_test(rows);
     let mut table = Table::new(tests.len());
     let sums = || tests.iter().map(|(_, totals)| totals);
-    table.add("test", tests.iter().map(|(test, _)| text(&test.name)));
-    table.add("part", tests.iter().map(|(test, _)| text(&test.part)));
-    table.add("passed", sums().map(|all| Cell::Number(all.passed as f64)));
-    table.add("failed", sums().map(|all| Cell::Number(all.failed as f64)));
-    table.add("not run", sums().map(|all| Cell::Number(all.not_run as f64)));
-    table.add("points lost", sums().map(|all| Cell::Points(all.points_max - all.points)));
+    table.add_column("test", tests.iter().map(|(test, _)| text(&test.name)));
+    table.add_column("part", tests.iter().map(|(test, _)| text(&test.part)));
+    table.add_column("passed", sums().map(|all| Cell::Number(all.passed as f64)));
+    table.add_column("failed", sums().map(|all| Cell::Number(all.failed as f64)));
+    table.add_column("not run", sums().map(|all| Cell::Number(all.not_run as f64)));
+    table.add_column("points lost", sums().map(|all| Cell::Points(all.points_max - all.points)));
     html! { @if !tests.is_empty() { h2 { "Tests" } (table.html(|_| None)) } }
 }
 
 /// Renders the list of unusual submissions that staff should review.
-fn to_review(rows: &[Row]) -> Markup {
-    let found = outliers::find(rows);
+fn render_submissions_to_review(rows: &[SubmissionRow]) -> Markup {
+    let found = outliers::find_unusual_submissions(rows);
     html! {
         @if !found.is_empty() {
             h2 { "Submissions to review" }

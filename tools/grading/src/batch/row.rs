@@ -5,7 +5,7 @@ use itertools::Itertools;
 use super::options::Submission;
 use crate::{
     build::first_error,
-    report::PAGE,
+    report::STUDENT_PAGE_PATH,
     result::{Build, Grade},
     summary::Totals,
 };
@@ -16,13 +16,13 @@ pub(super) const GRADED: &str = "graded";
 pub(super) const NOT_GRADED: &str = "not graded";
 /// The state of a submission whose grading has not started, was interrupted, or is left to another
 /// machine.
-pub(super) const NOT_YET: &str = "not yet";
+pub(super) const NOT_YET_GRADED: &str = "not yet";
 
 /// A submission with its grade.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Row {
+pub(super) struct SubmissionRow {
     pub(super) name: String,
-    /// `GRADED`, `NOT_GRADED` or `NOT_YET`.
+    /// `GRADED`, `NOT_GRADED` or `NOT_YET_GRADED`.
     pub(super) state: &'static str,
     /// Why the submission was not graded, was refused, or does not compile.
     pub(super) reason: String,
@@ -33,14 +33,14 @@ pub(super) struct Row {
     pub(super) totals: Totals,
 }
 
-impl Row {
+impl SubmissionRow {
     /// Reads a submission's row from its current report files.
     pub(super) fn read(submission: &Submission) -> Self {
         Self::new(submission.name.clone(), submission.grade())
     }
 
     pub(super) fn new(name: String, grade: Option<Grade>) -> Self {
-        let build = grade.as_ref().map_or("", |grade| grade.build.word());
+        let build = grade.as_ref().map_or("", |grade| grade.build.state_name());
         let mut grade = grade.unwrap_or_default();
         // Drop the runs, which would take hundreds of megabytes for a whole class.
         grade.tests.iter_mut().for_each(|test| test.runs = Vec::new());
@@ -48,7 +48,7 @@ impl Row {
             Build::Failed(errors) => first_error(errors),
             other => other.error().unwrap_or_default(),
         };
-        let state = if grade.finished { GRADED } else { NOT_YET };
+        let state = if grade.finished { GRADED } else { NOT_YET_GRADED };
         Self { name, state, reason: reason.to_owned(), build, totals: grade.totals(), grade }
     }
 
@@ -58,20 +58,20 @@ impl Row {
     }
 
     /// Returns the path of the student's page, relative to the summary.
-    pub(super) fn page(&self) -> String {
-        format!("graded/{}/{PAGE}", self.name)
+    pub(super) fn report_page_path(&self) -> String {
+        format!("graded/{}/{STUDENT_PAGE_PATH}", self.name)
     }
 
     /// Returns the findings that staff should look at, as one line.
-    pub(super) fn look_at(&self) -> String {
+    pub(super) fn findings_for_staff(&self) -> String {
         self.grade.look_at.join("; ")
     }
 
     /// Returns the state of the grading, followed by the state of an unsuccessful build, the
     /// reason, and the findings for staff.
-    pub(super) fn state_in_full(&self) -> String {
+    pub(super) fn state_with_details(&self) -> String {
         let build = if self.build == "done" { "" } else { self.build };
-        [self.state, build, &self.reason, &self.look_at()]
+        [self.state, build, &self.reason, &self.findings_for_staff()]
             .iter()
             .filter(|word| !word.is_empty())
             .join(": ")
@@ -87,11 +87,11 @@ impl Row {
 }
 
 /// Counts the rows that are in the given state.
-pub(super) fn count(rows: &[Row], state: &str) -> usize {
+pub(super) fn count_in_state(rows: &[SubmissionRow], state: &str) -> usize {
     rows.iter().filter(|row| row.state == state).count()
 }
 
 /// Returns the rows whose grading finished.
-pub(super) fn graded(rows: &[Row]) -> impl Iterator<Item = &Row> {
+pub(super) fn graded_rows(rows: &[SubmissionRow]) -> impl Iterator<Item = &SubmissionRow> {
     rows.iter().filter(|row| row.is_graded())
 }

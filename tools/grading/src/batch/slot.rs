@@ -13,20 +13,20 @@ use std::{
 use crate::{files::ignore_not_found, lock::Lock, scratch};
 
 /// A build folder in the cache, locked until this value is dropped.
-pub(super) struct Slot {
+pub(super) struct BuildSlot {
     pub(super) folder: PathBuf,
     _lock: Lock,
 }
 
-impl Slot {
+impl BuildSlot {
     /// Locks and returns the first build folder in `cache` that no other worker is using.
-    pub(super) fn take(cache: &Path) -> io::Result<Slot> {
+    pub(super) fn lock_first_free(cache: &Path) -> io::Result<BuildSlot> {
         fs::create_dir_all(cache)?;
         let mut number = 1;
         loop {
             let folder = cache.join(format!("slot-{number}"));
             if let Some(lock) = Lock::take(&folder.with_extension("lock"))? {
-                return Ok(Slot { folder, _lock: lock });
+                return Ok(BuildSlot { folder, _lock: lock });
             }
             number += 1;
         }

@@ -39,7 +39,7 @@ impl Table {
     }
 
     /// Appends a column.
-    pub(super) fn add(&mut self, heading: &str, cells: impl Iterator<Item = Cell>) {
+    pub(super) fn add_column(&mut self, heading: &str, cells: impl Iterator<Item = Cell>) {
         self.headings.push(heading.to_owned());
         self.rows.iter_mut().zip(cells).for_each(|(row, cell)| row.push(cell));
     }

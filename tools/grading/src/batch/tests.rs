@@ -27,7 +27,7 @@ mod page;
 
 /// A shell script that replaces `lab grade`. It logs its invocation, and then succeeds, fails or
 /// hangs, depending on the end of the submission's name.
-const SCRIPT: &str = r#"
+const FAKE_GRADER_SCRIPT: &str = r#"
 for argument; do case $argument in --policy=*|--lab=*|--jobs=*) echo "$argument" >> "$HERE/arguments";; esac; done
 while [ $# -gt 0 ]; do
     case $1 in --out) out=$2; shift;; --submission) submission=$2; shift;; --cache) cache=$2; shift;; esac
@@ -61,7 +61,7 @@ impl Fixture {
             fs::create_dir_all(&source).expect("made");
             fs::write(source.join("lib.rs"), "fn main() {}").expect("written");
         }
-        let whole = report::tests::mixed();
+        let whole = report::tests::grade_with_mixed_results();
         let half = Grade { finished: false, ..whole.clone() };
         for (name, grade) in [("whole.json", whole), ("half.json", half)] {
             fs::write(stage.path(name), serde_json::to_vec(&grade).expect("JSON"))
@@ -74,7 +74,8 @@ impl Fixture {
 
     fn write_script(&self) {
         let here = self.folder.path().display();
-        fs::write(self.path("script"), format!("HERE='{here}'\n{SCRIPT}")).expect("written");
+        fs::write(self.path("script"), format!("HERE='{here}'\n{FAKE_GRADER_SCRIPT}"))
+            .expect("written");
     }
 
     fn path(&self, name: &str) -> PathBuf {
@@ -102,12 +103,13 @@ impl Fixture {
         // child process holds an inherited descriptor for it.
         let command = ["/bin/sh".into(), self.path("script").into_os_string()];
         let earlier = Some(self.path("earlier"));
-        grade_all_with(&self.options(shard), &command, earlier).expect("the folder can be written")
+        grade_all_with_command(&self.options(shard), &command, earlier)
+            .expect("the folder can be written")
     }
 
     /// Returns the sorted names of the submissions for which the script has run since the last call
     /// of this method.
-    fn called(&self) -> Vec<String> {
+    fn take_graded_names(&self) -> Vec<String> {
         let text = fs::read_to_string(self.path("called")).unwrap_or_default();
         fs::remove_file(self.path("called")).ok();
         let mut names: Vec<String> = text.lines().map(str::to_owned).collect();
@@ -121,7 +123,7 @@ impl Fixture {
     }
 
     /// Returns the error message with which `lab grade-all` refuses these options.
-    fn complaint(options: &Options) -> String {
+    fn error_for_options(options: &Options) -> String {
         options::Batch::new(options).err().expect("a refusal").to_string()
     }
 }
@@ -131,24 +133,24 @@ impl Fixture {
 fn a_second_run_grades_only_changed_submissions() {
     let stage = Fixture::new(&["ada", "bob", "cyd"]);
     assert_eq!(
-        (stage.grade("1/1"), stage.called()),
+        (stage.grade("1/1"), stage.take_graded_names()),
         (PASSED, vec!["ada".into(), "bob".into(), "cyd".into()])
     );
-    assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec![]));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names()), (PASSED, vec![]));
     fs::write(stage.path("in/bob/src/lib.rs"), "fn other() {}").expect("written");
-    assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec!["bob".into()]));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names()), (PASSED, vec!["bob".into()]));
     fs::remove_file(stage.path("out/graded/cyd").join(GRADE_JSON)).expect("removed");
-    assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec!["cyd".into()]));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names()), (PASSED, vec!["cyd".into()]));
     fs::write(stage.path("hidden"), "1 2 3").expect("written");
     fs::write(stage.path("policy.toml"), "[seeds]\nhidden_file = \"hidden\"").expect("written");
-    assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 3));
-    assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 0));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (PASSED, 3));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (PASSED, 0));
     fs::write(stage.path("hidden"), "4 5 6").expect("written");
-    assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 3));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (PASSED, 3));
     let more_time = "[limits]\ntotal_seconds = 7\n[defaults]\nwall_seconds = 90\n[seeds]\nhidden_file = \"hidden\"";
     fs::write(stage.path("policy.toml"), more_time).expect("written");
     assert_eq!(
-        (stage.grade("1/1"), stage.called().len()),
+        (stage.grade("1/1"), stage.take_graded_names().len()),
         (PASSED, 0),
         "raising the time limits must not cause regrading"
     );
@@ -172,7 +174,7 @@ fn an_earlier_build_is_reused() {
     ["earlier/lock", "earlier/target/built"]
         .iter()
         .for_each(|file| fs::write(stage.path(file), "").expect("written"));
-    assert_eq!((stage.grade("1/1"), stage.called().len()), (PASSED, 2));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (PASSED, 2));
     assert!(!stage.path("built").exists(), "nobody has built anything");
 }
 
@@ -180,7 +182,7 @@ fn an_earlier_build_is_reused() {
 #[test]
 fn failures_are_reported_and_tried_again_by_the_next_call() {
     let stage = Fixture::new(&["ada", "half", "killed", "refused", "silent"]);
-    assert_eq!((stage.grade("1/1"), stage.called().len()), (FAILED, 5));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names().len()), (FAILED, 5));
     let csv = stage.csv();
     for row in [
         "ada,graded,done,",
@@ -200,7 +202,7 @@ fn failures_are_reported_and_tried_again_by_the_next_call() {
         }
     }
     assert_eq!(stage.grade("1/1"), FAILED);
-    assert_eq!(stage.called(), ["half", "killed", "refused", "silent"]);
+    assert_eq!(stage.take_graded_names(), ["half", "killed", "refused", "silent"]);
 }
 
 /// Results from other machines are merged, and only missing submissions are graded. The test uses
@@ -210,7 +212,7 @@ fn results_of_several_machines_are_merged() {
     let stage = Fixture::new(&["a", "b", "c", "d"]);
     let mut others = Vec::new();
     for (shard, count) in [("1/2", 2), ("1/3", 2)] {
-        assert_eq!((stage.grade(shard), stage.called().len()), (PASSED, count));
+        assert_eq!((stage.grade(shard), stage.take_graded_names().len()), (PASSED, count));
         let other = stage.path(&format!("machine-{}", others.len()));
         fs::rename(stage.path("out"), &other).expect("moved");
         others.push(other);
@@ -219,11 +221,14 @@ fn results_of_several_machines_are_merged() {
     fs::remove_file(others[0].join("graded/c").join(GRADE_JSON)).expect("removed");
     let options = Options { merge: others, ..stage.options("1/1") };
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
-    assert_eq!(grade_all_with(&options, &command, None).expect("it can be written"), PASSED);
-    assert_eq!(stage.called(), ["b", "c"]);
+    assert_eq!(
+        grade_all_with_command(&options, &command, None).expect("it can be written"),
+        PASSED
+    );
+    assert_eq!(stage.take_graded_names(), ["b", "c"]);
     assert_eq!(stage.csv().matches(",graded,").count(), 4);
     let nowhere = Options { merge: vec![stage.path("in")], ..stage.options("1/1") };
-    assert!(Fixture::complaint(&nowhere).contains("nothing was graded there"));
+    assert!(Fixture::error_for_options(&nowhere).contains("nothing was graded there"));
 }
 
 /// Each submission is graded by exactly one shard, and the summary includes all of them.
@@ -234,14 +239,14 @@ fn shards_share_the_work() {
     let mut called = Vec::new();
     for (shard, count, seen) in [("1/3", 3, 3), ("2/3", 2, 5), ("3/3", 2, 7)] {
         assert_eq!(stage.grade(shard), PASSED);
-        let here = stage.called();
+        let here = stage.take_graded_names();
         assert_eq!(here.len(), count, "{shard}: {here:?}");
         called.extend(here);
         assert_eq!(stage.csv().matches(",graded,").count(), seen);
     }
     called.sort();
     assert_eq!(called, names);
-    assert_eq!((stage.grade("1/1"), stage.called()), (PASSED, vec![]));
+    assert_eq!((stage.grade("1/1"), stage.take_graded_names()), (PASSED, vec![]));
 }
 
 #[test]
@@ -266,13 +271,13 @@ fn bad_options_are_refused() {
     let stage = Fixture::new(&["ada"]);
     let good = || stage.options("1/1");
     let inside = Options { out: stage.path("in/results"), ..good() };
-    assert!(Fixture::complaint(&inside).contains("is inside the submissions"));
+    assert!(Fixture::error_for_options(&inside).contains("is inside the submissions"));
     assert!(!stage.path("in/results").exists());
     let same = Options { out: stage.path("in"), ..good() };
-    assert!(Fixture::complaint(&same).contains("is inside the submissions"));
+    assert!(Fixture::error_for_options(&same).contains("is inside the submissions"));
     assert_eq!(stage.grade("1/1"), PASSED);
     let results = Options { submissions: stage.path("out/graded"), ..good() };
-    assert!(Fixture::complaint(&results).contains("not submissions"));
+    assert!(Fixture::error_for_options(&results).contains("not submissions"));
     for shard in ["0/1", "1", "a/b", ""] {
         assert!(shard.parse::<options::Shard>().is_err(), "{shard}");
     }
@@ -285,7 +290,7 @@ fn archives_are_submissions() {
     fs::write(stage.path("in/Bob B.zip"), "packed").expect("written");
     fs::write(stage.path("in/notes.txt"), "no submission").expect("written");
     assert_eq!(
-        (stage.grade("1/1"), stage.called()),
+        (stage.grade("1/1"), stage.take_graded_names()),
         (PASSED, vec!["Bob B.zip".into(), "ada".into()])
     );
     assert!(stage.csv().contains("Bob B,graded,"), "{}", stage.csv());
@@ -295,7 +300,7 @@ fn archives_are_submissions() {
         .expect("a batch");
     assert!(batch.submissions.iter().all(|submission| child::is_graded(&batch, submission)));
     fs::write(stage.path("in/ada.tgz"), "packed").expect("written");
-    assert!(Fixture::complaint(&stage.options("1/2")).contains("have the same name"));
+    assert!(Fixture::error_for_options(&stage.options("1/2")).contains("have the same name"));
 }
 
 /// Shards on one machine can share a cache and reuse each other's builds, but two workers never get
@@ -312,7 +317,7 @@ fn the_first_free_slot_is_taken() {
     assert_eq!(places("1/2"), places("2/2"));
     let own = |shard: &str| options::Batch::new(&stage.options(shard)).expect("a batch").cache;
     assert_ne!(own("1/2"), own("2/2"), "without --cache, each shard must have its own cache");
-    let take = || slot::Slot::take(&cache).expect("a slot");
+    let take = || slot::BuildSlot::lock_first_free(&cache).expect("a slot");
     let (first, second) = (take(), take());
     assert_ne!(first.folder, second.folder);
     let folder = first.folder.clone();
@@ -325,7 +330,7 @@ fn the_first_free_slot_is_taken() {
 fn a_shard_is_locked_while_it_is_graded() {
     let stage = Fixture::new(&["ada"]);
     let first = options::Batch::new(&stage.options("1/2")).expect("it is free");
-    assert!(Fixture::complaint(&stage.options("1/2")).contains("another lab grade-all"));
+    assert!(Fixture::error_for_options(&stage.options("1/2")).contains("another lab grade-all"));
     assert!(options::Batch::new(&stage.options("2/2")).is_ok());
     drop(first);
     assert!(options::Batch::new(&stage.options("1/2")).is_ok());
@@ -336,7 +341,7 @@ fn a_shard_is_locked_while_it_is_graded() {
 fn the_summary_has_the_points() {
     let stage = Fixture::new(&["ada"]);
     assert_eq!(stage.grade("1/1"), PASSED);
-    let grade = report::tests::mixed();
+    let grade = report::tests::grade_with_mixed_results();
     let csv = stage.csv();
     let mut rows = csv::Reader::from_reader(csv.as_bytes());
     let heading = rows.headers().expect("a heading").clone();

@@ -23,17 +23,17 @@ use super::{
     child::{self, Outcome},
     options::Batch,
     results,
-    row::{NOT_GRADED, Row},
-    slot::Slot,
+    row::{NOT_GRADED, SubmissionRow},
+    slot::BuildSlot,
 };
 use crate::scratch;
 
 /// State shared by all workers. The workers are tasks on one thread, because their child processes
 /// do the actual work.
-struct Work<'a> {
+struct SharedWorkerState<'a> {
     batch: &'a Batch,
     command: &'a [OsString],
-    rows: RefCell<Vec<Row>>,
+    rows: RefCell<Vec<SubmissionRow>>,
     /// Indexes of the submissions that no worker has taken yet.
     left: RefCell<VecDeque<usize>>,
     /// The first build folder that contains a completed build, or `None` until there is one. The
@@ -52,16 +52,16 @@ pub(super) async fn run(
 ) -> io::Result<u8> {
     // Install the handlers before starting any process, so that a signal stops the children too.
     let mut signals = Signals::new()?;
-    let rows: Vec<Row> = batch.submissions.iter().map(Row::read).collect();
+    let rows: Vec<SubmissionRow> = batch.submissions.iter().map(SubmissionRow::read).collect();
     results::write(batch, &rows)?;
     let ours = || (0..rows.len()).filter(|&index| batch.submissions[index].ours);
     let left: VecDeque<usize> =
         ours().filter(|&index| !child::is_graded(batch, &batch.submissions[index])).collect();
     let before = ours().count() - left.len();
-    let slots: Vec<Slot> = left
+    let slots: Vec<BuildSlot> = left
         .iter()
         .take(batch.jobs)
-        .map(|_| Slot::take(&batch.cache))
+        .map(|_| BuildSlot::lock_first_free(&batch.cache))
         .collect::<io::Result<_>>()?;
     let built = slots
         .iter()
@@ -73,7 +73,7 @@ pub(super) async fn run(
     }
     let bar = Bar::of(left.len() as u64, "submissions");
     let (built, stop) = (Sender::new(built), Sender::new(false));
-    let work = Work {
+    let work = SharedWorkerState {
         batch,
         command,
         rows: rows.into(),
@@ -84,7 +84,7 @@ pub(super) async fn run(
         done: Cell::new(0),
     };
     let mut workers = pin!(try_join_all(
-        slots.iter().enumerate().map(|(number, slot)| work.grade(slot, number == 0))
+        slots.iter().enumerate().map(|(number, slot)| work.run_worker(slot, number == 0))
     ));
     let (mut interrupted, mut now_and_then) = (None, interval(Duration::from_secs(10)));
     loop {
@@ -93,23 +93,23 @@ pub(super) async fn run(
                 interrupted = Some(code);
                 work.stop.send_replace(true);
             }
-            _ = now_and_then.tick() => work.show(),
+            _ = now_and_then.tick() => work.update_progress_bar(),
             ended = &mut workers => break ended.map(drop)?,
         }
     }
     work.bar.clear();
     let mut rows = work.rows.take();
-    results::close(batch, &mut rows, before)?;
+    results::write_final_summary(batch, &mut rows, before)?;
     let is_complete =
         rows.iter().zip(&batch.submissions).all(|(row, one)| row.is_graded() || !one.ours);
     Ok(interrupted.unwrap_or(if is_complete { PASSED } else { FAILED }))
 }
 
-impl Work<'_> {
+impl SharedWorkerState<'_> {
     /// Runs one worker, which grades submissions in the build folder `slot` until none are left. If
     /// the folder has no build yet, the worker first waits for a completed build and copies it. The
     /// first worker never waits, and builds from scratch if there is nothing to copy.
-    async fn grade(&self, slot: &Slot, is_first: bool) -> io::Result<()> {
+    async fn run_worker(&self, slot: &BuildSlot, is_first: bool) -> io::Result<()> {
         let (mut built, mut stop) = (self.built.subscribe(), self.stop.subscribe());
         let is_there = built.borrow().is_some();
         if !scratch::is_built(&slot.folder) && (is_there || !is_first) {
@@ -138,14 +138,14 @@ impl Work<'_> {
                 self.built
                     .send_modify(|built| _ = built.get_or_insert_with(|| slot.folder.clone()));
             }
-            self.enter(index, ending)?;
+            self.record_outcome(index, ending)?;
         }
         Ok(())
     }
 
     /// Updates the summary and prints a line, so that a remote machine's log shows the progress.
-    fn enter(&self, index: usize, ending: Outcome) -> io::Result<()> {
-        let mut row = Row::read(&self.batch.submissions[index]);
+    fn record_outcome(&self, index: usize, ending: Outcome) -> io::Result<()> {
+        let mut row = SubmissionRow::read(&self.batch.submissions[index]);
         let result = match ending {
             Outcome::Graded => row.score(),
             Outcome::Interrupted => "interrupted".to_owned(),
@@ -157,12 +157,12 @@ impl Work<'_> {
         self.bar.suspend(|| line(&format!("{}: {result}", row.name)))?;
         self.rows.borrow_mut()[index] = row;
         self.done.set(self.done.get() + 1);
-        self.show();
+        self.update_progress_bar();
         results::write(self.batch, &self.rows.borrow())
     }
 
     /// Updates the progress bar.
-    fn show(&self) {
+    fn update_progress_bar(&self) {
         self.bar.show(self.done.get(), results::progress(&self.rows.borrow()));
     }
 }

@@ -25,12 +25,12 @@ use runner::{
 use zip::{ZipWriter, write::SimpleFileOptions};
 
 use super::{
-    CACHE,
+    DEFAULT_BUILD_CACHE,
     files::{read_report, replace},
     invocation::Invocation,
     options,
     policy::Policy,
-    report::{GRADE_JSON, PAGE},
+    report::{GRADE_JSON, STUDENT_PAGE_PATH},
     scratch,
     student_files::StudentFiles,
     submission::{Files, Submission},
@@ -84,19 +84,19 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
             "no workspace was found; run this command inside the workspace"
         ));
     };
-    let given = OriginalWorkspace::of(&workspace)?;
+    let given = OriginalWorkspace::open(&workspace)?;
     let student_files = StudentFiles::load();
     let mut submission = Submission::find(&workspace);
     let policy = options
         .policy
         .clone()
         .or_else(|| Some(workspace.join(handout::POLICY)).filter(|file| file.is_file()));
-    let labs = match labs(options, policy.as_deref(), &submission) {
+    let labs = match labs_to_hand_in(options, policy.as_deref(), &submission) {
         Ok(labs) => labs,
         Err(problem) => return usage_error(problem),
     };
-    let pristine = scratch::pristine(given.folder())?;
-    let taken = submission.take(&labs, &student_files, &pristine, given.folder());
+    let pristine = scratch::read_original_files(given.folder())?;
+    let taken = submission.read_graded_files(&labs, &student_files, &pristine, given.folder());
     let unreadable = submission
         .unreadable
         .first()
@@ -105,10 +105,10 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         note(&format!("the course would refuse this submission: {why}"));
         return Ok(FAILED);
     }
-    let archive = options.out.join(format!("{}.zip", name(&labs)));
+    let archive = options.out.join(format!("{}.zip", archive_name(&labs)));
     fs::create_dir_all(&options.out)?;
-    replace(&archive, &packed(&submission.files)?)?;
-    line(&output::archive(&archive, &submission, &labs))?;
+    replace(&archive, &zip_files(&submission.files)?)?;
+    line(&output::describe_archive(&archive, &submission, &labs))?;
     if !handout::is_handout(&workspace) {
         note(
             "note: this folder came with our solutions, and courses do not accept them as your work. To write a lab yourself, run make handout",
@@ -128,20 +128,26 @@ pub fn hand_in(options: &Options) -> io::Result<u8> {
         fail_under: Some(100.0),
         by_student: true,
         workspace: Some(given.folder().to_owned()),
-        cache: Some(workspace.join(CACHE)),
+        cache: Some(workspace.join(DEFAULT_BUILD_CACHE)),
         ..options::Options::default()
     };
     let code = Invocation::new(&call).map_or_else(usage_error, |order| order.run())?;
     if [PASSED, FAILED].contains(&code) {
-        line(&output::points(&read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?))?;
-        line(&format!("a preview of your report: {}", out.join(PAGE).display()))?;
+        line(&output::describe_points(
+            &read_report(&out.join(GRADE_JSON), "").map_err(io::Error::other)?,
+        ))?;
+        line(&format!("a preview of your report: {}", out.join(STUDENT_PAGE_PATH).display()))?;
     }
     Ok(code)
 }
 
 /// Returns the labs to hand in: those on the command line, or else those in the policy, or else the
 /// lab that this workspace was made for.
-fn labs(options: &Options, policy: Option<&Path>, submission: &Submission) -> Result<Vec<Lab>> {
+fn labs_to_hand_in(
+    options: &Options,
+    policy: Option<&Path>,
+    submission: &Submission,
+) -> Result<Vec<Lab>> {
     let likely = [&options.lab[..], &submission.default_labs()].concat();
     let read = |file| Policy::read(Some(file), None, &suites::cases(), &likely);
     let policy = policy.map(read).transpose()?;
@@ -158,12 +164,12 @@ fn labs(options: &Options, policy: Option<&Path>, submission: &Submission) -> Re
 }
 
 /// Returns the name of the archive.
-fn name(labs: &[Lab]) -> String {
+fn archive_name(labs: &[Lab]) -> String {
     labs.iter().fold("lab".to_owned(), |name, lab| format!("{name}-{}", lab.name()))
 }
 
 /// Packs the files reproducibly, so the same files always give the same bytes.
-fn packed(files: &Files) -> io::Result<Vec<u8>> {
+fn zip_files(files: &Files) -> io::Result<Vec<u8>> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (path, bytes) in files {
         let name: Vec<_> = path.iter().map(|part| part.to_string_lossy()).collect();

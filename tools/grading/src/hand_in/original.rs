@@ -24,7 +24,7 @@ impl OriginalWorkspace {
     ///
     /// # Errors
     /// If they can no longer be read.
-    pub(super) fn of(workspace: &Path) -> io::Result<Self> {
+    pub(super) fn open(workspace: &Path) -> io::Result<Self> {
         let packed = workspace.join(ORIGINAL_FILES);
         if !packed.is_file() {
             return Ok(Self::Here(workspace.to_owned()));

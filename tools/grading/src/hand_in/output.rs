@@ -13,7 +13,7 @@ use crate::{
 };
 
 /// Lists what the archive contains, and what was left out and why.
-pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab]) -> String {
+pub(super) fn describe_archive(archive: &Path, submission: &Submission, labs: &[Lab]) -> String {
     let files = &submission.files;
     let bytes: usize = files.values().map(Vec::len).sum();
     let kilobytes = bytes.div_ceil(1 << 10);
@@ -31,7 +31,7 @@ pub(super) fn archive(archive: &Path, submission: &Submission, labs: &[Lab]) -> 
 }
 
 /// Lists the points of each part, with the first line of each failed test's message.
-pub(super) fn points(grade: &Grade) -> String {
+pub(super) fn describe_points(grade: &Grade) -> String {
     if let Some(why) = grade.build.error() {
         return clean(why);
     }

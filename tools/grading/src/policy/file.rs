@@ -84,7 +84,7 @@ pub(super) struct Entry {
 impl Entry {
     /// Returns these settings, with missing ones taken from `general`. Points are not inherited,
     /// because a part's points are not those of each test.
-    pub(super) fn over(&self, general: &Self) -> Self {
+    pub(super) fn with_defaults_from(&self, general: &Self) -> Self {
         macro_rules! first {
             ($($key:ident),*) => { Self { points: None, $($key: self.$key.clone().or_else(|| general.$key.clone())),* } };
         }

@@ -13,8 +13,8 @@ mod students;
 use std::{path::Path, time::Duration};
 
 use anyhow::{Result, anyhow};
-pub(super) use plan::{Planned, Seed};
-pub(super) use rule::Rule;
+pub(super) use plan::{PlannedTest, Seed};
+pub(super) use rule::ScoringRule;
 
 use super::result::Visibility;
 use handout::Lab;
@@ -22,11 +22,11 @@ use protocol::TestCase;
 use runner::output::note;
 
 /// The text of the default policy, with its comments.
-pub(super) const DEFAULT: &str = include_str!("../../policy/default.toml");
+pub(super) const DEFAULT_POLICY_TOML: &str = include_str!("../../policy/default.toml");
 /// The size limit of a policy file.
 const BYTES_MAX: u64 = 1_000_000;
 /// The environment variable that can supply hidden seeds.
-pub(super) const HIDDEN_SEEDS: &str = "LAB_HIDDEN_SEEDS";
+pub(super) const HIDDEN_SEEDS_ENV_VAR: &str = "LAB_HIDDEN_SEEDS";
 
 /// A parsed and validated policy.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ pub(super) struct Policy {
     /// The labs to be graded, if the policy lists them.
     pub(super) labs: Option<Vec<Lab>>,
     /// All tests that the policy grades, in the course's order.
-    pub(super) tests: Vec<Planned>,
+    pub(super) tests: Vec<PlannedTest>,
     /// The wall time limit for grading one submission.
     pub(super) total: Duration,
     /// The wall time limit for the build.
@@ -50,13 +50,13 @@ pub(super) struct Policy {
 }
 
 /// Where a policy comes from.
-pub(super) struct Source<'a> {
+pub(super) struct PolicySource<'a> {
     /// The policy's name in error messages.
     pub(super) name: String,
     pub(super) text: String,
     /// The folder that paths in the policy are relative to.
     pub(super) folder: &'a Path,
-    /// The value of the environment variable [`HIDDEN_SEEDS`].
+    /// The value of the environment variable [`HIDDEN_SEEDS_ENV_VAR`].
     pub(super) hidden: Option<String>,
 }
 
@@ -73,13 +73,13 @@ impl Policy {
         labs: &[Lab],
     ) -> Result<Self> {
         let source = match path {
-            None => Source {
+            None => PolicySource {
                 name: "default policy".into(),
-                text: DEFAULT.into(),
+                text: DEFAULT_POLICY_TOML.into(),
                 folder: Path::new("."),
                 hidden,
             },
-            Some(path) => Source {
+            Some(path) => PolicySource {
                 name: path.display().to_string(),
                 text: plain_text::read(path, BYTES_MAX)
                     .map_err(|error| anyhow!("policy {}: {error}", path.display()))?,
@@ -98,7 +98,7 @@ impl Policy {
     }
 }
 
-impl Source<'_> {
+impl PolicySource<'_> {
     /// Returns an error with the line number of byte offset `at`.
     fn error_at(&self, at: usize, message: &str) -> anyhow::Error {
         let line = self.text.as_bytes()[..at.min(self.text.len())]

@@ -2,7 +2,7 @@
 
 use handout::Lab;
 
-use super::{Planned, Policy};
+use super::{PlannedTest, Policy};
 use crate::{
     result::Visibility,
     summary::{Totals, parts},
@@ -17,7 +17,8 @@ impl Policy {
             tests
                 .retain(|test| Lab::of_part(test.case.part).is_some_and(|lab| labs.contains(&lab)));
         }
-        let mut text = line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
+        let mut text =
+            format_table_line("part", ["points", "tests", "runs", "hidden runs", "hidden tests"]);
         text.extend(
             parts(&tests).map(|part| row(part.name, part.tests)).chain([row("all", &tests)]),
         );
@@ -30,15 +31,18 @@ impl Policy {
 }
 
 /// Formats the table row that sums up these tests.
-fn row(name: &str, tests: &[Planned]) -> String {
+fn row(name: &str, tests: &[PlannedTest]) -> String {
     let seeds = || tests.iter().flat_map(|test| &test.seeds);
     let hidden_runs = seeds().filter(|seed| seed.hidden).count();
     let hidden_tests = tests.iter().filter(|test| test.visibility != Visibility::Visible).count();
     let [count, runs, hidden_runs, hidden_tests] =
         [tests.len(), seeds().count(), hidden_runs, hidden_tests].map(|n| n as f64);
-    line(name, [Totals::of(tests).points_max, count, runs, hidden_runs, hidden_tests])
+    format_table_line(
+        name,
+        [Totals::sum_tests(tests).points_max, count, runs, hidden_runs, hidden_tests],
+    )
 }
 
-fn line(name: &str, cells: [impl std::fmt::Display; 5]) -> String {
+fn format_table_line(name: &str, cells: [impl std::fmt::Display; 5]) -> String {
     format!("{name:<8}{}\n", cells.map(|cell| format!("  {cell:>12}")).concat())
 }

@@ -12,7 +12,7 @@ use runner::select::most_alike;
 use toml::Spanned;
 
 use super::{
-    DEFAULT, Policy, Rule, Source,
+    DEFAULT_POLICY_TOML, Policy, PolicySource, ScoringRule,
     file::{Entry, File},
     seeds::Seeds,
 };
@@ -33,10 +33,10 @@ const SIZE_MAX: u64 = 1 << 24;
 /// where its code is stuck, and that code keeps using the CPU meanwhile. A busy loop reaches both
 /// the wall time limit and the CPU time limit, and the verdict must not depend on which comes
 /// first.
-const HANG_REPORT_TIME: Duration = Duration::from_secs(20);
+const CPU_TIME_FOR_HANG_REPORT: Duration = Duration::from_secs(20);
 
 /// The advice for an unknown test name, if the tests of Spring 2026 were not considered.
-const OTHER_EDITION: &str = "\nfor a test of Spring 2026, name its lab in the policy's `labs`";
+const OTHER_EDITION_HINT: &str = "\nfor a test of Spring 2026, name its lab in the policy's `labs`";
 
 /// A seed, and whether students may know it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,10 +47,10 @@ pub(crate) struct Seed {
 
 /// One test, as it will be graded.
 #[derive(Clone, Debug)]
-pub(crate) struct Planned {
+pub(crate) struct PlannedTest {
     pub(crate) case: TestCase,
     pub(crate) points: f64,
-    pub(crate) rule: Rule,
+    pub(crate) rule: ScoringRule,
     /// One seed per run, with the public seeds first.
     pub(crate) seeds: Vec<Seed>,
     pub(crate) clock: Clock,
@@ -66,7 +66,7 @@ pub(crate) struct Planned {
     pub(crate) strict: bool,
 }
 
-impl Scored for Planned {
+impl Scored for PlannedTest {
     fn part(&self) -> &str {
         self.case.part
     }
@@ -79,12 +79,12 @@ impl Scored for Planned {
 /// Parses a policy, and decides the seeds, limits and points of each test. The tests of a later
 /// edition of the course are included only if the policy's labs or `also` contain a lab of that
 /// edition, so that they cannot make an existing policy invalid.
-pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy> {
+pub(super) fn plan(source: &PolicySource<'_>, all: &[TestCase], also: &[Lab]) -> Result<Policy> {
     let file: File = toml::from_str(&source.text).map_err(|error| {
         anyhow!("{}: {}", source.name, without_type_names(error.to_string().trim_end()))
     })?;
     let default_policy: File =
-        toml::from_str(DEFAULT).map_err(|error| anyhow!("default policy: {error}"))?;
+        toml::from_str(DEFAULT_POLICY_TOML).map_err(|error| anyhow!("default policy: {error}"))?;
     let planner = Planner {
         source,
         seeds: Seeds::read(source, &file.seeds)?,
@@ -102,11 +102,15 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Resul
     Ok(Policy {
         text: source.text.clone(),
         labs,
-        tests: planner.tests(&all)?,
-        total: planner
-            .seconds("total_seconds", either(&limits.total_seconds, &default.total_seconds))?,
-        build: planner
-            .seconds("build_seconds", either(&limits.build_seconds, &default.build_seconds))?,
+        tests: planner.plan_tests(&all)?,
+        total: planner.validate_seconds(
+            "total_seconds",
+            setting_or_default(&limits.total_seconds, &default.total_seconds),
+        )?,
+        build: planner.validate_seconds(
+            "build_seconds",
+            setting_or_default(&limits.build_seconds, &default.build_seconds),
+        )?,
         visibility: file.visibility.unwrap_or_default(),
         late_percent: planner.late_percent()?,
         leaderboard: file.leaderboard.unwrap_or(false),
@@ -114,7 +118,7 @@ pub(super) fn plan(source: &Source<'_>, all: &[TestCase], also: &[Lab]) -> Resul
 }
 
 /// Returns the policy's own setting, or else that of the default policy.
-fn either<'a, T>(own: &'a Option<T>, default: &'a Option<T>) -> &'a T {
+fn setting_or_default<'a, T>(own: &'a Option<T>, default: &'a Option<T>) -> &'a T {
     own.as_ref().or(default.as_ref()).expect("the default policy has every limit")
 }
 
@@ -127,7 +131,7 @@ fn without_type_names(complaint: &str) -> String {
 
 /// Combines a policy file with the default policy into the settings of each test.
 struct Planner<'a> {
-    source: &'a Source<'a>,
+    source: &'a PolicySource<'a>,
     file: &'a File,
     /// The default policy, which supplies missing settings.
     default_policy: &'a File,
@@ -135,7 +139,7 @@ struct Planner<'a> {
 }
 
 /// Returns the error message for an unknown test name.
-fn unknown(all: &[TestCase], name: &str) -> String {
+fn unknown_test_message(all: &[TestCase], name: &str) -> String {
     let named = all.iter().filter(|case| Lab::of_part(case.part).is_some()).map(|case| case.name);
     let hint = most_alike(named, name)
         .map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
@@ -160,13 +164,15 @@ impl Planner<'_> {
         }
         for name in self.file.test.keys() {
             let found: Vec<&TestCase> =
-                all.iter().filter(|case| is_called(case, name.get_ref())).collect();
+                all.iter().filter(|case| matches_test_name(case, name.get_ref())).collect();
             let message = match found.as_slice() {
                 [_] => continue,
-                [] if Edition::ALL.into_iter().all(&is_used) => unknown(all, name.get_ref()),
-                [] => unknown(all, name.get_ref()) + OTHER_EDITION,
+                [] if Edition::ALL.into_iter().all(&is_used) => {
+                    unknown_test_message(all, name.get_ref())
+                }
+                [] => unknown_test_message(all, name.get_ref()) + OTHER_EDITION_HINT,
                 several => format!(
-                    "several tests are called {name}; write {}",
+                    "several tests are called {name}; include the part in the name: {}",
                     several.iter().copied().map(full_name).join(" or ")
                 ),
             };
@@ -195,14 +201,15 @@ impl Planner<'_> {
     }
 
     /// Selects the tests that the policy grades, and returns their settings in the course's order.
-    fn tests(&self, all: &[TestCase]) -> Result<Vec<Planned>> {
+    fn plan_tests(&self, all: &[TestCase]) -> Result<Vec<PlannedTest>> {
         let extra = self.file.extra.unwrap_or(false);
         let wanted = |case: &&TestCase| {
             Lab::of_part(case.part).is_some()
                 && (matches!(case.kind, Kind::Official | Kind::Threaded)
                     || case.kind == Kind::Extra && extra && !is_my_test(case.name)
-                    || matches!(case.kind, Kind::Extra | Kind::World) && self.named(case).is_some())
-                && !self.entry(case).skip.unwrap_or(false)
+                    || matches!(case.kind, Kind::Extra | Kind::World)
+                        && self.section_for_test(case).is_some())
+                && !self.merged_settings(case).skip.unwrap_or(false)
         };
         // Reports have a section for each part.
         let position = |part| Lab::ALL.iter().flat_map(|lab| lab.parts()).position(|p| *p == part);
@@ -211,30 +218,34 @@ impl Planner<'_> {
             cases.iter().filter(|case| self.own_points(case).is_none()).counts_by(|case| case.part);
         cases
             .iter()
-            .map(|case| self.test(case, test_count.get(case.part).copied().unwrap_or(1)))
+            .map(|case| self.plan_test(case, test_count.get(case.part).copied().unwrap_or(1)))
             .collect()
     }
 
     /// Returns the policy's `[test.NAME]` section for this test, if there is one.
-    fn named(&self, case: &TestCase) -> Option<&Entry> {
+    fn section_for_test(&self, case: &TestCase) -> Option<&Entry> {
         self.file
             .test
             .iter()
-            .find(|(name, _)| is_called(case, name.get_ref()))
+            .find(|(name, _)| matches_test_name(case, name.get_ref()))
             .map(|(_, entry)| entry)
     }
 
     /// Returns the points from the policy's `[test.NAME]` section for this test, if they are set.
     fn own_points(&self, case: &TestCase) -> Option<&Spanned<f64>> {
-        self.named(case).and_then(|entry| entry.points.as_ref())
+        self.section_for_test(case).and_then(|entry| entry.points.as_ref())
     }
 
     /// Merges all settings that apply to this test. The most specific setting wins.
-    fn entry(&self, case: &TestCase) -> Entry {
+    fn merged_settings(&self, case: &TestCase) -> Entry {
         let nothing = Entry::default();
         let part = self.file.part.get(case.part).unwrap_or(&nothing);
         let shipped = self.default_policy.part.get(case.part).unwrap_or(&nothing);
-        let entry = self.named(case).unwrap_or(&nothing).over(part).over(&self.file.defaults);
+        let entry = self
+            .section_for_test(case)
+            .unwrap_or(&nothing)
+            .with_defaults_from(part)
+            .with_defaults_from(&self.file.defaults);
         let of_kind = match case.kind {
             Kind::Threaded => Some((&self.file.threaded, &self.default_policy.threaded)),
             Kind::World => Some((&self.file.worlds, &self.default_policy.worlds)),
@@ -244,46 +255,62 @@ impl Planner<'_> {
             // Do not inherit the part's rule. A rule such as `18 of 20` is meant for the part's
             // other tests, which have a different number of runs.
             let part = Entry { rule: None, ..part.clone() };
-            let own = self.named(case).unwrap_or(&nothing).over(here).over(&part);
-            return own.over(shipped).over(&entry).over(&self.default_policy.defaults);
+            let own = self
+                .section_for_test(case)
+                .unwrap_or(&nothing)
+                .with_defaults_from(here)
+                .with_defaults_from(&part);
+            return own
+                .with_defaults_from(shipped)
+                .with_defaults_from(&entry)
+                .with_defaults_from(&self.default_policy.defaults);
         }
         // Lab 1, which runs on the real clock, is inherently slow. The default policy's settings
         // for its part therefore override the user's `[defaults]`, which take precedence for other
         // labs.
         if case.real_clock {
-            let own = self.named(case).unwrap_or(&nothing).over(part);
-            return own.over(shipped).over(&entry).over(&self.default_policy.defaults);
+            let own = self.section_for_test(case).unwrap_or(&nothing).with_defaults_from(part);
+            return own
+                .with_defaults_from(shipped)
+                .with_defaults_from(&entry)
+                .with_defaults_from(&self.default_policy.defaults);
         }
-        entry.over(&self.default_policy.defaults)
+        entry.with_defaults_from(&self.default_policy.defaults)
     }
 
     /// Returns the seeds, limits and points of one test. `test_count` is the number of tests that
     /// share the points of its part.
-    fn test(&self, case: &TestCase, test_count: usize) -> Result<Planned> {
-        let entry = self.entry(case);
-        let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.count("runs", runs))?;
+    fn plan_test(&self, case: &TestCase, test_count: usize) -> Result<PlannedTest> {
+        let entry = self.merged_settings(case);
+        let runs = entry.runs.as_ref().map_or(Ok(1), |runs| self.validate_count("runs", runs))?;
         let public = self
             .seeds
             .public(self.source, runs)?
             .into_iter()
             .map(|value| Seed { value, hidden: false });
-        let hidden =
-            self.hidden(&entry)?.iter().map(|&value| Seed { value, hidden: !self.seeds.reveal });
+        let hidden = self
+            .hidden_seeds(&entry)?
+            .iter()
+            .map(|&value| Seed { value, hidden: !self.seeds.reveal });
         let seeds = public.chain(hidden).collect_vec();
         if seeds.is_empty() {
             let message =
                 format!("{} has no runs; to leave it out, set `skip = true`", full_name(case));
             return Err(self.source.error_at(0, &message));
         }
-        let rule = entry.rule.as_ref().map_or(Ok(Rule::All), |rule| {
-            let read = Rule::parse(rule.get_ref(), seeds.len() as u64);
+        let rule = entry.rule.as_ref().map_or(Ok(ScoringRule::All), |rule| {
+            let read = ScoringRule::parse(rule.get_ref(), seeds.len() as u64);
             read.map_err(|message| self.error_for(rule, &format!("{}: {message}", full_name(case))))
         })?;
-        let wall = self.seconds("wall_seconds", either(&entry.wall_seconds, &None))?;
+        let wall =
+            self.validate_seconds("wall_seconds", setting_or_default(&entry.wall_seconds, &None))?;
         let (limits, default) = (&self.file.limits, &self.default_policy.limits);
-        let cpu =
-            entry.cpu_seconds.as_ref().map(|cpu| self.seconds("cpu_seconds", cpu)).transpose()?;
-        Ok(Planned {
+        let cpu = entry
+            .cpu_seconds
+            .as_ref()
+            .map(|cpu| self.validate_seconds("cpu_seconds", cpu))
+            .transpose()?;
+        Ok(PlannedTest {
             case: *case,
             points: self.points(case, test_count)?,
             rule,
@@ -291,13 +318,20 @@ impl Planner<'_> {
             clock: case.clock(entry.clock.unwrap_or(Clock::Virtual)),
             wall,
             limits: Limits {
-                cpu_seconds: cpu.unwrap_or(wall * 4 + HANG_REPORT_TIME).as_secs_f64().ceil() as u64,
+                cpu_seconds: cpu.unwrap_or(wall * 4 + CPU_TIME_FOR_HANG_REPORT).as_secs_f64().ceil()
+                    as u64,
                 memory_mb: entry
                     .memory_mb
                     .as_ref()
-                    .map_or(Ok(512), |mb| self.size("memory_mb", mb))?,
-                file_mb: self.size("file_mb", either(&limits.file_mb, &default.file_mb))?,
-                processes: self.size("processes", either(&limits.processes, &default.processes))?,
+                    .map_or(Ok(512), |mb| self.validate_size("memory_mb", mb))?,
+                file_mb: self.validate_size(
+                    "file_mb",
+                    setting_or_default(&limits.file_mb, &default.file_mb),
+                )?,
+                processes: self.validate_size(
+                    "processes",
+                    setting_or_default(&limits.processes, &default.processes),
+                )?,
             },
             visibility: entry.visibility.unwrap_or_default(),
             faults: self.faults(case, &entry)?,
@@ -310,7 +344,9 @@ impl Planner<'_> {
     fn faults(&self, case: &TestCase, entry: &Entry) -> Result<usize> {
         match &entry.faults {
             None => Ok(0),
-            Some(faults) if case.kind == Kind::World => Ok(self.count("faults", faults)? as usize),
+            Some(faults) if case.kind == Kind::World => {
+                Ok(self.validate_count("faults", faults)? as usize)
+            }
             Some(faults) => {
                 let message = format!(
                     "{} is not a bounded scenario (a test that `lab explore` runs), so it cannot have `faults`",
@@ -322,10 +358,10 @@ impl Planner<'_> {
     }
 
     /// Returns the hidden seeds of a test with these settings.
-    fn hidden(&self, entry: &Entry) -> Result<&[u64]> {
+    fn hidden_seeds(&self, entry: &Entry) -> Result<&[u64]> {
         let there = self.seeds.hidden.as_slice();
         let Some(wanted) = &entry.hidden_runs else { return Ok(there) };
-        let count = self.count("hidden_runs", wanted)?;
+        let count = self.validate_count("hidden_runs", wanted)?;
         usize::try_from(count).ok().and_then(|count| there.get(..count)).ok_or_else(|| {
             let message = format!(
                 "{count} hidden runs are requested, but there are only {} hidden seeds",
@@ -377,17 +413,17 @@ impl Planner<'_> {
     }
 
     /// Validates the setting `key`, which is a number of runs or faults.
-    fn count(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
+    fn validate_count(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         self.check(value, |count| count <= RUNS_MAX, &format!("{key} must be at most {RUNS_MAX}"))
     }
 
     /// Validates the setting `key`, which is a limit in megabytes or processes.
-    fn size(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
+    fn validate_size(&self, key: &str, value: &Spanned<u64>) -> Result<u64> {
         let rule = format!("{key} must be at least 1 and at most {SIZE_MAX}");
         self.check(value, |size| (1..=SIZE_MAX).contains(&size), &rule)
     }
 
-    fn seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration> {
+    fn validate_seconds(&self, key: &str, value: &Spanned<f64>) -> Result<Duration> {
         let rule = format!("{key} must be above 0 and at most {SECONDS_MAX}, not {value}");
         self.check(value, |seconds| seconds > 0.0 && seconds <= SECONDS_MAX, &rule)
             .map(Duration::from_secs_f64)
@@ -400,7 +436,7 @@ pub(crate) fn full_name(case: &TestCase) -> String {
 }
 
 /// Returns whether `name`, such as `TestBasic` or `4A/TestBasic`, refers to this test.
-fn is_called(case: &TestCase, name: &str) -> bool {
+fn matches_test_name(case: &TestCase, name: &str) -> bool {
     Lab::of_part(case.part).is_some()
         && case.kind != Kind::Fixture
         && name.split_once('/').map_or(case.name == name, |(part, test)| {

@@ -4,7 +4,7 @@ use anyhow::{Result, anyhow, bail};
 
 /// How the results of a test's runs are converted into points.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Rule {
+pub(crate) enum ScoringRule {
     /// Every run must pass.
     All,
     /// At least this many runs must pass.
@@ -13,7 +13,7 @@ pub(crate) enum Rule {
     Fraction,
 }
 
-impl Rule {
+impl ScoringRule {
     /// Parses `all`, `fraction` or `4 of 5` for a test with `runs` runs.
     pub(super) fn parse(text: &str, runs: u64) -> Result<Self> {
         match text.trim() {
@@ -21,12 +21,12 @@ impl Rule {
             "fraction" => return Ok(Self::Fraction),
             _ => {}
         }
-        let (needed, of) = text.split_once(" of ").ok_or_else(|| unknown(text))?;
-        let number = |word: &str| word.trim().parse::<u64>().map_err(|_| unknown(text));
+        let (needed, of) = text.split_once(" of ").ok_or_else(|| unknown_rule_error(text))?;
+        let number = |word: &str| word.trim().parse::<u64>().map_err(|_| unknown_rule_error(text));
         let (needed, of) = (number(needed)?, number(of)?);
         if of != runs {
             bail!(
-                "rule `{text}` assumes {of} runs, but the test has {runs}, including hidden ones"
+                "rule `{text}` assumes {of} runs, but the test has {runs} runs, including those with hidden seeds"
             );
         }
         if needed == 0 || needed > of {
@@ -36,7 +36,7 @@ impl Rule {
     }
 
     /// Returns the share of a test's points, from 0 to 1, if `passed` of its `planned` runs passed.
-    pub(crate) fn share(self, passed: u64, planned: u64) -> f64 {
+    pub(crate) fn share_of_points(self, passed: u64, planned: u64) -> f64 {
         let holds = |holds: bool| if holds { 1.0 } else { 0.0 };
         match self {
             Self::All => holds(passed == planned),
@@ -56,7 +56,7 @@ impl Rule {
     }
 
     /// Formats the rule for a test with `planned` runs.
-    pub(crate) fn words(self, planned: u64) -> String {
+    pub(crate) fn to_policy_text(self, planned: u64) -> String {
         match self {
             Self::All => "all".to_owned(),
             Self::AtLeast(needed) => format!("{needed} of {planned}"),
@@ -66,7 +66,7 @@ impl Rule {
 }
 
 /// Returns the error for a text that is not a valid rule.
-fn unknown(text: &str) -> anyhow::Error {
+fn unknown_rule_error(text: &str) -> anyhow::Error {
     anyhow!("rule `{text}` is unknown; use `all`, `fraction`, or a rule like `4 of 5`")
 }
 
@@ -76,9 +76,9 @@ mod tests {
 
     #[test]
     fn rules_are_parsed_and_checked_against_the_number_of_runs() {
-        assert_eq!(Rule::parse("all", 3).ok(), Some(Rule::All));
-        assert_eq!(Rule::parse("fraction", 3).ok(), Some(Rule::Fraction));
-        assert_eq!(Rule::parse("2 of 3", 3).ok(), Some(Rule::AtLeast(2)));
+        assert_eq!(ScoringRule::parse("all", 3).ok(), Some(ScoringRule::All));
+        assert_eq!(ScoringRule::parse("fraction", 3).ok(), Some(ScoringRule::Fraction));
+        assert_eq!(ScoringRule::parse("2 of 3", 3).ok(), Some(ScoringRule::AtLeast(2)));
         for (bad, part) in [
             ("2 of 4", "the test has 3"),
             ("0 of 3", "at least 1"),
@@ -86,23 +86,35 @@ mod tests {
             ("x of 3", "is unknown"),
             ("some", "is unknown"),
         ] {
-            let error = Rule::parse(bad, 3).expect_err(bad).to_string();
+            let error = ScoringRule::parse(bad, 3).expect_err(bad).to_string();
             assert!(error.contains(part), "{bad}: {error}");
         }
     }
 
     #[test]
     fn the_share_of_points_depends_on_the_rule() {
-        assert_eq!([0, 2, 3].map(|passed| Rule::All.share(passed, 3)), [0.0, 0.0, 1.0]);
-        assert_eq!([1, 2, 3].map(|passed| Rule::AtLeast(2).share(passed, 3)), [0.0, 1.0, 1.0]);
-        assert_eq!([0, 1, 4].map(|passed| Rule::Fraction.share(passed, 4)), [0.0, 0.25, 1.0]);
+        assert_eq!(
+            [0, 2, 3].map(|passed| ScoringRule::All.share_of_points(passed, 3)),
+            [0.0, 0.0, 1.0]
+        );
+        assert_eq!(
+            [1, 2, 3].map(|passed| ScoringRule::AtLeast(2).share_of_points(passed, 3)),
+            [0.0, 1.0, 1.0]
+        );
+        assert_eq!(
+            [0, 1, 4].map(|passed| ScoringRule::Fraction.share_of_points(passed, 4)),
+            [0.0, 0.25, 1.0]
+        );
     }
 
     #[test]
     fn runs_stop_once_the_points_are_certain() {
-        assert!(Rule::All.is_settled(5, 1, 20) && !Rule::All.is_settled(5, 0, 20));
-        assert!(Rule::AtLeast(2).is_settled(2, 0, 3) && Rule::AtLeast(2).is_settled(0, 2, 3));
-        assert!(!Rule::AtLeast(2).is_settled(1, 1, 3));
-        assert!(!Rule::Fraction.is_settled(0, 19, 20));
+        assert!(ScoringRule::All.is_settled(5, 1, 20) && !ScoringRule::All.is_settled(5, 0, 20));
+        assert!(
+            ScoringRule::AtLeast(2).is_settled(2, 0, 3)
+                && ScoringRule::AtLeast(2).is_settled(0, 2, 3)
+        );
+        assert!(!ScoringRule::AtLeast(2).is_settled(1, 1, 3));
+        assert!(!ScoringRule::Fraction.is_settled(0, 19, 20));
     }
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
 
-use super::{HIDDEN_SEEDS, Source, file};
+use super::{HIDDEN_SEEDS_ENV_VAR, PolicySource, file};
 use crate::sandbox::world_readable_folder;
 
 /// The size limit of the seed file, enough for over a million seeds.
@@ -20,17 +20,19 @@ pub(super) struct Seeds {
 
 impl Seeds {
     /// Reads hidden seeds from the environment, or else from their file.
-    pub(super) fn read(source: &Source<'_>, seeds: &file::Seeds) -> Result<Self> {
+    pub(super) fn read(source: &PolicySource<'_>, seeds: &file::Seeds) -> Result<Self> {
         let hidden = match (
             source.hidden.as_deref().filter(|text| !text.trim().is_empty()),
             &seeds.hidden_file,
         ) {
-            (Some(text), _) => numbers(text).map_err(|why| anyhow!("{HIDDEN_SEEDS}: {why}"))?,
+            (Some(text), _) => {
+                parse_seeds(text).map_err(|why| anyhow!("{HIDDEN_SEEDS_ENV_VAR}: {why}"))?
+            }
             (None, Some(name)) => {
                 let path = source.folder.join(name.get_ref());
                 let error_at =
                     |why| source.error_at(name.span().start, &format!("{}: {why}", path.display()));
-                in_file(&path).map_err(error_at)?
+                read_hidden_seeds_file(&path).map_err(error_at)?
             }
             (None, None) => Vec::new(),
         };
@@ -40,7 +42,7 @@ impl Seeds {
     }
 
     /// Returns the first `count` public seeds.
-    pub(super) fn public(&self, source: &Source<'_>, count: u64) -> Result<Vec<u64>> {
+    pub(super) fn public(&self, source: &PolicySource<'_>, count: u64) -> Result<Vec<u64>> {
         let Some((at, listed)) = &self.listed else {
             return Ok((0..count).map(|index| self.first.wrapping_add(index)).collect());
         };
@@ -54,25 +56,24 @@ impl Seeds {
 }
 
 /// Reads the hidden seeds from a file. Fails if the file is in a folder that submissions can read.
-fn in_file(path: &Path) -> Result<Vec<u64>> {
+fn read_hidden_seeds_file(path: &Path) -> Result<Vec<u64>> {
     if let Some(folder) = world_readable_folder(path) {
         let advice = "move the seeds elsewhere, such as into a folder of your own";
         bail!(
             "the hidden seeds are not secret there, because every submission may read {folder}; {advice}"
         );
     }
-    numbers(&plain_text::read(path, BYTES_MAX)?)
+    parse_seeds(&plain_text::read(path, BYTES_MAX)?)
 }
 
 /// Parses numbers separated by anything except letters. Errors do not quote the text, because it is
 /// secret.
-fn numbers(text: &str) -> Result<Vec<u64>> {
+fn parse_seeds(text: &str) -> Result<Vec<u64>> {
     let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
     words
         .map(|word| {
-            word.parse().map_err(|_| {
-                anyhow!("it contains something other than seeds, which are whole numbers")
-            })
+            word.parse()
+                .map_err(|_| anyhow!("the list of hidden seeds may contain only whole numbers"))
         })
         .collect()
 }

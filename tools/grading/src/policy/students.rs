@@ -8,7 +8,7 @@ use handout::{Lab, Rules};
 use itertools::Itertools;
 use protocol::{Kind, TestCase, course::is_my_test};
 
-use super::{Planned, Policy, Rule, plan::full_name};
+use super::{PlannedTest, Policy, ScoringRule, plan::full_name};
 use crate::{
     result::Visibility,
     summary::{Totals, parts},
@@ -17,14 +17,14 @@ use crate::{
 
 /// The time limits in a handout's policy. They are generous, because students who grade their own
 /// work are in no hurry, and a first build is slow.
-const LIMITS: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
+const HANDOUT_LIMITS_TOML: &str = "[limits]\ntotal_seconds = 7200\nbuild_seconds = 3600\n";
 
 impl Policy {
     /// Returns the rules for this lab's handout. `all` lists every existing test.
     pub(crate) fn for_students(&self, lab: Lab, all: &[TestCase]) -> Rules {
         let is_its = |case: &TestCase| Lab::of_part(case.part) == Some(lab);
         let tests = self.tests.iter().filter(|test| is_its(&test.case));
-        let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_shown);
+        let (shown, hidden): (Vec<_>, Vec<_>) = tests.cloned().partition(is_visible_to_students);
         let is_left_out = |case: &&TestCase| {
             is_its(case)
                 && matches!(case.kind, Kind::Official | Kind::Threaded)
@@ -39,16 +39,17 @@ impl Policy {
 
     /// Returns the `policy.toml` of a handout. It grades the tests in `shown`, and skips those in
     /// `left_out`.
-    fn policy_text(&self, lab: Lab, shown: &[Planned], left_out: &[String]) -> String {
+    fn policy_text(&self, lab: Lab, shown: &[PlannedTest], left_out: &[String]) -> String {
         let mut text = format!(
-            "# The rules of your course, as `make hand-in` reads them. Additional public seeds replace its hidden ones.\n\
-             labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{LIMITS}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
+            "# The rules of your course, as `make hand-in` reads them. Additional public seeds replace the course's hidden seeds.\n\
+             labs = [\"{}\"]\n\n[seeds]\npublic = {:?}\n\n{HANDOUT_LIMITS_TOML}\n[late]\npercent = {}\n\n# The settings for all other tests.\n[defaults]\nruns = 1\n",
             lab.name(),
-            seeds(shown),
+            public_seeds_for_handout(shown),
             self.late_percent
         );
-        for Planned { case, points, seeds, rule, wall, limits, faults, strict, .. } in shown {
-            let (name, runs, rule) = (full_name(case), seeds.len(), rule.words(seeds.len() as u64));
+        for PlannedTest { case, points, seeds, rule, wall, limits, faults, strict, .. } in shown {
+            let (name, runs, rule) =
+                (full_name(case), seeds.len(), rule.to_policy_text(seeds.len() as u64));
             text += &format!(
                 "\n[test.\"{name}\"]\npoints = {points}\nruns = {runs}\nrule = \"{rule}\"\n"
             );
@@ -66,11 +67,16 @@ impl Policy {
 
     /// Describes the points and runs of the tests in `shown` as Markdown. For the tests in
     /// `hidden`, it gives only their total points.
-    fn description_of(&self, shown: &[Planned], hidden: &[Planned]) -> String {
-        let total = |tests: &[Planned]| points(Totals::of(tests).points_max);
+    fn description_of(&self, shown: &[PlannedTest], hidden: &[PlannedTest]) -> String {
+        let total = |tests: &[PlannedTest]| points(Totals::sum_tests(tests).points_max);
         let mut text = "| part | points | tests |\n| --- | --- | --- |\n".to_owned();
         for part in parts(shown) {
-            text += &format!("| {} | {} | {} |\n", part.name, total(part.tests), runs(part.tests));
+            text += &format!(
+                "| {} | {} | {} |\n",
+                part.name,
+                total(part.tests),
+                describe_required_runs(part.tests)
+            );
         }
         if parts(shown).count() > 1 {
             text += &format!("| all | {} | |\n", total(shown));
@@ -97,14 +103,14 @@ impl Policy {
 }
 
 /// Returns whether a handout's policy may list this test.
-fn is_shown(test: &Planned) -> bool {
+fn is_visible_to_students(test: &PlannedTest) -> bool {
     test.visibility == Visibility::Visible && !is_my_test(test.case.name)
 }
 
 /// Returns enough public seeds for the test with the most runs, starting with the course's seeds.
-fn seeds(shown: &[Planned]) -> Vec<u64> {
+fn public_seeds_for_handout(shown: &[PlannedTest]) -> Vec<u64> {
     let most = shown.iter().map(|test| test.seeds.len()).max().unwrap_or(1);
-    let public = |test: &Planned| {
+    let public = |test: &PlannedTest| {
         test.seeds.iter().filter(|seed| !seed.hidden).map(|seed| seed.value).collect()
     };
     let public: Vec<u64> = shown.iter().map(public).max_by_key(Vec::len).unwrap_or_default();
@@ -112,12 +118,12 @@ fn seeds(shown: &[Planned]) -> Vec<u64> {
 }
 
 /// Describes how often the tests run, and how many runs must pass.
-fn runs(tests: &[Planned]) -> String {
-    let words = |test: &Planned| match (test.seeds.len(), test.rule) {
+fn describe_required_runs(tests: &[PlannedTest]) -> String {
+    let words = |test: &PlannedTest| match (test.seeds.len(), test.rule) {
         (1, _) => "1 run".to_owned(),
-        (runs, Rule::All) => format!("{runs} runs, all of which must pass"),
-        (runs, Rule::AtLeast(needed)) => format!("{runs} runs, {needed} of which must pass"),
-        (runs, Rule::Fraction) => format!("{runs} runs, each worth a share of the points"),
+        (runs, ScoringRule::All) => format!("{runs} runs, all of which must pass"),
+        (runs, ScoringRule::AtLeast(needed)) => format!("{runs} runs, {needed} of which must pass"),
+        (runs, ScoringRule::Fraction) => format!("{runs} runs, each worth a share of the points"),
     };
     let counts = tests.iter().counts_by(words);
     tests

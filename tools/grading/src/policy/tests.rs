@@ -9,7 +9,7 @@ use super::*;
 
 /// Parses a policy. `hidden` is the text of the hidden seeds.
 fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
-    let source = Source {
+    let source = PolicySource {
         name: "p.toml".into(),
         text: text.into(),
         folder: Path::new("/nowhere"),
@@ -19,23 +19,23 @@ fn policy(text: &str, hidden: Option<&str>) -> Result<Policy> {
 }
 
 /// Returns the tests that a valid policy grades.
-fn planned(text: &str, hidden: Option<&str>) -> Vec<Planned> {
+fn planned_tests(text: &str, hidden: Option<&str>) -> Vec<PlannedTest> {
     policy(text, hidden).expect("it is good").tests
 }
 
-fn points(tests: &[Planned], part: &str) -> Vec<f64> {
+fn points(tests: &[PlannedTest], part: &str) -> Vec<f64> {
     tests.iter().filter(|test| test.case.part == part).map(|test| test.points).collect()
 }
 
 #[test]
 fn the_default_grades_every_official_and_every_threaded_test_once() {
-    let tests = planned(DEFAULT, None);
+    let tests = planned_tests(DEFAULT_POLICY_TOML, None);
     let official = test_support::cases().into_iter().filter(|case| {
         matches!(case.kind, Kind::Official | Kind::Threaded)
             && Lab::of_part(case.part).is_some_and(|lab| lab.edition() == Edition::Spring2022)
     });
     assert_eq!(tests.len(), official.count());
-    assert!(tests.iter().all(|test| test.points == 1.0 && test.rule == Rule::All));
+    assert!(tests.iter().all(|test| test.points == 1.0 && test.rule == ScoringRule::All));
     assert!(
         tests.is_sorted_by_key(|test| test.case.part),
         "each part has one section in the reports"
@@ -45,34 +45,37 @@ fn the_default_grades_every_official_and_every_threaded_test_once() {
             if test.case.real_clock { (1, Clock::Real) } else { (20, Clock::Virtual) };
         assert_eq!((test.seeds.len(), test.clock), (runs, clock), "{}", test.case.name);
     }
-    assert_eq!(planned("", None).len(), tests.len(), "an empty policy is the default one");
+    assert_eq!(planned_tests("", None).len(), tests.len(), "an empty policy is the default one");
 }
 
 #[test]
 fn spring_2026_is_planned_only_if_the_policy_names_one_of_its_labs() {
-    let tests = planned("labs = [\"mr\", \"kvsrv1\"]\n[part.lock1]\npoints = 12\n", None);
+    let tests = planned_tests("labs = [\"mr\", \"kvsrv1\"]\n[part.lock1]\npoints = 12\n", None);
     assert_eq!(points(&tests, "lock1"), [2.0; 6]);
     let runs = |part| tests.iter().find(|test| test.case.part == part).map(|test| test.seeds.len());
     assert_eq!((runs("mr"), runs("kvsrv1")), (Some(1), Some(20)));
     // This policy has too few seeds for the 20 runs that the tests of Spring 2026 would get.
     let parts = ["2A", "2B", "2C", "2D", "3A", "3B", "4A", "4B"];
     let older = parts.map(|part| format!("[part.{part}]\nruns = 1\n")).concat();
-    assert!(points(&planned(&(older + "[seeds]\npublic = [7]\n"), None), "kvsrv1").is_empty());
+    assert!(
+        points(&planned_tests(&(older + "[seeds]\npublic = [7]\n"), None), "kvsrv1").is_empty()
+    );
 }
 
 #[test]
 fn a_part_divides_its_points_among_tests_without_their_own_points() {
     let text = "[part.2A]\npoints = 20\n[test.TestReElection2A]\npoints = 3\n";
-    assert_eq!(points(&planned(text, None), "2A"), [10.0, 3.0, 10.0]);
-    assert_eq!(points(&planned("[defaults]\npoints = 4\n", None), "2A"), [4.0; 3]);
-    let skipped = planned("[part.2A]\npoints = 20\n[test.TestReElection2A]\nskip = true\n", None);
+    assert_eq!(points(&planned_tests(text, None), "2A"), [10.0, 3.0, 10.0]);
+    assert_eq!(points(&planned_tests("[defaults]\npoints = 4\n", None), "2A"), [4.0; 3]);
+    let skipped =
+        planned_tests("[part.2A]\npoints = 20\n[test.TestReElection2A]\nskip = true\n", None);
     assert_eq!(points(&skipped, "2A"), [10.0; 2]);
 }
 
 #[test]
 fn the_most_specific_setting_wins() {
     let text = "[defaults]\nruns = 2\n[part.2A]\nruns = 3\nwall_seconds = 5\n[test.TestReElection2A]\nruns = 4\n";
-    let tests = planned(text, None);
+    let tests = planned_tests(text, None);
     let runs = |part, kind| {
         let of_part =
             tests.iter().filter(move |test| (test.case.part, test.case.kind) == (part, kind));
@@ -82,7 +85,7 @@ fn the_most_specific_setting_wins() {
     assert!(runs("2B", Kind::Official).all(|runs| runs == 2));
     // Threaded tests take real time, so they have their own number of runs.
     assert!(runs("2B", Kind::Threaded).eq([1]));
-    let twice = planned("[defaults]\nruns = 9\n[threaded]\nruns = 2\n", None);
+    let twice = planned_tests("[defaults]\nruns = 9\n[threaded]\nruns = 2\n", None);
     assert!(
         twice
             .iter()
@@ -96,7 +99,7 @@ fn the_most_specific_setting_wins() {
 #[test]
 fn hidden_seeds_follow_the_public_ones() {
     let seeds = |text: &str, hidden| {
-        let tests = planned(text, hidden);
+        let tests = planned_tests(text, hidden);
         let test =
             tests.iter().find(|test| test.case.part == "2A").expect("there is a part 2A").clone();
         test.seeds.iter().map(|seed| (seed.value, seed.hidden)).collect::<Vec<_>>()
@@ -112,7 +115,7 @@ fn hidden_seeds_follow_the_public_ones() {
 
 #[test]
 fn extra_tests_are_graded_if_the_policy_enables_them() {
-    let count = |text: &str| planned(text, None).len();
+    let count = |text: &str| planned_tests(text, None).len();
     assert_eq!(count("[test.TestVoteSurvivesCrash2C]\npoints = 5\n"), count("") + 1);
     assert!(count("extra = true\n") > count("") + 5);
 }
@@ -120,13 +123,14 @@ fn extra_tests_are_graded_if_the_policy_enables_them() {
 #[test]
 fn schedule_searches_are_graded_only_if_the_policy_lists_them() {
     let text = "[defaults]\nruns = 9\n[test.TestWorldVotes2C]\npoints = 5\nfaults = 1\n";
-    let tests = planned(text, Some("70"));
-    let named: Vec<&Planned> = tests.iter().filter(|test| test.case.kind == Kind::World).collect();
+    let tests = planned_tests(text, Some("70"));
+    let named: Vec<&PlannedTest> =
+        tests.iter().filter(|test| test.case.kind == Kind::World).collect();
     let [scenario] = named[..] else {
         panic!("the policy lists one scenario, but {} were planned", named.len())
     };
     assert_eq!((scenario.faults, scenario.seeds.len(), scenario.points), (1, 1, 5.0));
-    let usual = planned("[test.TestWorldVotes2C]\n", None);
+    let usual = planned_tests("[test.TestWorldVotes2C]\n", None);
     assert!(usual.iter().any(|test| test.faults == 2), "the default number of faults must be 2");
     let error = policy("[test.TestReElection2A]\nfaults = 1\n", None)
         .expect_err("`faults` must be rejected for an ordinary test")
@@ -145,15 +149,15 @@ fn errors_do_not_quote_hidden_seeds() {
 #[test]
 fn a_rule_for_twenty_runs_is_not_applied_to_tests_with_one_run() {
     for text in ["[defaults]\nrule = \"18 of 20\"\n", "[part.2B]\nrule = \"18 of 20\"\n"] {
-        let tests = planned(text, None);
+        let tests = planned_tests(text, None);
         let rule = |kind| {
             tests
                 .iter()
                 .find(|test| (test.case.part, test.case.kind) == ("2B", kind))
                 .map(|test| test.rule)
         };
-        assert_eq!(rule(Kind::Official), Some(Rule::AtLeast(18)), "{text}");
-        assert_eq!(rule(Kind::Threaded), Some(Rule::All), "{text}");
+        assert_eq!(rule(Kind::Official), Some(ScoringRule::AtLeast(18)), "{text}");
+        assert_eq!(rule(Kind::Threaded), Some(ScoringRule::All), "{text}");
     }
 }
 
@@ -161,8 +165,9 @@ fn a_rule_for_twenty_runs_is_not_applied_to_tests_with_one_run() {
 /// policy names them, but the setting `extra` does not include them.
 #[test]
 fn custom_tests_are_graded_only_if_the_policy_names_them() {
-    let mine =
-        |text: &str| planned(text, None).iter().filter(|test| is_my_test(test.case.name)).count();
+    let mine = |text: &str| {
+        planned_tests(text, None).iter().filter(|test| is_my_test(test.case.name)).count()
+    };
     assert_eq!(mine("extra = true"), 0);
     let name = test_support::cases()
         .into_iter()

@@ -8,7 +8,7 @@ use super::{describe, json};
 use crate::{
     result::{Build, Grade, Status, TestGrade},
     summary::{self, Totals},
-    text::{Keep, shorten},
+    text::{PartToKeep, shorten},
 };
 
 /// The maximum number of lines shown for a failure.
@@ -90,15 +90,16 @@ fn part(grade: &Grade, part: &summary::Part<'_, TestGrade>) -> Part {
 fn step_test(grade: &Grade, test: &TestGrade) -> StepTest {
     let (status, message) = match (test.status, &grade.build) {
         (Status::Passed, _) => (Outcome::Pass, String::new()),
-        (Status::Failed, _) => (Outcome::Fail, describe::test(test)),
-        (Status::Ungraded, _) => (Outcome::Error, describe::test(test)),
+        (Status::Failed, _) => (Outcome::Fail, describe::test_report(test)),
+        (Status::Ungraded, _) => (Outcome::Error, describe::test_report(test)),
         (Status::NotRun, Build::Refused(reason)) => (Outcome::Error, format!("not run: {reason}")),
         (Status::NotRun, Build::Failed(errors)) => {
             (Outcome::Error, format!("not run: the submission does not compile\n{errors}"))
         }
         (Status::NotRun, _) => (Outcome::Error, "not run".to_owned()),
     };
-    let message = shorten(&shorten(&message, Keep::Lines(LINES_MAX)), Keep::Page(BYTES_MAX));
+    let message =
+        shorten(&shorten(&message, PartToKeep::Lines(LINES_MAX)), PartToKeep::Page(BYTES_MAX));
     StepTest { name: test.name.clone(), status, score: test.points, message }
 }
 

@@ -3,7 +3,7 @@
 use protocol::{Clock, Failure, Kind};
 use runner::{failure, output::indented, select, suites};
 
-use super::redact::HIDDEN_SEED;
+use super::redact::HIDDEN_SEED_PLACEHOLDER;
 use crate::{
     result::{RunGrade, Status, TestGrade},
     text::first_line,
@@ -11,7 +11,7 @@ use crate::{
 
 /// The number of a test's failed runs that are shown in full. Further runs probably fail in the
 /// same way.
-const RUNS_MAX: usize = 3;
+const SHOWN_RUNS_MAX: usize = 3;
 
 /// Returns one line that says how many runs failed, and what the rule requires.
 pub(super) fn verdict(test: &TestGrade) -> String {
@@ -22,7 +22,7 @@ pub(super) fn verdict(test: &TestGrade) -> String {
     } else {
         String::new()
     };
-    let fault = first_line(test.fault().unwrap_or_default());
+    let fault = first_line(test.ungraded_reason().unwrap_or_default());
     match test.status {
         Status::NotRun => "not run".to_owned(),
         Status::Ungraded => format!("ungraded: {fault}; it has to be run again"),
@@ -36,14 +36,14 @@ pub(super) fn verdict(test: &TestGrade) -> String {
 }
 
 /// Describes a test completely: the verdict, the first failures in full, and the smallest cause.
-pub(super) fn test(test: &TestGrade) -> String {
-    runs(test) + &cause(test, usize::MAX)
+pub(super) fn test_report(test: &TestGrade) -> String {
+    verdict_and_failed_runs(test) + &failure_cause(test, usize::MAX)
 }
 
 /// Describes the smallest cause of the first failure, which is the faults and events that remain
 /// after shrinking the run. If there are more than `lines_max` lines, the first ones are omitted,
 /// because the failure is at the end.
-pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
+pub(super) fn failure_cause(test: &TestGrade, lines_max: usize) -> String {
     let more = test.cause.len().saturating_sub(lines_max);
     let left_out = if more > 0 {
         format!("        [{more} earlier lines not shown]\n")
@@ -57,32 +57,36 @@ pub(super) fn cause(test: &TestGrade, lines_max: usize) -> String {
 }
 
 /// Returns the verdict and the first failures in full, or the suggested fix if there is no verdict.
-pub(super) fn runs(test: &TestGrade) -> String {
+pub(super) fn verdict_and_failed_runs(test: &TestGrade) -> String {
     let mut text = verdict(test) + "\n";
-    if let Some((_, fix)) = test.fault().and_then(|fault| fault.split_once('\n')) {
+    if let Some((_, fix)) = test.ungraded_reason().and_then(|fault| fault.split_once('\n')) {
         return text + &indented(fix, 4);
     }
-    text.extend(test.failures().take(RUNS_MAX).map(|(one, failure)| run(test, one, failure)));
-    match test.failures().skip(RUNS_MAX).count() {
+    text.extend(
+        test.failures()
+            .take(SHOWN_RUNS_MAX)
+            .map(|(one, failure)| failed_run_report(test, one, failure)),
+    );
+    match test.failures().skip(SHOWN_RUNS_MAX).count() {
         0 => text,
         more => text + &format!("and {more} further runs that failed\n"),
     }
 }
 
 /// Describes a failed run.
-pub(super) fn run(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
+pub(super) fn failed_run_report(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
     let mut text = failure::report_of(&test.name, failure);
     if !run.output.is_empty() {
         text += &format!("    printed:\n{}", indented(&run.output, 8));
     }
-    text + &format!("    replay: {}\n", replay(test, run))
+    text + &format!("    replay: {}\n", replay_command(test, run))
 }
 
 /// Returns the command with which a student can replay the run, or `hidden seed` if its seed is
 /// hidden.
-pub(crate) fn replay(test: &TestGrade, run: &RunGrade) -> String {
+pub(crate) fn replay_command(test: &TestGrade, run: &RunGrade) -> String {
     if run.hidden {
-        return HIDDEN_SEED.to_owned();
+        return HIDDEN_SEED_PLACEHOLDER.to_owned();
     }
     let cases = suites::cases();
     let case = cases.iter().find(|case| case.part == test.part && case.name == test.name);

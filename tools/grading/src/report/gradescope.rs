@@ -24,6 +24,7 @@ struct Results {
     leaderboard: Vec<Entry>,
 }
 
+/// The result of one test in Gradescope's `results.json`.
 #[derive(Serialize)]
 struct Test {
     /// The points earned. `None` for an ungraded test, which is different from zero points.
@@ -52,25 +53,25 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let open = grade.visibility == Visibility::Visible;
     // Gradescope can hide only the output of tests. If the policy hides the build's output, it is
     // therefore reported as a test without points.
-    let closed = (!open).then(|| build_test(grade));
-    let numbered = grade.parts().flat_map(|part| (1..).zip(part.tests).map(numbered));
+    let closed = (!open).then(|| build_output_as_test(grade));
+    let numbered = grade.parts().flat_map(|part| (1..).zip(part.tests).map(to_numbered_test));
     let tests: Vec<Test> = closed.into_iter().chain(numbered).collect();
     let is_incomplete = tests.is_empty() || tests.iter().any(|test| test.score.is_none());
     json(&Results {
         score: is_incomplete.then(|| grade.totals().points),
         execution_time: grade.wall_seconds.ceil() as u64,
-        output: if open { overview(grade) } else { progress(grade) },
+        output: if open { overview(grade) } else { describe_progress(grade) },
         output_format: "text",
         test_output_format: "text",
         test_name_format: "text",
         tests,
-        leaderboard: grade.leaderboard.iter().map(entry).collect(),
+        leaderboard: grade.leaderboard.iter().map(to_leaderboard_entry).collect(),
     })
 }
 
 /// Converts a test to Gradescope's format. `number` is its position within its part, which gives
 /// numbers such as `2A.1`, `2A.2` and `2B.1`.
-fn numbered((number, test): (usize, &TestGrade)) -> Test {
+fn to_numbered_test((number, test): (usize, &TestGrade)) -> Test {
     let kind = if test.official { "official" } else { "extra" };
     Test {
         score: (test.status != Status::Ungraded).then_some(test.points),
@@ -88,14 +89,14 @@ fn numbered((number, test): (usize, &TestGrade)) -> Test {
             format!("{}: {}", test.name, test.title)
         },
         number: format!("{}.{number}", test.part),
-        output: describe::test(test),
+        output: describe::test_report(test),
         tags: vec![test.part.clone(), kind.to_owned()],
         visibility: test.visibility,
     }
 }
 
 /// Returns an entry without points that reports the build's output as if it were a test.
-fn build_test(grade: &Grade) -> Test {
+fn build_output_as_test(grade: &Grade) -> Test {
     Test {
         score: Some(0.0),
         max_score: 0.0,
@@ -111,13 +112,16 @@ fn build_test(grade: &Grade) -> Test {
 /// Returns the progress, the compiler's errors, and the notes.
 fn overview(grade: &Grade) -> String {
     let build = grade.build.error().map_or_else(String::new, |error| format!("{error}\n"));
-    grade.notes.iter().fold(progress(grade) + &build, |text, note| text + "note: " + note + "\n")
+    grade
+        .notes
+        .iter()
+        .fold(describe_progress(grade) + &build, |text, note| text + "note: " + note + "\n")
 }
 
 /// Returns a sentence that says how far the build and the tests have got.
-fn progress(grade: &Grade) -> String {
+fn describe_progress(grade: &Grade) -> String {
     let text = match &grade.build {
-        Build::Unfinished if grade.ungraded().is_some() => {
+        Build::Unfinished if grade.ungraded_points_and_reason().is_some() => {
             "The submission could not be built because of a problem with the grader. It must be graded again."
         }
         Build::Unfinished => {
@@ -125,7 +129,7 @@ fn progress(grade: &Grade) -> String {
         }
         Build::Refused(_) => "The submission was refused.",
         Build::Failed(_) => "The submission does not compile.",
-        Build::Done if grade.ungraded().is_some() => {
+        Build::Done if grade.ungraded_points_and_reason().is_some() => {
             "The submission was built, but some tests could not be graded. They have to be run again."
         }
         Build::Done if grade.finished => "The submission was built, and all tests were run.",
@@ -136,7 +140,7 @@ fn progress(grade: &Grade) -> String {
     format!("{text}\n")
 }
 
-fn entry(leader: &LeaderboardEntry) -> Entry {
+fn to_leaderboard_entry(leader: &LeaderboardEntry) -> Entry {
     let order = if leader.ascending { "asc" } else { "desc" };
     Entry { name: leader.name.clone(), value: leader.value, order }
 }

@@ -24,6 +24,7 @@ struct Header<'a> {
     tests: usize,
 }
 
+/// The line of `results.jsonl` that has the result of one test.
 #[derive(Serialize)]
 struct Test<'a> {
     part: &'a str,
@@ -40,6 +41,7 @@ struct Test<'a> {
     visibility: Visibility,
 }
 
+/// The result of one run, within a test's line of `results.jsonl`.
 #[derive(Serialize)]
 struct Run<'a> {
     /// The seed, or `null` if it is hidden.
@@ -66,23 +68,24 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let header = Header {
         grade: 1,
         submission: &grade.submission,
-        build: grade.build.word(),
+        build: grade.build.state_name(),
         build_output: grade.build.error().unwrap_or_default(),
         notes: &grade.notes,
         tests: grade.tests.len(),
     };
-    let tests: String = grade.tests.iter().map(|test| line(&of(test))).collect();
+    let tests: String =
+        grade.tests.iter().map(|test| to_json_line(&to_test_record(test))).collect();
     let summary = if grade.finished { "finished" } else { "unfinished" };
     let summary = Summary { summary, totals: grade.totals(), wall_seconds: grade.wall_seconds };
-    (line(&header) + &tests + &line(&summary)).into_bytes()
+    (to_json_line(&header) + &tests + &to_json_line(&summary)).into_bytes()
 }
 
-fn line(value: &impl Serialize) -> String {
+fn to_json_line(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("all JSON keys are strings") + "\n"
 }
 
 /// Converts a test's grade to its line in `results.jsonl`.
-fn of(test: &TestGrade) -> Test<'_> {
+fn to_test_record(test: &TestGrade) -> Test<'_> {
     Test {
         part: &test.part,
         test: &test.name,
@@ -94,12 +97,12 @@ fn of(test: &TestGrade) -> Test<'_> {
         points_max: test.points_max,
         rule: &test.rule,
         planned: test.planned,
-        runs: test.runs.iter().map(run).collect(),
+        runs: test.runs.iter().map(to_run_record).collect(),
         visibility: test.visibility,
     }
 }
 
-fn run(run: &RunGrade) -> Run<'_> {
+fn to_run_record(run: &RunGrade) -> Run<'_> {
     Run {
         seed: (!run.hidden).then_some(run.seed),
         seconds: run.seconds,

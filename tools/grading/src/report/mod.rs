@@ -30,29 +30,29 @@ mod table;
 #[cfg(test)]
 pub(super) mod tests;
 
-pub(super) use describe::replay;
+pub(super) use describe::replay_command;
 
 use std::{fs, io, path::Path};
 
-use crate::{batch::Standing, files::replace, result::Grade};
+use crate::{batch::FinalScore, files::replace, result::Grade};
 
 /// The full report, for staff only. It records whether grading finished.
 pub(super) const GRADE_JSON: &str = "grade.json";
 /// The file that `lab grade-step` reads.
-pub(super) const CLASSROOM: &str = "classroom.json";
+pub(super) const CLASSROOM_JSON: &str = "classroom.json";
 
 /// A report's file name, whether the program that reads it hides restricted tests from students by
 /// itself, and the function that renders it.
-type Report = (&'static str, bool, fn(&Grade) -> Vec<u8>);
+type ReportFormat = (&'static str, bool, fn(&Grade) -> Vec<u8>);
 
 /// The path of the HTML report for the student. It has its own folder, which can be sent as it is.
-pub(super) const PAGE: &str = "for-students/grade.html";
+pub(super) const STUDENT_PAGE_PATH: &str = "for-students/grade.html";
 
 /// The reports that are made from the grade without its hidden seeds, in the order of writing.
 /// Gradescope's comes first, because it must exist even if a timeout kills the grader.
-const FOR_STUDENTS: [Report; 7] = [
+const STUDENT_REPORT_FORMATS: [ReportFormat; 7] = [
     ("results.json", true, gradescope::write),
-    (CLASSROOM, false, classroom::write),
+    (CLASSROOM_JSON, false, classroom::write),
     ("junit.xml", false, junit::write),
     ("results.csv", false, table::write),
     ("results.jsonl", false, lines::write),
@@ -64,7 +64,7 @@ const FOR_STUDENTS: [Report; 7] = [
 /// replaced atomically, so it is complete even if this process is killed.
 pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
     fs::create_dir_all(out)?;
-    for (name, bytes) in for_students(grade) {
+    for (name, bytes) in render_student_reports(grade) {
         replace(&out.join(name), &bytes)?;
     }
     write_page(grade, &[], out)?;
@@ -75,31 +75,31 @@ pub(super) fn write_all(grade: &Grade, out: &Path) -> io::Result<()> {
 
 /// Writes the student's page, with the late days and corrections of the students who handed in this
 /// submission.
-pub(super) fn write_page(grade: &Grade, standings: &[Standing], out: &Path) -> io::Result<()> {
-    let page = out.join(PAGE);
+pub(super) fn write_page(grade: &Grade, standings: &[FinalScore], out: &Path) -> io::Result<()> {
+    let page = out.join(STUDENT_PAGE_PATH);
     page.parent().map_or(Ok(()), fs::create_dir_all)?;
     replace(&page, &page::write(grade, standings, out))
 }
 
 /// Returns a file in `out` that would be overwritten although it is not an earlier report.
-pub(super) fn foreign(out: &Path) -> Option<&'static str> {
+pub(super) fn unrelated_file_in_the_way(out: &Path) -> Option<&'static str> {
     let has_results = || {
         fs::read_to_string(out.join("results.json"))
             .is_ok_and(|text| text.contains("test_name_format"))
     };
     let is_ours =
-        || [GRADE_JSON, CLASSROOM].iter().any(|name| out.join(name).exists()) || has_results();
-    let mut names = FOR_STUDENTS.iter().map(|report| report.0);
+        || [GRADE_JSON, CLASSROOM_JSON].iter().any(|name| out.join(name).exists()) || has_results();
+    let mut names = STUDENT_REPORT_FORMATS.iter().map(|report| report.0);
     names.find(|name| out.join(name).exists()).filter(|_| !is_ours())
 }
 
 /// Renders the reports that students may see, and returns each with its file name.
-fn for_students(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
-    let shown = redact::copy(grade);
-    let public = redact::public(&shown);
+fn render_student_reports(grade: &Grade) -> Vec<(&'static str, Vec<u8>)> {
+    let shown = redact::without_hidden_seeds(grade);
+    let public = redact::without_restricted_output(&shown);
     let written =
-        |(name, knows, write): Report| (name, write(if knows { &shown } else { &public }));
-    FOR_STUDENTS.into_iter().map(written).collect()
+        |(name, knows, write): ReportFormat| (name, write(if knows { &shown } else { &public }));
+    STUDENT_REPORT_FORMATS.into_iter().map(written).collect()
 }
 
 /// Serializes a value as indented JSON with a final line break.

@@ -12,36 +12,37 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let packages = grade
         .tests
         .chunk_by(|one, next| protocol::package(&one.part) == protocol::package(&next.part));
-    packages.flat_map(|tests| package(tests, grade).into_bytes()).collect()
+    packages.flat_map(|tests| format_go_package(tests, grade).into_bytes()).collect()
 }
 
 /// Formats the tests of one Go package of the course as `go test` prints them.
-fn package(tests: &[TestGrade], grade: &Grade) -> String {
+fn format_go_package(tests: &[TestGrade], grade: &Grade) -> String {
     let name = protocol::package(&tests[0].part);
     if let Some(error) = grade.build.error() {
         return format!("# {name}\n{}\nFAIL\t{name} [build failed]\n", error.trim_end());
     }
-    let seconds = tests.iter().filter_map(shown).fold(0.0, |sum, run| sum + run.seconds);
+    let seconds =
+        tests.iter().filter_map(representative_run).fold(0.0, |sum, run| sum + run.seconds);
     let failed = tests.iter().any(|test| test.status != Status::Passed);
-    tests.iter().map(of).collect::<String>() + &package_end(name, seconds, failed, true)
+    tests.iter().map(format_go_test).collect::<String>() + &package_end(name, seconds, failed, true)
 }
 
 /// Formats one test as `go test` prints it.
-fn of(test: &TestGrade) -> String {
-    let Some(run) = shown(test) else {
+fn format_go_test(test: &TestGrade) -> String {
+    let Some(run) = representative_run(test) else {
         return format!("--- SKIP: {} (0.00s)\n    {}\n", test.name, describe::verdict(test));
     };
     let sections =
         run.sections.iter().map(|section| title_line(&section.title) + &passed_line(section));
     let end = match &run.failure {
-        Some(failure) => describe::run(test, run, failure),
+        Some(failure) => describe::failed_run_report(test, run, failure),
         None => pass_line(&test.title, &test.name, run.seconds),
     };
     sections.chain([end]).collect()
 }
 
 /// Returns the run whose output is printed for the test, or `None` if the test has no verdict.
-fn shown(test: &TestGrade) -> Option<&RunGrade> {
+fn representative_run(test: &TestGrade) -> Option<&RunGrade> {
     let failed = test.status == Status::Failed;
     let fits = test.runs.iter().find(|run| run.failure.is_some() == failed);
     fits.or(test.runs.first()).filter(|_| failed || test.status == Status::Passed)

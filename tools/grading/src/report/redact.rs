@@ -6,23 +6,23 @@ use protocol::Failure;
 
 use crate::{
     result::{Build, Grade, RunGrade, TestGrade, Visibility},
-    sandbox::ISOLATION_GAP,
-    text::{self, Keep, shorten},
+    sandbox::ISOLATION_NOTE_PREFIX,
+    text::{self, PartToKeep, shorten},
 };
 
 /// The text that replaces a seed that must not be shown.
-pub(super) const HIDDEN_SEED: &str = "hidden seed";
+pub(super) const HIDDEN_SEED_PLACEHOLDER: &str = "hidden seed";
 /// The maximum number of lines of compiler output shown.
 const COMPILER_LINES_MAX: usize = 200;
 /// The smallest seed that is redacted wherever it occurs. Smaller numbers are common in text, so
 /// they are redacted only if they follow the word "seed".
-const DISTINCT_SEED: u64 = 1000;
+const ALWAYS_REDACTED_SEED_MIN: u64 = 1000;
 
 /// Returns a copy without hidden seeds, escape sequences and control characters, so that report
 /// writers need not handle them.
-pub(super) fn copy(grade: &Grade) -> Grade {
+pub(super) fn without_hidden_seeds(grade: &Grade) -> Grade {
     let hidden = grade.runs().filter(|run| run.hidden).map(|run| run.seed).collect();
-    let clean = |text: &str| without(&text::clean(text), &hidden);
+    let clean = |text: &str| redact_seeds_in_text(&text::clean(text), &hidden);
     let mut shown = grade.clone();
     shown.submission = clean(&grade.submission);
     shown.look_at.clear();
@@ -33,13 +33,13 @@ pub(super) fn copy(grade: &Grade) -> Grade {
     shown.notes = grade
         .notes
         .iter()
-        .filter(|note| !note.starts_with(ISOLATION_GAP))
+        .filter(|note| !note.starts_with(ISOLATION_NOTE_PREFIX))
         .map(|note| clean(note))
         .collect();
     shown.build = match &grade.build {
         Build::Refused(reason) => Build::Refused(clean(reason)),
         Build::Failed(errors) => {
-            Build::Failed(shorten(&clean(errors), Keep::Lines(COMPILER_LINES_MAX)))
+            Build::Failed(shorten(&clean(errors), PartToKeep::Lines(COMPILER_LINES_MAX)))
         }
         other => other.clone(),
     };
@@ -71,7 +71,7 @@ fn clean_run(run: &mut RunGrade, clean: &impl Fn(&str) -> String) {
 }
 
 /// Returns `text` with every hidden seed replaced.
-fn without(text: &str, hidden: &HashSet<u64>) -> String {
+fn redact_seeds_in_text(text: &str, hidden: &HashSet<u64>) -> String {
     let mut kept = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(start) = rest.find(|letter: char| letter.is_ascii_digit()) {
@@ -80,8 +80,9 @@ fn without(text: &str, hidden: &HashSet<u64>) -> String {
         let (digits, after) = from.split_at(end);
         kept.push_str(before);
         let seed = digits.parse().ok().filter(|number| hidden.contains(number));
-        let is_seed = seed.is_some_and(|seed| seed >= DISTINCT_SEED || ends_with_seed(&kept));
-        kept.push_str(if is_seed { HIDDEN_SEED } else { digits });
+        let is_seed =
+            seed.is_some_and(|seed| seed >= ALWAYS_REDACTED_SEED_MIN || ends_with_seed(&kept));
+        kept.push_str(if is_seed { HIDDEN_SEED_PLACEHOLDER } else { digits });
         rest = after;
     }
     kept + rest
@@ -96,7 +97,7 @@ fn ends_with_seed(before: &str) -> bool {
 /// Returns a copy of the grade for reports that cannot hide anything from students by themselves.
 /// Tests and build output that the policy hides lose their text, but the tests keep their points,
 /// so that all reports agree.
-pub(super) fn public(shown: &Grade) -> Grade {
+pub(super) fn without_restricted_output(shown: &Grade) -> Grade {
     let mut public = shown.clone();
     if public.visibility != Visibility::Visible {
         public.notes.clear();
@@ -137,11 +138,16 @@ mod tests {
     #[test]
     fn a_hidden_seed_is_redacted_only_where_it_is_a_complete_number() {
         let hidden = HashSet::from([4711, 7]);
-        let cleaned =
-            without("SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7", &hidden);
+        let cleaned = redact_seeds_in_text(
+            "SEED=4711, 2A-TestX-4711.jsonl, 14711, 47110, seed 7, index 7",
+            &hidden,
+        );
         let expected =
             "SEED=hidden seed, 2A-TestX-hidden seed.jsonl, 14711, 47110, seed hidden seed, index 7";
         assert_eq!(cleaned, expected);
-        assert_eq!(without("é7 and 99999999999999999999", &hidden), "é7 and 99999999999999999999");
+        assert_eq!(
+            redact_seeds_in_text("é7 and 99999999999999999999", &hidden),
+            "é7 and 99999999999999999999"
+        );
     }
 }

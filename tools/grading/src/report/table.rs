@@ -9,6 +9,7 @@ use crate::{
     text::escape_formula,
 };
 
+/// The row of `results.csv` that has the result of one test. The fields' names are the headings.
 #[derive(Serialize)]
 struct Row<'a> {
     submission: String,
@@ -46,7 +47,7 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 fn row<'a>(grade: &Grade, test: &'a TestGrade) -> Row<'a> {
     Row {
         submission: escape_formula(&grade.submission),
-        build: grade.build.word(),
+        build: grade.build.state_name(),
         part: &test.part,
         test: &test.name,
         title: &test.title,

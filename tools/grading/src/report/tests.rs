@@ -21,7 +21,7 @@ mod student_reads;
 mod texts;
 
 /// A seed that no report for students may contain.
-const SECRET: u64 = 987_654_321;
+const SECRET_SEED: u64 = 987_654_321;
 
 /// Returns an example run, which failed with `message` or passed if that is `None`.
 fn run(seed: u64, message: Option<&str>) -> RunGrade {
@@ -61,7 +61,7 @@ fn run(seed: u64, message: Option<&str>) -> RunGrade {
 }
 
 /// Returns an example run whose seed is hidden from students.
-fn hidden(seed: u64, message: Option<&str>) -> RunGrade {
+fn hidden_seed_run(seed: u64, message: Option<&str>) -> RunGrade {
     RunGrade { hidden: true, ..run(seed, message) }
 }
 
@@ -115,12 +115,12 @@ fn grade(tests: Vec<TestGrade>) -> Grade {
 
 /// Returns a grade with every kind of result: full points, partial points with public and hidden
 /// seeds, no points, not run, and hidden from students.
-pub(crate) fn mixed() -> Grade {
+pub(crate) fn grade_with_mixed_results() -> Grade {
     let output = format!(
-        "\u{1b}[31mno <leader> & \"term\" at seed {SECRET}\u{1b}[0m\u{7}\nsecond line\u{fffe} ]]> ```"
+        "\u{1b}[31mno <leader> & \"term\" at seed {SECRET_SEED}\u{1b}[0m\u{7}\nsecond line\u{fffe} ]]> ```"
     );
-    let mut noisy = hidden(SECRET, Some(&output));
-    noisy.output = format!("spelled: {SECRET}\n");
+    let mut noisy = hidden_seed_run(SECRET_SEED, Some(&output));
+    noisy.output = format!("spelled: {SECRET_SEED}\n");
     let mut loud = run(5, Some(&output));
     loud.output = "printed <b>this</b>\n".to_owned();
     let secret_test = TestGrade {
@@ -133,7 +133,7 @@ pub(crate) fn mixed() -> Grade {
             "TestInitialElection2A",
             1.0,
             1.0,
-            vec![run(1, None), run(2, None), hidden(SECRET, None)],
+            vec![run(1, None), run(2, None), hidden_seed_run(SECRET_SEED, None)],
         ),
         test(
             "2A",
@@ -149,8 +149,8 @@ pub(crate) fn mixed() -> Grade {
 }
 
 /// Returns a grade from before any test has run.
-fn fresh() -> Grade {
-    let mut grade = mixed();
+fn grade_before_any_run() -> Grade {
+    let mut grade = grade_with_mixed_results();
     grade.build = Build::Unfinished;
     grade.finished = false;
     for test in &mut grade.tests {
@@ -161,8 +161,8 @@ fn fresh() -> Grade {
 }
 
 /// Returns a grade in which the machine ran out of a resource during a test.
-fn ungraded() -> Grade {
-    let mut grade = mixed();
+fn grade_with_machine_failure() -> Grade {
+    let mut grade = grade_with_mixed_results();
     grade.finished = false;
     let test = &mut grade.tests[0];
     (test.status, test.points) = (Status::Ungraded, 0.0);
@@ -173,22 +173,31 @@ fn ungraded() -> Grade {
 }
 
 /// Returns a grade with a long list of compiler errors.
-fn uncompilable() -> Grade {
+fn grade_with_compile_errors() -> Grade {
     let output: String =
         (1..=300).map(|number| format!("\u{1b}[1merror {number}\u{1b}[0m\n")).collect();
-    Grade { build: Build::Failed(output), finished: true, ..fresh() }
+    Grade { build: Build::Failed(output), finished: true, ..grade_before_any_run() }
 }
 
 /// Returns all the example grades.
-fn examples() -> Vec<Grade> {
-    let empty = Grade { tests: Vec::new(), leaderboard: Vec::new(), ..mixed() };
-    let refused = Grade { build: Build::Refused("no such folder".to_owned()), ..fresh() };
-    let staff = Grade { visibility: Visibility::Hidden, ..uncompilable() };
-    vec![mixed(), fresh(), uncompilable(), refused, empty, staff, ungraded()]
+fn example_grades() -> Vec<Grade> {
+    let empty = Grade { tests: Vec::new(), leaderboard: Vec::new(), ..grade_with_mixed_results() };
+    let refused =
+        Grade { build: Build::Refused("no such folder".to_owned()), ..grade_before_any_run() };
+    let staff = Grade { visibility: Visibility::Hidden, ..grade_with_compile_errors() };
+    vec![
+        grade_with_mixed_results(),
+        grade_before_any_run(),
+        grade_with_compile_errors(),
+        refused,
+        empty,
+        staff,
+        grade_with_machine_failure(),
+    ]
 }
 
 /// Renders the report with the file name `name`, and returns it as text.
 fn report(grade: &Grade, name: &str) -> String {
-    let found = for_students(grade).into_iter().find(|(file, _)| *file == name);
+    let found = render_student_reports(grade).into_iter().find(|(file, _)| *file == name);
     String::from_utf8(found.expect("a report").1).expect("reports are text")
 }

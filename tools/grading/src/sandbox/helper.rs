@@ -21,31 +21,33 @@ use nix::{
     unistd::Pid,
 };
 
-use super::{CONFINE_ARGUMENT, CONFINED_ARGUMENT, Sandbox, limits, own_program, probe};
+use super::{
+    INNER_HELPER_ARGUMENT, OUTER_HELPER_ARGUMENT, Sandbox, current_executable, limits, probe,
+};
 
 /// The argument that is passed in place of a program to test the sandbox. The helper then checks
 /// that it can access the allowed folders, prints how much of Landlock is enforced, and exits.
-pub(super) const PROBE: &str = "__probe";
+pub(super) const PROBE_ARGUMENT: &str = "__probe";
 /// The exit status if the helper itself fails. Shells use it for a program that cannot be started.
-const NOT_STARTED: i32 = 126;
+const NOT_STARTED_EXIT_CODE: i32 = 126;
 /// A program that is killed by signal N is reported with this exit code plus N.
-const SIGNALLED: i32 = 128;
+const SIGNAL_EXIT_CODE_BASE: i32 = 128;
 
 /// The entry point of the sandbox helper. Does not return.
 pub(crate) fn main() -> ! {
     match enter_and_run() {
-        Ok(code) => exit_like(code),
+        Ok(code) => exit_with_code_or_signal(code),
         Err(error) => {
             eprintln!("lab: the sandbox could not be set up: {error}");
-            exit(NOT_STARTED)
+            exit(NOT_STARTED_EXIT_CODE)
         }
     }
 }
 
 /// Exits with the program's status or signal, so that the parent process sees it.
-fn exit_like(code: i32) -> ! {
+fn exit_with_code_or_signal(code: i32) -> ! {
     if let Some(signal) =
-        code.checked_sub(SIGNALLED).and_then(|number| Signal::try_from(number).ok())
+        code.checked_sub(SIGNAL_EXIT_CODE_BASE).and_then(|number| Signal::try_from(number).ok())
     {
         // This returns if the helper is the first process of a PID namespace, because such a
         // process ignores its own signals. The helper then exits with the code instead.
@@ -63,19 +65,23 @@ fn enter_and_run() -> io::Result<i32> {
     let sandbox: Sandbox = serde_json::from_slice(settings.as_encoded_bytes())?;
     let rest: Vec<OsString> = arguments.collect();
     limits::no_core_files()?;
-    if stage == CONFINE_ARGUMENT && sandbox.namespaces {
+    if stage == OUTER_HELPER_ARGUMENT && sandbox.namespaces {
         system::die_with_parent()?;
         system::enter_namespaces()?;
-        let mut inner = Command::new(own_program()?);
-        inner.arg(CONFINED_ARGUMENT).arg(&settings).args(&rest);
-        return inner.status().map(code_of);
+        let mut inner = Command::new(current_executable()?);
+        inner.arg(INNER_HELPER_ARGUMENT).arg(&settings).args(&rest);
+        return inner.status().map(shell_exit_code);
     }
     let landlock = system::drop_privileges(&sandbox)?;
     match rest.split_first() {
-        Some((program, _)) if program == PROBE => {
+        Some((program, _)) if program == PROBE_ARGUMENT => {
             println!(
                 "{}",
-                if probe::is_locked_out(&sandbox) { probe::LOCKED_OUT } else { landlock }
+                if probe::cannot_access_allowed_paths(&sandbox) {
+                    probe::ACCESS_DENIED_OUTPUT
+                } else {
+                    landlock
+                }
             );
             Ok(0)
         }
@@ -92,7 +98,7 @@ fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result
         match waitpid(None, None)? {
             WaitStatus::Exited(ended, code) if ended == Pid::from_raw(pid) => return Ok(code),
             WaitStatus::Signaled(ended, signal, _) if ended == Pid::from_raw(pid) => {
-                return Ok(SIGNALLED + signal as i32);
+                return Ok(SIGNAL_EXIT_CODE_BASE + signal as i32);
             }
             // An orphaned process has exited, so keep waiting.
             _ => {}
@@ -101,11 +107,11 @@ fn run(sandbox: &Sandbox, program: &OsStr, arguments: &[OsString]) -> io::Result
 }
 
 /// Converts an exit status to an exit code as shells do, with 128 plus N for signal N.
-fn code_of(status: ExitStatus) -> i32 {
+fn shell_exit_code(status: ExitStatus) -> i32 {
     status
         .code()
-        .or_else(|| status.signal().map(|signal| SIGNALLED + signal))
-        .unwrap_or(NOT_STARTED)
+        .or_else(|| status.signal().map(|signal| SIGNAL_EXIT_CODE_BASE + signal))
+        .unwrap_or(NOT_STARTED_EXIT_CODE)
 }
 
 #[cfg(target_os = "linux")]
@@ -158,7 +164,7 @@ mod system {
             limits.set(alone)?;
         }
         let landlock = if sandbox.landlock {
-            word(landlock::restrict(&sandbox.read, &sandbox.write)?)
+            landlock_status_label(landlock::restrict(&sandbox.read, &sandbox.write)?)
         } else {
             "none"
         };
@@ -168,7 +174,7 @@ mod system {
     }
 
     /// Returns the word that a probe prints for this level of Landlock enforcement.
-    fn word(status: RulesetStatus) -> &'static str {
+    fn landlock_status_label(status: RulesetStatus) -> &'static str {
         match status {
             RulesetStatus::FullyEnforced => "whole",
             RulesetStatus::PartiallyEnforced => "part",

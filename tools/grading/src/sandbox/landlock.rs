@@ -9,16 +9,16 @@ use landlock::{
 };
 
 /// The Landlock version that we use. An older kernel enforces the part that it supports.
-const KNOWN: ABI = ABI::V6;
+const LANDLOCK_VERSION: ABI = ABI::V6;
 
 /// Confines this process and its descendants. Returns how much of the ruleset the kernel enforces.
 pub(super) fn restrict(read: &[PathBuf], write: &[PathBuf]) -> io::Result<RulesetStatus> {
-    let all = AccessFs::from_all(KNOWN);
-    let quiet = AccessFs::from_read(KNOWN);
+    let all = AccessFs::from_all(LANDLOCK_VERSION);
+    let quiet = AccessFs::from_read(LANDLOCK_VERSION);
     let restricted = Ruleset::default()
         .handle_access(all)
-        .and_then(|rules| rules.handle_access(AccessNet::from_all(KNOWN)))
-        .and_then(|rules| rules.scope(Scope::from_all(KNOWN)))
+        .and_then(|rules| rules.handle_access(AccessNet::from_all(LANDLOCK_VERSION)))
+        .and_then(|rules| rules.scope(Scope::from_all(LANDLOCK_VERSION)))
         .and_then(Ruleset::create)
         // Paths that do not exist need no rule.
         .and_then(|rules| rules.add_rules(path_beneath_rules(read, quiet)))

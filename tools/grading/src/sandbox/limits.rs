@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 const MB: u64 = 1 << 20;
 /// The limit on open files. It is far more than a test needs, yet costs the kernel little memory.
-const FILES: u64 = 4096;
+const OPEN_FILES_MAX: u64 = 4096;
 
 /// A run's resource limits. Memory, CPU time and file size apply to each process of the run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -32,16 +32,16 @@ impl Limits {
         allow(unused_variables, reason = "only Linux counts processes")
     )]
     pub(super) fn set(self, alone: bool) -> io::Result<()> {
-        lower(Resource::RLIMIT_CPU, self.cpu_seconds, self.cpu_seconds + 1)?;
-        same(Resource::RLIMIT_FSIZE, self.file_mb * MB)?;
-        same(Resource::RLIMIT_NOFILE, FILES)?;
+        lower_limit(Resource::RLIMIT_CPU, self.cpu_seconds, self.cpu_seconds + 1)?;
+        set_soft_and_hard_limit(Resource::RLIMIT_FSIZE, self.file_mb * MB)?;
+        set_soft_and_hard_limit(Resource::RLIMIT_NOFILE, OPEN_FILES_MAX)?;
         // macOS rejects a limit on the data segment, and cannot count the processes of one run.
         #[cfg(target_os = "linux")]
         {
             // Do not limit the address space, because allocators reserve much more than they use.
-            same(Resource::RLIMIT_DATA, self.memory_mb * MB)?;
+            set_soft_and_hard_limit(Resource::RLIMIT_DATA, self.memory_mb * MB)?;
             if alone {
-                same(Resource::RLIMIT_NPROC, self.processes)?;
+                set_soft_and_hard_limit(Resource::RLIMIT_NPROC, self.processes)?;
             }
         }
         Ok(())
@@ -50,16 +50,16 @@ impl Limits {
 
 /// Disables core dumps, which would be as large as the process.
 pub(super) fn no_core_files() -> io::Result<()> {
-    same(Resource::RLIMIT_CORE, 0)
+    set_soft_and_hard_limit(Resource::RLIMIT_CORE, 0)
 }
 
 /// Sets both the soft and the hard limit of a resource to `value`.
-fn same(resource: Resource, value: u64) -> io::Result<()> {
-    lower(resource, value, value)
+fn set_soft_and_hard_limit(resource: Resource, value: u64) -> io::Result<()> {
+    lower_limit(resource, value, value)
 }
 
 /// Sets a limit, capped at the current hard limit.
-fn lower(resource: Resource, soft: u64, hard: u64) -> io::Result<()> {
+fn lower_limit(resource: Resource, soft: u64, hard: u64) -> io::Result<()> {
     let (_, most) = getrlimit(resource)?;
     Ok(setrlimit(resource, soft.min(most), hard.min(most))?)
 }

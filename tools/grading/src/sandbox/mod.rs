@@ -43,12 +43,12 @@ use tokio::process::Command;
 pub(crate) use helper::main;
 pub(super) use limits::Limits;
 pub(super) use probe::Capabilities;
-pub(super) use users::Users;
+pub(super) use users::ReservedUids;
 
 /// The hidden argument with which `lab-staff` or `lab-hand-in` starts itself as the sandbox helper.
-pub(crate) const CONFINE_ARGUMENT: &str = "__confine";
+pub(crate) const OUTER_HELPER_ARGUMENT: &str = "__confine";
 /// The hidden argument for the inner sandbox helper, which runs inside the namespaces.
-pub(crate) const CONFINED_ARGUMENT: &str = "__confined";
+pub(crate) const INNER_HELPER_ARGUMENT: &str = "__confined";
 
 /// The first UID used for runs.
 const UID_FIRST: u32 = 65_000;
@@ -81,7 +81,7 @@ impl Sandbox {
             uid: None,
             limits: None,
             folder: folder.to_owned(),
-            read: SYSTEM.map(PathBuf::from).to_vec(),
+            read: READABLE_SYSTEM_PATHS.map(PathBuf::from).to_vec(),
             write: vec![folder.to_owned()],
         }
     }
@@ -93,7 +93,7 @@ impl Sandbox {
     }
 
     /// Sets the resource limits.
-    pub(super) fn limited(mut self, limits: Limits) -> Self {
+    pub(super) fn with_limits(mut self, limits: Limits) -> Self {
         self.limits = Some(limits);
         self
     }
@@ -108,13 +108,19 @@ impl Sandbox {
     }
 
     /// Also allows reading and executing these paths.
-    pub(super) fn reading<P: Into<PathBuf>>(mut self, paths: impl IntoIterator<Item = P>) -> Self {
+    pub(super) fn allow_reading<P: Into<PathBuf>>(
+        mut self,
+        paths: impl IntoIterator<Item = P>,
+    ) -> Self {
         self.read.extend(paths.into_iter().map(Into::into));
         self
     }
 
     /// Also allows changing these paths.
-    pub(super) fn writing<P: Into<PathBuf>>(mut self, paths: impl IntoIterator<Item = P>) -> Self {
+    pub(super) fn allow_writing<P: Into<PathBuf>>(
+        mut self,
+        paths: impl IntoIterator<Item = P>,
+    ) -> Self {
         self.write.extend(paths.into_iter().map(Into::into));
         self
     }
@@ -126,37 +132,37 @@ impl Sandbox {
         program: &Path,
         environment: &[(OsString, OsString)],
     ) -> io::Result<Command> {
-        let mut command = Command::new(own_program()?);
-        command.arg(CONFINE_ARGUMENT).arg(serde_json::to_string(self)?).arg(program);
+        let mut command = Command::new(current_executable()?);
+        command.arg(OUTER_HELPER_ARGUMENT).arg(serde_json::to_string(self)?).arg(program);
         command.env_clear().envs(environment.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }
 }
 
 /// Returns a path to the running executable that works even if its file has been replaced.
-pub(super) fn own_program() -> io::Result<PathBuf> {
+pub(super) fn current_executable() -> io::Result<PathBuf> {
     let image = Path::new("/proc/self/exe");
     if image.exists() { Ok(image.to_owned()) } else { std::env::current_exe() }
 }
 
 /// Returns the named variables from this process's environment.
-pub(super) fn variables(names: &[&str]) -> Vec<(OsString, OsString)> {
+pub(super) fn inherited_env_vars(names: &[&str]) -> Vec<(OsString, OsString)> {
     names.iter().filter_map(|name| Some((OsString::from(name), std::env::var_os(name)?))).collect()
 }
 
 /// Builds one entry of an environment.
-pub(super) fn variable(name: &str, value: impl AsRef<OsStr>) -> (OsString, OsString) {
+pub(super) fn env_var_entry(name: &str, value: impl AsRef<OsStr>) -> (OsString, OsString) {
     (name.into(), value.as_ref().to_owned())
 }
 
 /// The prefix of each note that reports a sandbox mechanism that this machine cannot provide.
-pub(super) const ISOLATION_GAP: &str = "isolation: ";
+pub(super) const ISOLATION_NOTE_PREFIX: &str = "isolation: ";
 
 /// The system paths that every sandbox may read: programs, libraries and the files that they need,
 /// but no user's files. `/proc` is excluded, because a process could use it to write to its own
 /// memory and forge results. `/etc` is limited to what the loader and the compiler need, because a
 /// build running as root could read all the rest.
-const SYSTEM: [&str; 18] = [
+const READABLE_SYSTEM_PATHS: [&str; 18] = [
     "/bin",
     "/etc/alternatives",
     "/etc/group",
@@ -180,5 +186,5 @@ const SYSTEM: [&str; 18] = [
 /// Returns the system folder, if any, that makes this file readable by every run and build.
 pub(super) fn world_readable_folder(file: &Path) -> Option<&'static str> {
     let file = file.canonicalize().unwrap_or_else(|_| file.to_owned());
-    SYSTEM.into_iter().find(|folder| file.starts_with(folder))
+    READABLE_SYSTEM_PATHS.into_iter().find(|folder| file.starts_with(folder))
 }

@@ -11,12 +11,13 @@ use std::{
 use nix::unistd::geteuid;
 
 use super::{
-    CONFINE_ARGUMENT, ISOLATION_GAP, SYSTEM, Sandbox, UID_FIRST, Users, helper::PROBE, own_program,
+    ISOLATION_NOTE_PREFIX, OUTER_HELPER_ARGUMENT, READABLE_SYSTEM_PATHS, ReservedUids, Sandbox,
+    UID_FIRST, current_executable, helper::PROBE_ARGUMENT,
 };
 
 /// The text that the sandbox helper prints if it cannot access a path that its sandbox should
 /// allow.
-pub(super) const LOCKED_OUT: &str = "locked out";
+pub(super) const ACCESS_DENIED_OUTPUT: &str = "locked out";
 
 /// The isolation mechanisms that work on this machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -35,14 +36,16 @@ impl Capabilities {
     /// Tries each kind of isolation in its own process, for runs that write below `folder` and read
     /// `inputs`.
     pub(crate) fn probe(folder: &Path, inputs: Option<&Path>) -> io::Result<Self> {
-        let plain = Sandbox::new(&Self::default(), folder).reading(inputs);
+        let plain = Sandbox::new(&Self::default(), folder).allow_reading(inputs);
         let with = |change: fn(&mut Sandbox)| {
             let mut sandbox = plain.clone();
             change(&mut sandbox);
             run_probe(&sandbox)
         };
         let mut landlock = with(|sandbox| sandbox.landlock = true)?;
-        if landlock.as_deref() == Some(LOCKED_OUT) && !is_denied(&plain)? {
+        if landlock.as_deref() == Some(ACCESS_DENIED_OUTPUT)
+            && !probe_reports_denied_access(&plain)?
+        {
             landlock = None;
         }
         let namespaces = with(|sandbox| sandbox.namespaces = true)?.is_some();
@@ -60,8 +63,8 @@ impl Capabilities {
     ///
     /// # Errors
     /// If other graders leave too few UIDs free.
-    pub(crate) fn users_for(&self, runs: usize) -> io::Result<Users> {
-        if self.users { Users::take(runs) } else { Ok(Users::default()) }
+    pub(crate) fn reserve_uids(&self, runs: usize) -> io::Result<ReservedUids> {
+        if self.users { ReservedUids::reserve(runs) } else { Ok(ReservedUids::default()) }
     }
 
     /// Returns whether a run can leave processes behind, which must then be found and killed.
@@ -70,9 +73,9 @@ impl Capabilities {
     }
 
     /// Returns notes for the report about the sandbox mechanisms that this machine lacks.
-    pub(crate) fn gaps(&self) -> Vec<String> {
+    pub(crate) fn missing_isolation_notes(&self) -> Vec<String> {
         let mut gaps = Vec::new();
-        let mut gap = |text: &str| gaps.push(format!("{ISOLATION_GAP}{text}"));
+        let mut gap = |text: &str| gaps.push(format!("{ISOLATION_NOTE_PREFIX}{text}"));
         if !self.landlock && !self.users {
             gap(
                 "no Landlock here: runs can read and change all of the grading user's files, and their own memory. Grade in a disposable container",
@@ -82,18 +85,18 @@ impl Capabilities {
                 "no Landlock here: runs can read and change all files that are open to every user, which may include the hidden seeds",
             );
         } else if !self.whole_landlock {
-            gap("this kernel supports only part of Landlock");
+            gap("this kernel supports only part of Landlock, the sandbox that restricts runs");
         }
         if !self.namespaces {
             let more = match (self.landlock, self.users) {
                 (true, _) => "",
-                (false, true) => "; they can use the network",
+                (false, true) => "; runs can use the network",
                 (false, false) => {
-                    "; they can use the network, and can kill the grading user's processes, including this grader"
+                    "; runs can use the network, and can kill the grading user's processes, including this grader"
                 }
             };
             gap(&format!(
-                "no namespaces here: runs see each other, and processes that leave their group are killed only after the run{more}"
+                "no namespaces here: runs can see each other's processes, and a process that leaves its process group is killed only after the run{more}"
             ));
         }
         if !cfg!(target_os = "linux") {
@@ -112,7 +115,9 @@ impl Sandbox {
     /// `/mnt/c` in WSL and the bind mounts of Docker Desktop.
     pub(crate) fn drop_broken_landlock(&mut self) -> io::Result<bool> {
         let without = Self { landlock: false, ..self.clone() };
-        let is_broken = self.landlock && is_denied(self)? && !is_denied(&without)?;
+        let is_broken = self.landlock
+            && probe_reports_denied_access(self)?
+            && !probe_reports_denied_access(&without)?;
         self.landlock &= !is_broken;
         Ok(is_broken)
     }
@@ -120,22 +125,24 @@ impl Sandbox {
 
 /// Returns whether a process in this sandbox is denied access to a path that it should be able to
 /// use.
-fn is_denied(sandbox: &Sandbox) -> io::Result<bool> {
-    Ok(run_probe(sandbox)?.as_deref() == Some(LOCKED_OUT))
+fn probe_reports_denied_access(sandbox: &Sandbox) -> io::Result<bool> {
+    Ok(run_probe(sandbox)?.as_deref() == Some(ACCESS_DENIED_OUTPUT))
 }
 
 /// Returns whether this process, which must already be in the sandbox, is denied access to a path
 /// that the sandbox allows. It opens every readable path, and writes and reads a file in every
 /// writable folder. Other errors, such as a full disk, are ignored here and reported when they
 /// affect a build or a run.
-pub(super) fn is_locked_out(sandbox: &Sandbox) -> bool {
+pub(super) fn cannot_access_allowed_paths(sandbox: &Sandbox) -> bool {
     let write_and_read = |folder: &Path| {
         let file = tempfile::Builder::new().prefix(".probe").tempfile_in(folder)?;
         fs::write(&file, "probe")?;
         fs::read(&file).map(drop)
     };
-    let own =
-        sandbox.read.iter().filter(|path| !SYSTEM.iter().any(|system| path == &Path::new(system)));
+    let own = sandbox
+        .read
+        .iter()
+        .filter(|path| !READABLE_SYSTEM_PATHS.iter().any(|system| path == &Path::new(system)));
     let reads = own.map(|path| File::open(path).map(drop));
     let mut trials = reads.chain(sandbox.write.iter().map(|folder| write_and_read(folder)));
     trials.any(|trial| trial.is_err_and(|error| error.kind() == ErrorKind::PermissionDenied))
@@ -144,8 +151,8 @@ pub(super) fn is_locked_out(sandbox: &Sandbox) -> bool {
 /// Starts the sandbox helper only to test this sandbox. Returns what the helper printed, or `None`
 /// if it failed.
 fn run_probe(sandbox: &Sandbox) -> io::Result<Option<String>> {
-    let mut command = Command::new(own_program()?);
-    command.arg(CONFINE_ARGUMENT).arg(serde_json::to_string(sandbox)?).arg(PROBE);
+    let mut command = Command::new(current_executable()?);
+    command.arg(OUTER_HELPER_ARGUMENT).arg(serde_json::to_string(sandbox)?).arg(PROBE_ARGUMENT);
     let output = command.env_clear().stdin(Stdio::null()).output()?;
     let text = String::from_utf8_lossy(&output.stdout).trim().to_owned();
     Ok(output.status.success().then_some(text))

@@ -14,29 +14,29 @@ use crate::lock::Lock;
 
 /// The number of UIDs, starting at `UID_FIRST`, that runs may use. Debian leaves this many
 /// unassigned.
-const UIDS: u32 = 500;
+const UID_COUNT: u32 = 500;
 /// The name of the folder that has a lock file for each UID.
-const FOLDER: &str = "lab-grade-users";
+const UID_LOCK_FOLDER: &str = "lab-grade-users";
 
 /// UIDs reserved by this grader.
 #[derive(Debug, Default)]
-pub(crate) struct Users {
+pub(crate) struct ReservedUids {
     taken: Vec<(u32, Lock)>,
 }
 
-impl Users {
+impl ReservedUids {
     /// Reserves `count` free UIDs.
     ///
     /// # Errors
     /// If too few are free, or the folder of lock files is not writable.
-    pub(super) fn take(count: usize) -> io::Result<Self> {
-        Self::take_in(&folder()?, count)
+    pub(super) fn reserve(count: usize) -> io::Result<Self> {
+        Self::reserve_in_folder(&create_lock_folder()?, count)
     }
 
     /// Reserves `count` free UIDs by locking their files in `folder`.
-    fn take_in(folder: &Path, count: usize) -> io::Result<Self> {
+    fn reserve_in_folder(folder: &Path, count: usize) -> io::Result<Self> {
         let mut taken = Vec::new();
-        for uid in UID_FIRST..UID_FIRST + UIDS {
+        for uid in UID_FIRST..UID_FIRST + UID_COUNT {
             if taken.len() == count {
                 break;
             }
@@ -46,7 +46,7 @@ impl Users {
         }
         if taken.len() < count {
             return Err(io::Error::other(format!(
-                "{count} parallel runs need a UID each, but other graders leave only {} of {UIDS} free; use --jobs {}",
+                "{count} parallel runs need a UID each, but other graders leave only {} of {UID_COUNT} free; use --jobs {}",
                 taken.len(),
                 taken.len().max(1)
             )));
@@ -56,15 +56,16 @@ impl Users {
 
     /// Returns the UID of the concurrent run with the number `slot`, or `None` if runs use the
     /// grader's UID.
-    pub(crate) fn of(&self, slot: usize) -> Option<u32> {
+    pub(crate) fn uid_for_slot(&self, slot: usize) -> Option<u32> {
         self.taken.get(slot).map(|(uid, _)| *uid)
     }
 }
 
 /// Returns the folder of lock files that all graders share. Only root can write to the preferred
 /// folder.
-fn folder() -> io::Result<PathBuf> {
-    let places = [PathBuf::from("/run").join(FOLDER), env::temp_dir().join(FOLDER)];
+fn create_lock_folder() -> io::Result<PathBuf> {
+    let places =
+        [PathBuf::from("/run").join(UID_LOCK_FOLDER), env::temp_dir().join(UID_LOCK_FOLDER)];
     let mut refused = io::Error::other("no folder");
     for place in places {
         match fs::create_dir_all(&place) {
@@ -82,10 +83,12 @@ mod tests {
     #[test]
     fn two_graders_never_reserve_the_same_uid() {
         let folder = tempfile::tempdir().expect("a folder");
-        let take = |count| Users::take_in(folder.path(), count);
+        let take = |count| ReservedUids::reserve_in_folder(folder.path(), count);
         let (first, second) = (take(3).expect("free"), take(400).expect("free"));
-        assert!((0..400).all(|slot| (0..3).all(|other| second.of(slot) != first.of(other))));
-        assert_eq!(first.of(3), None);
+        assert!((0..400).all(|slot| {
+            (0..3).all(|other| second.uid_for_slot(slot) != first.uid_for_slot(other))
+        }));
+        assert_eq!(first.uid_for_slot(3), None);
         let refusal = take(98).expect_err("97 are left").to_string();
         assert!(refusal.contains("leave only 97 of 500 free; use --jobs 97"), "{refusal}");
         drop(first);

@@ -12,9 +12,9 @@ use flate2::read::GzDecoder;
 use tempfile::TempDir;
 
 /// The extensions of supported archives.
-const SUPPORTED: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
+const SUPPORTED_EXTENSIONS: [&str; 4] = [".zip", ".tar", ".tar.gz", ".tgz"];
 /// The extensions of unsupported archives.
-const UNSUPPORTED: [&str; 12] = [
+const UNSUPPORTED_EXTENSIONS: [&str; 12] = [
     ".rar", ".7z", ".tar.xz", ".txz", ".xz", ".tar.bz2", ".tbz2", ".bz2", ".tar.zst", ".zst",
     ".gz", ".z",
 ];
@@ -24,19 +24,19 @@ const BYTES_MAX: u64 = 64 << 20;
 const MACOS_METADATA: &str = "__MACOSX";
 
 /// Returns the name without its extension, if it is the name of an archive.
-pub(crate) fn stem(name: &str) -> Option<&str> {
-    without(&SUPPORTED, name)
+pub(crate) fn strip_supported_extension(name: &str) -> Option<&str> {
+    strip_any_suffix(&SUPPORTED_EXTENSIONS, name)
 }
 
-/// Like `stem`, but also accepts unsupported archive formats, so that a student who hands in such
-/// an archive is not overlooked.
-pub(crate) fn any_stem(name: &str) -> Option<&str> {
-    stem(name).or_else(|| without(&UNSUPPORTED, name))
+/// Like `strip_supported_extension`, but also accepts unsupported archive formats, so that a
+/// student who hands in such an archive is not overlooked.
+pub(crate) fn strip_any_archive_extension(name: &str) -> Option<&str> {
+    strip_supported_extension(name).or_else(|| strip_any_suffix(&UNSUPPORTED_EXTENSIONS, name))
 }
 
 /// Returns `name` without the first of `endings` that it ends with, ignoring case. Returns `None`
 /// if none matches.
-fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
+fn strip_any_suffix<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
     let small = name.to_ascii_lowercase();
     let ending =
         endings.iter().find(|ending| small.ends_with(**ending) && small.len() > ending.len())?;
@@ -50,46 +50,46 @@ fn without<'a>(endings: &[&str], name: &'a str) -> Option<&'a str> {
 pub(crate) fn unpack(archive: &Path) -> Result<TempDir> {
     let folder = tempfile::tempdir()
         .map_err(|error| anyhow!("cannot create a temporary folder: {error}"))?;
-    let mut unpacked = Unpacked { folder: folder.path(), files: 0, bytes: 0 };
+    let mut unpacked = Extractor { folder: folder.path(), files: 0, bytes: 0 };
     let name = archive.file_name().unwrap_or_default().to_string_lossy().to_ascii_lowercase();
     let file = File::open(archive)?;
     let result = if name.ends_with(".zip") {
-        unpacked.zip(file)
+        unpacked.extract_zip(file)
     } else if name.ends_with(".tar") {
-        unpacked.tar(file)
+        unpacked.extract_tar(file)
     } else {
-        unpacked.tar(GzDecoder::new(file))
+        unpacked.extract_tar(GzDecoder::new(file))
     };
     result.map_err(|error| anyhow!("the archive cannot be unpacked: {error}"))?;
     Ok(folder)
 }
 
 /// The folder that an archive is being unpacked into, and how much has been unpacked so far.
-struct Unpacked<'a> {
+struct Extractor<'a> {
     folder: &'a Path,
     files: usize,
     bytes: u64,
 }
 
-impl Unpacked<'_> {
-    fn zip(&mut self, file: File) -> io::Result<()> {
+impl Extractor<'_> {
+    fn extract_zip(&mut self, file: File) -> io::Result<()> {
         let mut archive = zip::ZipArchive::new(file)?;
         for index in 0..archive.len() {
             let mut entry = archive.by_index(index)?;
             let name = entry.name()?.into_owned();
             if entry.is_file() && !entry.is_symlink() {
-                self.add(&name, &mut entry)?;
+                self.extract_file(&name, &mut entry)?;
             }
         }
         Ok(())
     }
 
-    fn tar(&mut self, file: impl Read) -> io::Result<()> {
+    fn extract_tar(&mut self, file: impl Read) -> io::Result<()> {
         for entry in tar::Archive::new(file).entries()? {
             let mut entry = entry?;
             let name = entry.path()?.to_string_lossy().into_owned();
             if entry.header().entry_type().is_file() {
-                self.add(&name, &mut entry)?;
+                self.extract_file(&name, &mut entry)?;
             }
         }
         Ok(())
@@ -97,7 +97,7 @@ impl Unpacked<'_> {
 
     /// Writes one file of the archive into the folder, unless its path is unsafe. Fails if the
     /// archive has too many files or bytes.
-    fn add(&mut self, name: &str, text: &mut impl Read) -> io::Result<()> {
+    fn extract_file(&mut self, name: &str, text: &mut impl Read) -> io::Result<()> {
         let Some(path) = safe_path(name) else { return Ok(()) };
         self.files += 1;
         let place = self.folder.join(path);
@@ -108,7 +108,7 @@ impl Unpacked<'_> {
         if self.files > FILES_MAX || self.bytes > BYTES_MAX {
             let most = BYTES_MAX >> 20;
             return Err(io::Error::other(format!(
-                "it has more than {FILES_MAX} files or {most} MB; hand in your own sources only"
+                "the archive contains more than {FILES_MAX} files or more than {most} MB; hand in your own sources only"
             )));
         }
         Ok(())
@@ -140,7 +140,7 @@ mod tests {
     use super::*;
 
     /// Normal entries, and entries that a malicious or unlucky student might submit.
-    const ENTRIES: [&str; 6] = [
+    const SAFE_AND_UNSAFE_PATHS: [&str; 6] = [
         "ada/raft/src/lib.rs",
         "ada\\raft\\src\\log.rs",
         "../../out.rs",
@@ -190,7 +190,7 @@ mod tests {
     }
 
     /// Unpacks an archive with this file name and these bytes, and returns the paths of its files.
-    fn unpacked(name: &str, bytes: &[u8]) -> Result<Vec<String>> {
+    fn unpack_and_list_files(name: &str, bytes: &[u8]) -> Result<Vec<String>> {
         let folder = tempfile::tempdir().expect("a folder");
         let file = folder.path().join(name);
         fs::write(&file, bytes).expect("written");
@@ -199,14 +199,20 @@ mod tests {
 
     #[test]
     fn no_file_is_unpacked_outside_the_folder() {
-        let entries = ENTRIES.map(|name| (name, &b"fn"[..]));
+        let entries = SAFE_AND_UNSAFE_PATHS.map(|name| (name, &b"fn"[..]));
         let expected = ["ada/raft/src/lib.rs", "ada/raft/src/log.rs", "b.rs"].map(str::to_owned);
-        assert_eq!(unpacked("a.zip", &zipped(&entries)).ok().as_deref(), Some(&expected[..]));
-        assert_eq!(unpacked("a.tar", &tarred(&entries)).ok().as_deref(), Some(&expected[..]));
+        assert_eq!(
+            unpack_and_list_files("a.zip", &zipped(&entries)).ok().as_deref(),
+            Some(&expected[..])
+        );
+        assert_eq!(
+            unpack_and_list_files("a.tar", &tarred(&entries)).ok().as_deref(),
+            Some(&expected[..])
+        );
         let mut packed = GzEncoder::new(Vec::new(), Compression::fast());
         packed.write_all(&tarred(&entries)).expect("memory");
         assert_eq!(
-            unpacked("a.TGZ", &packed.finish().expect("memory")).ok().as_deref(),
+            unpack_and_list_files("a.TGZ", &packed.finish().expect("memory")).ok().as_deref(),
             Some(&expected[..])
         );
     }
@@ -216,16 +222,25 @@ mod tests {
         let huge = vec![0; (BYTES_MAX + 1) as usize];
         let bomb = zipped(&[("a.rs", &huge)]);
         assert!(bomb.len() < 1 << 20);
-        assert!(unpacked("a.zip", &bomb).is_err_and(|why| why.to_string().contains("more than")));
-        assert!(unpacked("a.zip", b"no archive").is_err());
-        assert!(unpacked("a.tar.gz", b"no archive").is_err());
+        assert!(
+            unpack_and_list_files("a.zip", &bomb)
+                .is_err_and(|why| why.to_string().contains("more than"))
+        );
+        assert!(unpack_and_list_files("a.zip", b"no archive").is_err());
+        assert!(unpack_and_list_files("a.tar.gz", b"no archive").is_err());
     }
 
     #[test]
     fn archives_are_recognized_by_their_extensions() {
-        assert_eq!(stem("Ada Lovelace.ZIP"), Some("Ada Lovelace"));
-        assert_eq!(stem("ada.v2.tar.gz"), Some("ada.v2"));
-        assert_eq!((stem("ada.rar"), stem(".zip")), (None, None));
-        assert_eq!((any_stem("ada.tar.xz"), any_stem("notes.txt")), (Some("ada"), None));
+        assert_eq!(strip_supported_extension("Ada Lovelace.ZIP"), Some("Ada Lovelace"));
+        assert_eq!(strip_supported_extension("ada.v2.tar.gz"), Some("ada.v2"));
+        assert_eq!(
+            (strip_supported_extension("ada.rar"), strip_supported_extension(".zip")),
+            (None, None)
+        );
+        assert_eq!(
+            (strip_any_archive_extension("ada.tar.xz"), strip_any_archive_extension("notes.txt")),
+            (Some("ada"), None)
+        );
     }
 }

@@ -12,7 +12,7 @@ use handout::Lab;
 
 /// Maps the name of each dependency to whether it is available in a graded build. Optional
 /// dependencies are not.
-type Crates = BTreeMap<String, bool>;
+type CrateAvailability = BTreeMap<String, bool>;
 
 /// Fails if the sources in `files` use a crate that the student's manifest or ours lists, but that
 /// a graded build does not have. The student's manifest is not used for the build, but this check
@@ -45,7 +45,7 @@ pub(super) fn check(
         _ if is_no_toml => Some(format!("{name}: ignored; it is not valid TOML")),
         [] => None,
         extra => Some(format!(
-            "{name} asks for {}, which no source uses, so it is ignored",
+            "{name} asks for {}, which no source uses, so the manifest is ignored",
             extra.join(", ")
         )),
     })
@@ -54,7 +54,7 @@ pub(super) fn check(
 /// Returns the first place where one of these crates is used, and the name of that crate.
 fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(String, &'a str)> {
     let sources = files.iter().filter(|(path, _)| path.starts_with(lab.folder()));
-    let sources: Vec<_> = sources.map(|(path, bytes)| (path, tokens::of(bytes))).collect();
+    let sources: Vec<_> = sources.map(|(path, bytes)| (path, tokens::tokenize(bytes))).collect();
     let is_module = |name: &str| {
         let is_it = |pair: &[tokens::Token]| pair[0].text == "mod" && pair[1].text == name;
         sources.iter().any(|(_, tokens)| tokens.windows(2).any(is_it))
@@ -64,7 +64,7 @@ fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(Strin
     let absent: Vec<_> = absent.into_iter().filter(|(_, name)| !is_module(name)).collect();
     sources.iter().find_map(|(path, tokens)| {
         (0..tokens.len()).find_map(|at| {
-            let root = tokens::root(tokens, at)?;
+            let root = tokens::path_root_at(tokens, at)?;
             let (one, _) = absent.iter().find(|(_, name)| name == root)?;
             Some((format!("{}:{}", path.display(), tokens[at].line), *one))
         })
@@ -72,7 +72,7 @@ fn first_use<'a>(absent: Vec<&'a str>, lab: Lab, files: &Files) -> Option<(Strin
 }
 
 /// Returns the crates that a manifest's code could use, or `None` if it is not valid TOML.
-fn crates(manifest: &[u8]) -> Option<Crates> {
+fn crates(manifest: &[u8]) -> Option<CrateAvailability> {
     let manifest: Table = str::from_utf8(manifest).ok()?.parse().ok()?;
     let targets = manifest.get("target").and_then(Value::as_table);
     let of_targets = targets.into_iter().flat_map(Table::values).filter_map(Value::as_table);
@@ -87,11 +87,11 @@ mod tests {
     use super::*;
 
     /// The lab's original manifest in these tests.
-    const OURS: &str = "[dependencies]\nbytes = \"1\"\nanyhow = { version = \"1\", optional = true }\n[target.'cfg(unix)'.dependencies]\nnix = \"1\"\n";
+    const ORIGINAL_MANIFEST: &str = "[dependencies]\nbytes = \"1\"\nanyhow = { version = \"1\", optional = true }\n[target.'cfg(unix)'.dependencies]\nnix = \"1\"\n";
 
     /// Checks the dependencies of a Raft submission with the manifest `theirs` and one source file.
-    fn checked(theirs: &str, source: &str) -> Result<Option<String>> {
-        let pristine = [("raft/Cargo.toml".into(), OURS.into())].into();
+    fn check_raft_submission(theirs: &str, source: &str) -> Result<Option<String>> {
+        let pristine = [("raft/Cargo.toml".into(), ORIGINAL_MANIFEST.into())].into();
         check(
             Lab::RAFT,
             Some(theirs.as_bytes()),
@@ -113,10 +113,10 @@ mod tests {
             "fn f() { tokio::time::now(); x.time(); let time = \"time::now\"; }",
             "mod time; mod fast_map; use time::now;",
         ] {
-            let note = checked(wants, source).expect(source).expect("it is named");
+            let note = check_raft_submission(wants, source).expect(source).expect("it is named");
             assert_eq!(
                 note,
-                "raft/Cargo.toml asks for fast-map, time, which no source uses, so it is ignored"
+                "raft/Cargo.toml asks for fast-map, time, which no source uses, so the manifest is ignored"
             );
         }
         for (source, expected) in [
@@ -129,12 +129,15 @@ mod tests {
                 "uses the crate anyhow, which this lab does not have. The available crates are bytes, nix",
             ),
         ] {
-            let refusal = checked(wants, source).expect_err(source).to_string();
+            let refusal = check_raft_submission(wants, source).expect_err(source).to_string();
             assert!(refusal.contains(expected), "{refusal}");
         }
-        assert_eq!(checked(OURS, "use bytes::Bytes; use nix::unistd;").ok(), Some(None));
+        assert_eq!(
+            check_raft_submission(ORIGINAL_MANIFEST, "use bytes::Bytes; use nix::unistd;").ok(),
+            Some(None)
+        );
         assert!(
-            checked("[dependencies", "")
+            check_raft_submission("[dependencies", "")
                 .expect("it does not count")
                 .is_some_and(|note| note.contains("not valid TOML"))
         );

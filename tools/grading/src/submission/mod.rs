@@ -18,9 +18,9 @@ use anyhow::{Result, anyhow, bail};
 pub(super) use handout::Files;
 use handout::{Lab, Scope};
 use itertools::Itertools;
-pub(super) use protected::OURS_IS_USED;
+pub(super) use protected::REFERENCE_USED_NOTE;
 use protocol::course::Edition;
-pub(super) use walk::file as file_in;
+pub(super) use walk::read_regular_file as file_in;
 use xtask::old_layouts;
 
 use super::student_files::{Limits, StudentFiles, source_folder};
@@ -59,7 +59,7 @@ impl Submission {
             format!("the workspace is the folder {} of the submission", inner.display())
         });
         Self {
-            present: present(&root),
+            present: labs_present_in(&root),
             root,
             files: Files::new(),
             unreadable: Vec::new(),
@@ -70,7 +70,8 @@ impl Submission {
 
     /// Returns the lab that the submission's handout was made for, as far as the files tell.
     pub(super) fn main_lab(&self) -> Option<Lab> {
-        let manifest = walk::file(&self.root, Path::new("Cargo.toml"), MANIFEST_BYTES_MAX);
+        let manifest =
+            walk::read_regular_file(&self.root, Path::new("Cargo.toml"), MANIFEST_BYTES_MAX);
         let named = manifest.and_then(|manifest| handout::lab_of_handout(&manifest));
         // The editions share some folders. A submission belongs to Spring 2026 only if it has a lab
         // that is new in that edition, and no folder that the edition does not use.
@@ -97,7 +98,7 @@ impl Submission {
     ///
     /// # Errors
     /// Fails with a message for the student if the submission cannot be graded.
-    pub(super) fn take(
+    pub(super) fn read_graded_files(
         &mut self,
         labs: &[Lab],
         student_files: &StudentFiles,
@@ -113,11 +114,11 @@ impl Submission {
             return Err(anyhow!(self.explain_missing_labs(asked)));
         }
         for &lab in &labs {
-            self.take_folder(lab, student_files)?;
+            self.read_lab_sources(lab, student_files)?;
         }
         let mut crates = Vec::new();
         for &lab in &labs {
-            let theirs = walk::file(
+            let theirs = walk::read_regular_file(
                 &self.root.join(lab.folder()),
                 Path::new("Cargo.toml"),
                 MANIFEST_BYTES_MAX,
@@ -164,7 +165,7 @@ impl Submission {
             )
         } else if walk::has_rust_files(&self.root) {
             "there are Rust files outside of any lab's folder".to_owned()
-        } else if let Some(archives) = archives(&self.root) {
+        } else if let Some(archives) = explain_unused_archives(&self.root) {
             archives
         } else if names.is_empty() {
             "it has no folders".to_owned()
@@ -177,7 +178,7 @@ impl Submission {
         )
     }
 
-    fn take_folder(&mut self, lab: Lab, student_files: &StudentFiles) -> Result<()> {
+    fn read_lab_sources(&mut self, lab: Lab, student_files: &StudentFiles) -> Result<()> {
         let folder = &source_folder(lab);
         let limits = &student_files.limits;
         let walk = walk::walk(&self.root, folder, limits.files * 4)
@@ -194,9 +195,12 @@ impl Submission {
                 unreadable.display()
             ));
         }
-        let (given, own): (Vec<_>, Vec<_>) =
-            walk.files.into_iter().partition(|(path, _)| student_files.given_path(path).is_some());
-        let given = given.iter().filter_map(|(path, _)| student_files.given_path(path));
+        let (given, own): (Vec<_>, Vec<_>) = walk
+            .files
+            .into_iter()
+            .partition(|(path, _)| student_files.enclosing_provided_path(path).is_some());
+        let given =
+            given.iter().filter_map(|(path, _)| student_files.enclosing_provided_path(path));
         self.given.extend(given.unique().map(Path::to_owned));
         let (taken, others): (Vec<_>, Vec<_>) =
             own.into_iter().partition(|(path, _)| student_files.includes(lab, path));
@@ -270,12 +274,12 @@ fn without_real_servers(files: &Files, lab: Lab) -> Files {
 
 /// Explains why archives among the files were not used. A single supported archive would have been
 /// unpacked.
-fn archives(root: &Path) -> Option<String> {
+fn explain_unused_archives(root: &Path) -> Option<String> {
     let found = walk::walk(root, Path::new(""), FOLDERS_MAX).ok()?;
     let names = found.files.iter().filter_map(|(path, _)| path.file_name()?.to_str());
     let (known, foreign): (Vec<&str>, Vec<&str>) = names
-        .filter(|name| archive::any_stem(name).is_some())
-        .partition(|name| archive::stem(name).is_some());
+        .filter(|name| archive::strip_any_archive_extension(name).is_some())
+        .partition(|name| archive::strip_supported_extension(name).is_some());
     match (known.as_slice(), foreign.as_slice()) {
         ([], []) => None,
         ([], [name, ..]) => {
@@ -318,7 +322,7 @@ fn workspaces(dir: &Path) -> Vec<PathBuf> {
     // A handout whose lab was deleted is still a workspace. Searching below it would find one of
     // the crates that replace a lab in our own tests, and mistake it for the student's solution.
     let is_workspace = |folder: &PathBuf| {
-        !present(folder).is_empty() || folder.join("labrpc/Cargo.toml").is_file()
+        !labs_present_in(folder).is_empty() || folder.join("labrpc/Cargo.toml").is_file()
     };
     let mut level = vec![dir.to_owned()];
     for _ in 0..=NESTING_MAX {
@@ -334,20 +338,22 @@ fn workspaces(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Returns the archive in a folder, if the folder has exactly one archive and no labs.
-pub(super) fn packed(dir: &Path) -> Option<PathBuf> {
+pub(super) fn find_sole_archive(dir: &Path) -> Option<PathBuf> {
     if !workspaces(dir).is_empty() {
         return None;
     }
     let found = walk::walk(dir, Path::new(""), FOLDERS_MAX).ok()?;
     let is_archive = |path: &&PathBuf| {
-        path.file_name().is_some_and(|name| archive::stem(&name.to_string_lossy()).is_some())
+        path.file_name().is_some_and(|name| {
+            archive::strip_supported_extension(&name.to_string_lossy()).is_some()
+        })
     };
     let only = found.files.iter().map(|(path, _)| path).filter(is_archive).exactly_one().ok()?;
     (only.components().count() <= NESTING_MAX + 1).then(|| dir.join(only))
 }
 
 /// Returns the labs whose `src` folder exists below `root`.
-fn present(root: &Path) -> Vec<Lab> {
+fn labs_present_in(root: &Path) -> Vec<Lab> {
     Lab::ALL.into_iter().filter(|&lab| walk::is_folder(root, &source_folder(lab))).collect()
 }
 

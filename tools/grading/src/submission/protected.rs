@@ -10,7 +10,7 @@ use super::{Files, Submission, walk, without_real_servers};
 use crate::student_files::{StudentFiles, source_folder};
 
 /// The maximum number of files that are named individually.
-const NAMED_MAX: usize = 20;
+const LISTED_FILES_MAX: usize = 20;
 /// The size limit for comparing a submitted file with ours. None of our files is this large, so a
 /// larger file must have been changed.
 const FILE_BYTES_MAX: u64 = 4 << 20;
@@ -19,15 +19,15 @@ const BUILD_FILES: [&str; 4] =
     [".cargo/config.toml", ".cargo/config", "rust-toolchain", "build.rs"];
 
 /// The end of the note about a lab that the student has changed, but that is not graded.
-pub(crate) const OURS_IS_USED: &str = "not graded, so our solution is used";
+pub(crate) const REFERENCE_USED_NOTE: &str = "not graded, so our solution is used";
 
 /// The note that replaces the notes about edited files if the submission comes from an older
 /// handout, whose original files we do not have.
-const OLDER_HANDOUT: &str = "this submission comes from an older handout; its sources are built \
+const OLDER_HANDOUT_NOTE: &str = "this submission comes from an older handout; its sources are built \
                              with the current tests and manifests";
 
 /// Paths that only older handouts have.
-const OLDER_PATHS: [&str; 5] =
+const OLDER_HANDOUT_PATHS: [&str; 5] =
     ["tests/commands", "tests/runner", "mapreduce/given", "mapreduce/src/apps", "raft/given"];
 
 /// The file that Cargo itself may change in any build.
@@ -38,7 +38,7 @@ impl Submission {
     /// protected files then differ from ours, although the student has not edited them.
     pub(super) fn is_from_older_handout(&self) -> bool {
         let raft = source_folder(Lab::RAFT);
-        OLDER_PATHS.iter().any(|path| walk::is_folder(&self.root, Path::new(path)))
+        OLDER_HANDOUT_PATHS.iter().any(|path| walk::is_folder(&self.root, Path::new(path)))
             || self.given.iter().any(|path| path.starts_with(&raft))
     }
 
@@ -51,9 +51,9 @@ impl Submission {
         workspace: &Path,
     ) -> Vec<String> {
         let mut notes = if self.is_from_older_handout() {
-            vec![OLDER_HANDOUT.to_owned()]
+            vec![OLDER_HANDOUT_NOTE.to_owned()]
         } else {
-            self.edited(rules, pristine, workspace)
+            self.edited_file_notes(rules, pristine, workspace)
         };
         notes.extend(self.ungraded_labs(labs, rules, pristine));
         let scripts = labs.iter().map(|lab| Path::new(lab.folder()).join("build.rs"));
@@ -69,15 +69,22 @@ impl Submission {
     }
 
     /// Returns a note for each file that the course provides and the student has edited.
-    fn edited(&self, rules: &StudentFiles, pristine: &Files, workspace: &Path) -> Vec<String> {
+    fn edited_file_notes(
+        &self,
+        rules: &StudentFiles,
+        pristine: &Files,
+        workspace: &Path,
+    ) -> Vec<String> {
         let is_edited = |path: &Path, ours: &[u8]| {
             self.root.join(path).symlink_metadata().is_ok_and(|found| found.is_file())
-                && !self.has_same(path, ours)
+                && !self.has_file_with_text(path, ours)
         };
         let mut paths: Vec<&Path> = pristine
             .iter()
             .filter(|(path, bytes)| {
-                !rules.is_students(path) && *path != Path::new(LOCK_FILE) && is_edited(path, bytes)
+                !rules.is_student_file(path)
+                    && *path != Path::new(LOCK_FILE)
+                    && is_edited(path, bytes)
             })
             .map(|(path, _)| path.as_path())
             .collect();
@@ -92,11 +99,11 @@ impl Submission {
         }
         let mut notes: Vec<String> = paths
             .iter()
-            .take(NAMED_MAX)
+            .take(LISTED_FILES_MAX)
             .map(|path| format!("{}: edited, but the original is used", path.display()))
             .collect();
-        if paths.len() > NAMED_MAX {
-            let more = paths.len() - NAMED_MAX;
+        if paths.len() > LISTED_FILES_MAX {
+            let more = paths.len() - LISTED_FILES_MAX;
             notes.push(format!("{more} more files: edited, but the original is used"));
         }
         notes
@@ -109,21 +116,24 @@ impl Submission {
         let is_ours = |&lab: &Lab| {
             let mut ours = pristine.clone();
             ours.retain(|path, _| rules.includes(lab, path));
-            let has_all = |ours: &Files| ours.iter().all(|(path, ours)| self.has_same(path, ours));
+            let has_all =
+                |ours: &Files| ours.iter().all(|(path, ours)| self.has_file_with_text(path, ours));
             // A handout contains our solution without the code for real networks and disks, so that
             // version also counts as unchanged.
             has_all(&ours) || has_all(&without_real_servers(&ours, lab))
         };
         let changed = others.unique_by(|lab| lab.folder()).filter(|lab| !is_ours(lab));
-        changed.map(|lab| format!("{}: {OURS_IS_USED}", source_folder(lab).display())).collect()
+        changed
+            .map(|lab| format!("{}: {REFERENCE_USED_NOTE}", source_folder(lab).display()))
+            .collect()
     }
 
     /// Returns whether the submission has this file with this text. Line endings and byte order
     /// marks are ignored, because editors and archivers change them.
-    fn has_same(&self, path: &Path, ours: &[u8]) -> bool {
+    fn has_file_with_text(&self, path: &Path, ours: &[u8]) -> bool {
         let normalized =
             |bytes: &[u8]| plain_text::decode(bytes).map(|text| text.replace("\r\n", "\n")).ok();
-        walk::file(&self.root, path, FILE_BYTES_MAX).is_some_and(|theirs| {
+        walk::read_regular_file(&self.root, path, FILE_BYTES_MAX).is_some_and(|theirs| {
             theirs == ours || normalized(&theirs).is_some_and(|text| Some(text) == normalized(ours))
         })
     }

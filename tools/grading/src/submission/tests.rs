@@ -19,7 +19,7 @@ fn folder(files: &[(&str, &str)]) -> TempDir {
 }
 
 /// Returns a small workspace that serves as the course's original files.
-fn pristine() -> Files {
+fn example_original_files() -> Files {
     let files = [
         (
             "Cargo.toml",
@@ -34,16 +34,18 @@ fn pristine() -> Files {
 }
 
 /// Reads the submission in `dir` as `lab grade` does.
-fn take(dir: &Path) -> Result<Submission> {
+fn read_submission(dir: &Path) -> Result<Submission> {
     let student_files = StudentFiles::load();
     let mut found = Submission::find(dir);
     let labs = found.default_labs();
-    found.take(&labs, &student_files, &pristine(), Path::new("/nowhere")).map(|()| found)
+    found
+        .read_graded_files(&labs, &student_files, &example_original_files(), Path::new("/nowhere"))
+        .map(|()| found)
 }
 
 /// Returns the message with which the submission in `dir` is refused.
 fn refusal(dir: &Path) -> String {
-    take(dir).expect_err("it must be refused").to_string()
+    read_submission(dir).expect_err("it must be refused").to_string()
 }
 
 #[test]
@@ -56,7 +58,7 @@ fn only_sources_are_graded_and_ignored_files_are_reported() {
         ("tests/framework/simulator/src/lib.rs", "edited"),
         (".cargo/config.toml", "no"),
     ]);
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.default_labs(), [Lab::RAFT]);
     let names: Vec<_> = found.files.keys().map(|path| path.display().to_string()).collect();
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/more/deep.rs"]);
@@ -76,15 +78,20 @@ fn only_sources_are_graded_and_ignored_files_are_reported() {
 /// that older handouts used. The tests measure through them, so a solution cannot misreport the
 /// size of its state.
 #[test]
-fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
+fn submitted_storage_is_replaced_by_the_provided_one() {
     let mine = "pub fn raft_state_size(&self) -> usize { 1 }";
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("raft/src/persister.rs", mine)]);
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1, "{:?}", found.files);
     assert_eq!(found.given, [Path::new("raft/src/persister.rs")]);
     let student_files = StudentFiles::load();
-    let built = crate::overlay::overlay(&pristine(), &[Lab::RAFT], &found.files, &student_files)
-        .expect("the manifests are there");
+    let built = crate::overlay::overlay(
+        &example_original_files(),
+        &[Lab::RAFT],
+        &found.files,
+        &student_files,
+    )
+    .expect("the manifests are there");
     assert!(built[Path::new("raft/src/persister.rs")].ends_with(b"raft_storage::persister::*;\n"));
     assert_eq!(built[Path::new("raft/src/lib.rs")], b"mine");
 }
@@ -93,12 +100,12 @@ fn storage_and_apply_channel_are_ours_whatever_is_handed_in() {
 fn a_student_file_may_have_the_name_of_a_provided_file() {
     let lib = "#[path = \"../given/persister.rs\"]\nmod persister;\nmod apply;\n";
     let dir = folder(&[("raft/src/lib.rs", lib), ("raft/src/apply.rs", "mine")]);
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files[Path::new("raft/src/apply.rs")], b"mine");
     assert!(found.given.is_empty());
     let lib = "pub use raft_storage::persister::Persister;\nmod apply;\n";
     let dir = folder(&[("raft/src/lib.rs", lib), ("raft/src/apply.rs", "mine")]);
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files[Path::new("raft/src/apply.rs")], b"mine");
 }
 
@@ -110,7 +117,7 @@ fn files_of_an_older_handout_are_not_reported_as_edits() {
         ("tests/commands/lab/src/main.rs", "older"),
         ("tests/framework/simulator/src/lib.rs", "older"),
     ]);
-    let notes = take(dir.path()).expect("it is good").notes;
+    let notes = read_submission(dir.path()).expect("it is good").notes;
     assert!(notes.len() == 1 && notes[0].contains("from an older handout"), "{notes:?}");
 }
 
@@ -119,9 +126,10 @@ fn files_of_an_older_handout_are_not_reported_as_edits() {
 #[test]
 fn the_reference_solutions_are_accepted_without_notes() {
     let workspace = handout::find().expect("the tests run in the workspace");
-    let pristine = crate::scratch::pristine(&workspace).expect("the workspace is readable");
+    let pristine =
+        crate::scratch::read_original_files(&workspace).expect("the workspace is readable");
     let mut found = Submission::find(&workspace);
-    let taken = found.take(&Lab::ALL, &StudentFiles::load(), &pristine, &workspace);
+    let taken = found.read_graded_files(&Lab::ALL, &StudentFiles::load(), &pristine, &workspace);
     taken.expect("the reference can be graded");
     assert_eq!(found.notes, [""; 0]);
 }
@@ -148,7 +156,12 @@ fn our_solution_is_used_for_a_lab_that_is_not_graded() {
     let student_files = StudentFiles::load();
     let mut found = Submission::find(dir.path());
     found
-        .take(&[Lab::KVRAFT], &student_files, &pristine(), Path::new("/nowhere"))
+        .read_graded_files(
+            &[Lab::KVRAFT],
+            &student_files,
+            &example_original_files(),
+            Path::new("/nowhere"),
+        )
         .expect("it is good");
     assert_eq!(found.files.len(), 1);
     assert_eq!(found.notes, ["raft/src: not graded, so our solution is used"]);
@@ -157,7 +170,7 @@ fn our_solution_is_used_for_a_lab_that_is_not_graded() {
 #[test]
 fn a_workspace_in_a_folder_is_found() {
     let dir = folder(&[("ada-main/raft/src/lib.rs", "mine"), ("__MACOSX/junk", "")]);
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1);
     assert!(found.notes[0].contains("ada-main"), "{:?}", found.notes);
 }
@@ -168,7 +181,8 @@ fn a_workspace_in_a_folder_is_found() {
 fn an_archive_in_a_folder_is_found() {
     let found = |files: &[(&str, &str)]| {
         let dir = folder(files);
-        packed(dir.path()).map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
+        find_sole_archive(dir.path())
+            .map(|path| path.strip_prefix(dir.path()).expect("inside").to_owned())
     };
     assert_eq!(
         found(&[("1_file/labs.ZIP", ""), ("notes.txt", "")]),
@@ -204,7 +218,7 @@ fn links_are_not_followed() {
     symlink(secret.path().join("lib.rs"), dir.path().join("raft/src/file.rs"))
         .expect("a link can be made");
     symlink(secret.path(), dir.path().join("raft/src/folder")).expect("a link can be made");
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     assert_eq!(found.files.len(), 1);
     assert_eq!(
         found.notes,
@@ -247,7 +261,12 @@ fn oddly_packaged_submissions_are_graded_or_refused_with_a_reason() {
     ] {
         let dir = folder(&[(file, "fn f() {}")]);
         let mut found = Submission::find(dir.path());
-        let taken = found.take(&[Lab::RAFT], &student_files, &pristine(), dir.path());
+        let taken = found.read_graded_files(
+            &[Lab::RAFT],
+            &student_files,
+            &example_original_files(),
+            dir.path(),
+        );
         match taken {
             Ok(()) => assert_eq!((output, found.files.len()), ("", 1), "{file}"),
             Err(reason) => {
@@ -274,13 +293,13 @@ fn oddly_packaged_submissions_are_graded_or_refused_with_a_reason() {
 fn windows_line_endings_are_not_reported_as_edits() {
     let crlf = "\u{feff}[dependencies]\r\nbytes = \"1\"\r\n";
     let dir = folder(&[("raft/src/lib.rs", "mine"), ("raft/Cargo.toml", crlf)]);
-    assert_eq!(take(dir.path()).expect("it is good").notes, [""; 0]);
+    assert_eq!(read_submission(dir.path()).expect("it is good").notes, [""; 0]);
 }
 
 #[test]
 fn a_src_folder_copied_into_itself_is_accepted() {
     let dir = folder(&[("raft/src/src/lib.rs", "mine"), ("raft/src/src/log.rs", "mine")]);
-    let found = take(dir.path()).expect("it is good");
+    let found = read_submission(dir.path()).expect("it is good");
     let names: Vec<_> = found.files.keys().map(|path| path.display().to_string()).collect();
     assert_eq!(names, ["raft/src/lib.rs", "raft/src/log.rs"]);
     assert_eq!(found.notes, ["raft/src/src was used as raft/src"]);

@@ -11,7 +11,7 @@ const DEPTH_MAX: usize = 16;
 
 /// The entries that [`walk`] found below a folder.
 #[derive(Debug, Default)]
-pub(super) struct Walk {
+pub(super) struct FolderListing {
     /// Files and their sizes in bytes, sorted.
     pub(super) files: Vec<(PathBuf, u64)>,
     /// Symbolic links, sockets, and anything else that is not a regular file or folder.
@@ -23,8 +23,8 @@ pub(super) struct Walk {
 }
 
 /// Lists up to `limit` entries below `root/folder`, with paths relative to `root`.
-pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<Walk> {
-    let mut found = Walk::default();
+pub(super) fn walk(root: &Path, folder: &Path, limit: usize) -> io::Result<FolderListing> {
+    let mut found = FolderListing::default();
     let mut left = vec![(folder.to_owned(), 0)];
     let mut seen = 0;
     while let Some((folder, depth)) = left.pop() {
@@ -77,7 +77,7 @@ pub(super) fn is_folder(root: &Path, path: &Path) -> bool {
 
 /// Reads `root/path` if it is a regular file of at most `limit` bytes, with no symbolic link in
 /// `path`.
-pub(crate) fn file(root: &Path, path: &Path, limit: u64) -> Option<Vec<u8>> {
+pub(crate) fn read_regular_file(root: &Path, path: &Path, limit: u64) -> Option<Vec<u8>> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let place = root.join(path);
     let found = fs::symlink_metadata(&place).ok()?;

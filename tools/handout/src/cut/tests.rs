@@ -3,12 +3,12 @@ use crate::Lab;
 
 /// Removes the students' code from `source` for a handout that starts at `part`. Every module that
 /// `source` declares is assumed to contain `calls(may())`.
-fn cut_from(source: &str, part: &str) -> CutFile {
+fn stub_out_from_part(source: &str, part: &str) -> StubbedFile {
     let scope = Scope::guided(Lab::RAFT, Some(part)).expect("a part of Lab 2");
-    solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
+    stub_out_solution(source, &scope, &|_| "fn it() { calls(may()) }".into()).expect("valid Rust")
 }
 
-const SOURCE: &str = "\
+const EXAMPLE_SOURCE: &str = "\
 //! Module.
 
 impl Core {
@@ -42,7 +42,7 @@ mod tests {
 
 #[test]
 fn bodies_are_removed_and_the_rest_is_kept() {
-    let cut = cut_from(SOURCE, "2A");
+    let cut = stub_out_from_part(EXAMPLE_SOURCE, "2A");
     let expected = "\
 //! Module.
 
@@ -72,10 +72,10 @@ impl Core {
 
 #[test]
 fn earlier_parts_are_unchanged() {
-    let cut = cut_from(SOURCE, "2B");
+    let cut = stub_out_from_part(EXAMPLE_SOURCE, "2B");
     assert_eq!(
         cut.text,
-        SOURCE.replace("{ self.log() }", "{\n        todo!(\"Lab 2B: Appends.\")\n    }")
+        EXAMPLE_SOURCE.replace("{ self.log() }", "{\n        todo!(\"Lab 2B: Appends.\")\n    }")
     );
 }
 
@@ -84,24 +84,26 @@ fn a_misplaced_or_misspelled_lab_comment_is_an_error() {
     let scope = Scope::guided(Lab::RAFT, None).expect("there is a Lab 2");
     let misplaced = ["// lab: 2A\n", "// lab: 2A\n/// X.\nstruct A;", "/// X.\n// lab: 2A"];
     for mark in misplaced.into_iter().chain(["// lab: 2E", "// lab: 2A, helpr"]) {
-        let cut = solution(&format!("{mark}\nfn x() {{}}\n"), &scope, &|_| String::new());
+        let cut = stub_out_solution(&format!("{mark}\nfn x() {{}}\n"), &scope, &|_| String::new());
         assert!(cut.is_err_and(|error| error.to_string().contains("`// lab: 2")), "{mark}");
     }
 }
 
 #[test]
 fn unit_tests_stay_unless_they_call_a_helper() {
-    let other = SOURCE.replace("core.may()", "core.vote(), \"may\"");
-    assert!(cut_from(&other, "2A").text.contains("mod tests"));
+    let other = EXAMPLE_SOURCE.replace("core.may()", "core.vote(), \"may\"");
+    assert!(stub_out_from_part(&other, "2A").text.contains("mod tests"));
     let elsewhere = "// lab: 2A, helper\n/// X.\nfn may() {}\n\n#[cfg(test)]\nmod tests;\n";
-    let cut = cut_from(elsewhere, "2A");
+    let cut = stub_out_from_part(elsewhere, "2A");
     assert_eq!(cut.text, "\n");
     assert_eq!(cut.modules, [Module { name: "tests".into() }]);
-    assert!(cut_from(&elsewhere.replace("may", "other"), "2A").text.contains("mod tests"));
+    assert!(
+        stub_out_from_part(&elsewhere.replace("may", "other"), "2A").text.contains("mod tests")
+    );
 }
 
 #[test]
 fn an_impl_with_only_helpers_is_removed() {
     let source = "struct A;\n\nimpl A {\n    // lab: 2A, helper\n    /// X.\n    fn x() {}\n}\n\nstruct B;\n";
-    assert_eq!(cut_from(source, "2A").text, "struct A;\n\nstruct B;\n");
+    assert_eq!(stub_out_from_part(source, "2A").text, "struct A;\n\nstruct B;\n");
 }

@@ -65,7 +65,7 @@ const CLASS_LIST_CSV: &str = "E-MAIL;Late Days;NAME\n\
 
 /// The text of the warning to staff about a submission that is a copy of one of our solutions.
 const COPIED_SOLUTION_WARNING: &str =
-    "of the lines that the student wrote are also in our tests/solutions/classic-raft";
+    "of the lines that the student wrote are also in our solution in tests/solutions/classic-raft";
 
 /// Each submission's name, its points, and an excerpt of the reason for those points or of the
 /// warning to staff.
@@ -73,7 +73,7 @@ const EXPECTED_GRADES: [(&str, f64, &str); 17] = [
     ("=1+1", 20.0, COPIED_SOLUTION_WARNING),
     ("Ann", 0.0, "error[E0308]: mismatched types"),
     ("Bea", 20.0, "an extra test fails, which costs no points"),
-    ("Cyd", 20.0, "its servers start threads"),
+    ("Cyd", 20.0, "the submission's servers start threads"),
     ("Dan", 0.0, ""),
     ("Eva_17_assignsubmission_file", 20.0, COPIED_SOLUTION_WARNING),
     ("Fay van der Berg", 20.0, COPIED_SOLUTION_WARNING),

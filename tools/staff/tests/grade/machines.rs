@@ -128,7 +128,7 @@ fn grading_as_root_without_landlock_or_namespaces() {
     assert_sandbox_access(
         machine,
         "read open, change open, network",
-        &["all files that are open to every user", "they can use the network"],
+        &["all files that are open to every user", "runs can use the network"],
     );
 }
 

@@ -97,7 +97,10 @@ fn each_lost_point_names_its_rule() {
     let grade = rig.grade();
     assert_eq!(grade["build"], "done", "{grade:#}");
     let said = notes(&grade);
-    assert!(said.contains("asks for indexmap, which no source uses, so it is ignored"), "{said}");
+    assert!(
+        said.contains("asks for indexmap, which no source uses, so the manifest is ignored"),
+        "{said}"
+    );
     assert!(!said.contains("edited"), "it is said once: {said}");
     assert_eq!(verdict(&grade, "TestBasic3A"), ("passed".to_owned(), String::new()));
     let page =
@@ -127,7 +130,8 @@ fn items_that_our_raft_lacks_are_explained() {
     let (first, errors) = said.split_once('\n').expect("several lines");
     assert_eq!(
         first,
-        "note: raft/src: not graded, so our solution is used, which may lack items that yours has"
+        "note: raft/src: not graded, so our solution is used, which may lack functions or types \
+         that your own solution has"
     );
     assert!(errors.starts_with("error[E0599]: no method named `lead_by_all_means`"), "{said}");
 }

@@ -81,7 +81,7 @@ fn check_search(workspace: &Workspace, scope: &Scope, failed: &[&str]) {
     let shrunk = make(workspace, 2, &[&["shrink"], failed].concat());
     contains(
         &shrunk,
-        &["--- FAIL: Test", "(without any fault", "schedule: target/lab/", "replay: make test-"],
+        &["--- FAIL: Test", "(no faults except", "schedule: target/lab/", "replay: make test-"],
     );
     if !scope.lab().row().is_playable() {
         return;

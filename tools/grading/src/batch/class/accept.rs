@@ -11,7 +11,7 @@ use runner::{exit::PASSED, output::line, select::most_alike};
 
 use super::{
     Student, join,
-    list::{self, BYTES_MAX, Column, List, Row, about, parse_number},
+    list::{self, BYTES_MAX, ClassList, Column, CsvRow, class_list_message, parse_number},
     reject_results_table,
 };
 use crate::{
@@ -53,33 +53,35 @@ pub struct Options {
 /// # Errors
 /// If standard output is closed.
 pub fn accept(options: &Options) -> io::Result<u8> {
-    enter(options).map_or_else(usage_error, |done| line(&done).map(|()| PASSED))
+    write_points_to_class_list(options)
+        .map_or_else(usage_error, |done| line(&done).map(|()| PASSED))
 }
 
 /// Updates the class list and returns the message to print.
-fn enter(options: &Options) -> Result<String> {
+fn write_points_to_class_list(options: &Options) -> Result<String> {
     let Options { class, student, points: given, reason } = options;
     let reason = reason.trim();
     if reason.is_empty() {
         bail!("points that are set manually need a reason");
     }
     reject_results_table(class)?;
-    let wrong = |why: &dyn std::fmt::Display| anyhow!(about(class, why));
+    let wrong = |why: &dyn std::fmt::Display| anyhow!(class_list_message(class, why));
     // This read only enforces the size limit. The raw bytes are read next, so that the list is
     // written back with its original line endings.
     plain_text::read(class, BYTES_MAX).map_err(|error| wrong(&error))?;
     let bytes = fs::read(class).map_err(|error| wrong(&error))?;
     let text = plain_text::decode(&bytes).map_err(|error| wrong(&error))?;
     let list = list::parse(&text).map_err(|why| wrong(&why))?;
-    let index = only(&text, &list, student).map_err(|why| wrong(&why))?;
-    let changed = changed(&text, &list, index, *given, reason);
+    let index = find_unique_student(&text, &list, student).map_err(|why| wrong(&why))?;
+    let changed = with_points_and_reason(&text, &list, index, *given, reason);
     let (encoding, mark) = Encoding::of(&bytes);
     let changed = match encoding {
         Encoding::Utf8 => changed.into_bytes(),
         Encoding::Utf16Le => changed.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         Encoding::Utf16Be => changed.encode_utf16().flat_map(u16::to_be_bytes).collect(),
     };
-    files::rewrite(class, &[&bytes[..mark], &changed].concat()).map_err(|error| wrong(&error))?;
+    files::replace_keeping_permissions(class, &[&bytes[..mark], &changed].concat())
+        .map_err(|error| wrong(&error))?;
     let student = &list.students[index];
     let before = student.corrected.as_ref().map_or_else(String::new, |(before, reason)| {
         format!(" (instead of {}: {reason})", points(*before))
@@ -87,30 +89,30 @@ fn enter(options: &Options) -> Result<String> {
     Ok(format!(
         "{}: {} points: {reason}{before}\n\
          run `lab grade-all` again to update the tables and the student's page",
-        student.called(),
+        student.display_name(),
         points(*given)
     ))
 }
 
 /// Returns the index of the student that `called` identifies, or an error unless exactly one
 /// matches.
-fn only(text: &str, list: &List, called: &str) -> Result<usize> {
+fn find_unique_student(text: &str, list: &ClassList, called: &str) -> Result<usize> {
     let students = &list.students;
-    match join::called(students, called).as_slice() {
+    match join::students_identified_by(students, called).as_slice() {
         [only] => Ok(*only),
         [] => {
-            let nearest = most_alike(students.iter().map(Student::called), called);
+            let nearest = most_alike(students.iter().map(Student::display_name), called);
             let hint = nearest.map_or_else(String::new, |name| format!("; did you mean {name}?"));
             Err(anyhow!("no student is called {called}{hint}"))
         }
         several => {
             let named = |&index: &usize| {
                 let student @ Student { number, email, .. } = &students[index];
-                let known = [student.called(), number, email]
+                let known = [student.display_name(), number, email]
                     .iter()
                     .filter(|one| !one.is_empty())
                     .join(", ");
-                format!("{known} (line {})", list.rows[index + 1].line(text))
+                format!("{known} (line {})", list.rows[index + 1].line_number(text))
             };
             let all = several.iter().map(named).join(" or ");
             Err(anyhow!("{called} could be {all}; give the number or the e-mail address"))
@@ -120,11 +122,17 @@ fn only(text: &str, list: &List, called: &str) -> Result<usize> {
 
 /// Returns the text of the list with one student's points and reason replaced. Missing columns are
 /// appended to all rows.
-fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -> String {
+fn with_points_and_reason(
+    text: &str,
+    list: &ClassList,
+    student: usize,
+    points: f64,
+    reason: &str,
+) -> String {
     let separator = char::from(list.separator).to_string();
     // Where numbers have a decimal comma, spreadsheets put a semicolon between the cells.
     let points = points.to_string().replace('.', if separator == ";" { "," } else { "." });
-    let mut rows = list.rows.iter().map(|row| as_written(text, row, &separator)).collect_vec();
+    let mut rows = list.rows.iter().map(|row| raw_cells(text, row, &separator)).collect_vec();
     for (column, heading, value) in
         [(Column::Points, "points", points), (Column::Reason, "reason", escape_formula(reason))]
     {
@@ -136,7 +144,7 @@ fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -
         });
         let cells = &mut rows[student + 1];
         cells.resize(cells.len().max(index + 1), String::new());
-        cells[index] = quoted(&value, list.separator);
+        cells[index] = to_csv_cell(&value, list.separator);
     }
     let mut text = text.to_owned();
     for (row, cells) in list.rows.iter().zip(rows).rev() {
@@ -148,7 +156,7 @@ fn changed(text: &str, list: &List, student: usize, points: f64, reason: &str) -
 /// Returns a row's cells as they are written in the file, with their quotation marks. The row is
 /// split at every separator, and the pieces of a quoted cell that contains separators are joined
 /// again.
-fn as_written(text: &str, row: &Row, separator: &str) -> Vec<String> {
+fn raw_cells(text: &str, row: &CsvRow, separator: &str) -> Vec<String> {
     let mut pieces = text[row.span.clone()].split(separator);
     row.cells
         .iter()
@@ -157,7 +165,7 @@ fn as_written(text: &str, row: &Row, separator: &str) -> Vec<String> {
 }
 
 /// Formats a value as a CSV cell, quoting it if necessary.
-fn quoted(value: &str, separator: u8) -> String {
+fn to_csv_cell(value: &str, separator: u8) -> String {
     let mut writer = csv::WriterBuilder::new().delimiter(separator).from_writer(Vec::new());
     writer.write_record([value]).expect("memory can be written");
     let cell = writer.into_inner().expect("memory can be written");
@@ -170,7 +178,7 @@ mod tests {
 
     /// Runs `lab grade-accept` on a class list with these bytes. Returns the command's message or
     /// error, and the bytes of the list afterwards.
-    fn accepted(
+    fn run_grade_accept(
         list: &[u8],
         student: &str,
         points: f64,
@@ -180,7 +188,8 @@ mod tests {
         let class = folder.path().join("list.csv");
         fs::write(&class, list).expect("written");
         let (student, reason) = (student.to_owned(), reason.to_owned());
-        let printed = enter(&Options { class: class.clone(), student, points, reason });
+        let printed =
+            write_points_to_class_list(&Options { class: class.clone(), student, points, reason });
         (printed, fs::read(class).expect("it is there"))
     }
 
@@ -198,7 +207,8 @@ mod tests {
                 "=\"4\";9,5;Ada Byron;\"2B; at \"\"home\"\"\";5",
             ),
         ] {
-            let (printed, changed) = accepted(list.as_bytes(), student, 9.5, " 2B; at \"home\" ");
+            let (printed, changed) =
+                run_grade_accept(list.as_bytes(), student, 9.5, " 2B; at \"home\" ");
             let printed = printed.expect(student);
             assert_eq!(String::from_utf8_lossy(&changed), list.replace(old, new), "{printed}");
             assert_eq!(printed.contains("instead of 7: ill"), student == "Byron, Ada", "{printed}");
@@ -207,7 +217,7 @@ mod tests {
             format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_be_bytes).collect()
         };
         let (_, changed) =
-            accepted(&wide("name\tpoints\treason\rZoë\rAda\t1\tx"), "Zoë", 2.0, "=ill");
+            run_grade_accept(&wide("name\tpoints\treason\rZoë\rAda\t1\tx"), "Zoë", 2.0, "=ill");
         assert_eq!(changed, wide("name\tpoints\treason\rZoë\t2\t'=ill\rAda\t1\tx"));
     }
 
@@ -218,7 +228,7 @@ mod tests {
             ("Lab 2\nname\nBob\n", "Lab 2\nname,points,reason\nBob,1.5,ill\n"),
             ("points,name,\n,Bob,\n,Ada,", "points,name,,reason\n1.5,Bob,,ill\n,Ada,,"),
         ] {
-            let (printed, changed) = accepted(list.as_bytes(), "bob", 1.5, "ill");
+            let (printed, changed) = run_grade_accept(list.as_bytes(), "bob", 1.5, "ill");
             assert_eq!(String::from_utf8_lossy(&changed), expected, "{printed:?}");
             let list = list::parse(expected).expect("a list");
             let bob =
@@ -243,13 +253,13 @@ mod tests {
             ("???", "ill", "no student is called ???"),
             ("Ada Byron", " ", "need a reason"),
         ] {
-            let (printed, after) = accepted(list.as_bytes(), student, 3.0, reason);
+            let (printed, after) = run_grade_accept(list.as_bytes(), student, 3.0, reason);
             let why = printed.expect_err(student).to_string();
             assert!(why.contains(part), "`{part}` is missing in {why}");
             assert_eq!(after, list.as_bytes());
         }
         assert!(
-            accepted(b"name\nZo\xEB\n", "Zoe", 1.0, "ill")
+            run_grade_accept(b"name\nZo\xEB\n", "Zoe", 1.0, "ill")
                 .0
                 .is_err_and(|why| why.to_string().contains("UTF-8"))
         );

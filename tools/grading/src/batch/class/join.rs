@@ -10,10 +10,10 @@ use crate::submission::archive;
 /// The result of matching submissions to students. The first list has the indexes of each student's
 /// submissions. The second has the index of each submission that matches no single student, with
 /// the reason.
-type Join = (Vec<Vec<usize>>, Vec<(usize, String)>);
+type SubmissionMatches = (Vec<Vec<usize>>, Vec<(usize, String)>);
 
 /// A student's identifiers, split into words that can be searched for in a submission's name.
-struct Identifiers {
+struct StudentIdentifiers {
     submission: Vec<String>,
     name: Vec<String>,
     number: Vec<String>,
@@ -24,29 +24,36 @@ struct Identifiers {
     account: Vec<String>,
 }
 
-impl Identifiers {
+impl StudentIdentifiers {
     fn new(student: &Student) -> Self {
-        let submission = archive::stem(&student.submission).unwrap_or(&student.submission);
+        let submission =
+            archive::strip_supported_extension(&student.submission).unwrap_or(&student.submission);
         Self {
-            submission: words(submission),
-            name: words(&student.name),
-            number: words(&student.number),
-            ungrouped: words(&number::ungrouped(&student.number).unwrap_or_default()),
-            email: words(&student.email),
-            account: words(student.email.split('@').next().unwrap_or_default()),
+            submission: normalized_words(submission),
+            name: normalized_words(&student.name),
+            number: normalized_words(&student.number),
+            ungrouped: normalized_words(
+                &number::strip_thousands_separators(&student.number).unwrap_or_default(),
+            ),
+            email: normalized_words(&student.email),
+            account: normalized_words(student.email.split('@').next().unwrap_or_default()),
         }
     }
 }
 
 /// Matches submissions to students without guessing. A submission that could belong to several
 /// students stays unmatched until the list assigns it.
-pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
-    let marks: Vec<Identifiers> = students.iter().map(Identifiers::new).collect();
+pub(super) fn match_submissions_to_students(
+    students: &[Student],
+    submissions: &[&str],
+) -> SubmissionMatches {
+    let marks: Vec<StudentIdentifiers> = students.iter().map(StudentIdentifiers::new).collect();
     let (mut of, mut unmatched) = (vec![Vec::new(); students.len()], Vec::new());
     for (place, name) in submissions.iter().enumerate() {
-        let name = words(name);
-        let named = places(&marks, |marks| !name.is_empty() && marks.submission == name);
-        match owners(&marks, &name).as_slice() {
+        let name = normalized_words(name);
+        let named =
+            matching_student_indexes(&marks, |marks| !name.is_empty() && marks.submission == name);
+        match possible_owners(&marks, &name).as_slice() {
             _ if !named.is_empty() => named.iter().for_each(|&student| of[student].push(place)),
             [only] => of[*only].push(place),
             [] => unmatched.push((
@@ -54,7 +61,8 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
                 "nobody on the list has this name, number or e-mail address".to_owned(),
             )),
             several => {
-                let names = several.iter().map(|&student| students[student].called()).join(" or ");
+                let names =
+                    several.iter().map(|&student| students[student].display_name()).join(" or ");
                 unmatched.push((place, format!("it could be the work of {names}")));
             }
         }
@@ -65,25 +73,30 @@ pub(super) fn join(students: &[Student], submissions: &[&str]) -> Join {
 /// Returns the indexes of all students that the text `by` could identify. The text may be a full
 /// name in any order, a student number, an e-mail address, or the part of an address before the
 /// `@`.
-pub(super) fn called(students: &[Student], by: &str) -> Vec<usize> {
-    let (marks, by): (Vec<Identifiers>, _) =
-        (students.iter().map(Identifiers::new).collect(), words(&number::plain(by)));
+pub(super) fn students_identified_by(students: &[Student], by: &str) -> Vec<usize> {
+    let (marks, by): (Vec<StudentIdentifiers>, _) = (
+        students.iter().map(StudentIdentifiers::new).collect(),
+        normalized_words(&number::strip_number_formatting(by)),
+    );
     let is_name = |name: &[String]| name.len() == by.len() && has_name(&by, name);
-    let is_meant = |one: &Identifiers| {
+    let is_meant = |one: &StudentIdentifiers| {
         [&one.number, &one.ungrouped, &one.email, &one.account].contains(&&by) || is_name(&one.name)
     };
-    if by.is_empty() { Vec::new() } else { places(&marks, is_meant) }
+    if by.is_empty() { Vec::new() } else { matching_student_indexes(&marks, is_meant) }
 }
 
 /// Returns the indexes of all students who could own a submission with this name, except those to
 /// whom the class list assigns another submission.
-fn owners(marks: &[Identifiers], submission: &[String]) -> Vec<usize> {
-    let free = |one: &Identifiers| one.submission.is_empty();
-    let has_mark = |one: &Identifiers| {
-        [&one.number, &one.ungrouped, &one.email].iter().any(|mark| is_in(mark, submission))
+fn possible_owners(marks: &[StudentIdentifiers], submission: &[String]) -> Vec<usize> {
+    let free = |one: &StudentIdentifiers| one.submission.is_empty();
+    let has_mark = |one: &StudentIdentifiers| {
+        [&one.number, &one.ungrouped, &one.email]
+            .iter()
+            .any(|mark| occurs_consecutively_in(mark, submission))
     };
-    let by_mark = places(marks, |one| free(one) && has_mark(one));
-    let mut by_name = places(marks, |one| free(one) && has_name(submission, &one.name));
+    let by_mark = matching_student_indexes(marks, |one| free(one) && has_mark(one));
+    let mut by_name =
+        matching_student_indexes(marks, |one| free(one) && has_name(submission, &one.name));
     // Prefer the longest name, so that Ada Byron does not match the work of Ada Byron King.
     let longest = by_name.iter().map(|&place| marks[place].name.len()).max();
     by_name.retain(|&place| Some(marks[place].name.len()) == longest);
@@ -94,19 +107,24 @@ fn owners(marks: &[Identifiers], submission: &[String]) -> Vec<usize> {
     }
     let all = by_mark.into_iter().merge(by_name).collect_vec();
     if all.is_empty() {
-        places(marks, |one| free(one) && is_in(&one.account, submission))
+        matching_student_indexes(marks, |one| {
+            free(one) && occurs_consecutively_in(&one.account, submission)
+        })
     } else {
         all
     }
 }
 
 /// Returns the indexes of the students whose identifiers satisfy `is_meant`.
-fn places(marks: &[Identifiers], is_meant: impl Fn(&Identifiers) -> bool) -> Vec<usize> {
+fn matching_student_indexes(
+    marks: &[StudentIdentifiers],
+    is_meant: impl Fn(&StudentIdentifiers) -> bool,
+) -> Vec<usize> {
     marks.iter().positions(is_meant).collect()
 }
 
 /// Returns whether `words` is not empty and occurs in `all` as consecutive words.
-fn is_in(words: &[String], all: &[String]) -> bool {
+fn occurs_consecutively_in(words: &[String], all: &[String]) -> bool {
     !words.is_empty() && all.windows(words.len()).any(|some| some == words)
 }
 
@@ -121,7 +139,7 @@ fn has_name(all: &[String], name: &[String]) -> bool {
 
 /// Splits text into lowercase words. Accents are removed, because some systems decompose them and
 /// others omit them. Leading zeros are removed, because spreadsheets drop them.
-fn words(text: &str) -> Vec<String> {
+fn normalized_words(text: &str) -> Vec<String> {
     let plain: String = text
         .nfd()
         .filter(|letter| !is_combining_mark(*letter))
@@ -151,7 +169,7 @@ mod tests {
     }
 
     /// Returns the students that these tests match submissions to.
-    fn class() -> Vec<Student> {
+    fn example_students() -> Vec<Student> {
         vec![
             student("Zoë Müller", "42", "zm17@x.edu"),
             student("=Eve", "", "e.adams@x.edu"),
@@ -181,7 +199,7 @@ mod tests {
             ("Ada Byron_6000", 4),
             ("Group 000", 6),
         ] {
-            let (of, unmatched) = join(&class(), &[submission]);
+            let (of, unmatched) = match_submissions_to_students(&example_students(), &[submission]);
             assert_eq!(unmatched, [], "{submission}");
             let owners: Vec<usize> = (0..7).filter(|&place| !of[place].is_empty()).collect();
             assert_eq!(owners, [owner], "{submission}");
@@ -199,7 +217,7 @@ mod tests {
             ("Group 001", "nobody on the list"),
             ("???", "nobody on the list"),
         ] {
-            let (of, unmatched) = join(&class(), &[submission]);
+            let (of, unmatched) = match_submissions_to_students(&example_students(), &[submission]);
             assert!(
                 unmatched.len() == 1 && unmatched[0].1.contains(part),
                 "{submission}: {unmatched:?}"
@@ -211,18 +229,23 @@ mod tests {
     #[test]
     fn a_number_matches_with_and_without_thousands_separators() {
         let class = [student("", "1,002", ""), student("", "12.345.678", ""), student("", "7", "")];
-        let (of, _) = join(&class, &["lab2_1002", "12.345.678", "12345678_raft"]);
+        let (of, _) =
+            match_submissions_to_students(&class, &["lab2_1002", "12.345.678", "12345678_raft"]);
         assert_eq!(of, [vec![0], vec![1, 2], vec![]]);
-        assert_eq!([called(&class, "1002"), called(&class, "7.0")], [[0], [2]]);
+        assert_eq!(
+            [students_identified_by(&class, "1002"), students_identified_by(&class, "7.0")],
+            [[0], [2]]
+        );
     }
 
     #[test]
     fn the_class_list_can_assign_one_submission_to_several_students() {
-        let mut class = class();
+        let mut class = example_students();
         for place in [0, 2] {
             class[place].submission = "Team 7.zip".to_owned();
         }
-        let (of, unmatched) = join(&class, &["Team 7", "Zoë Müller_1", "Jan Novak_3"]);
+        let (of, unmatched) =
+            match_submissions_to_students(&class, &["Team 7", "Zoë Müller_1", "Jan Novak_3"]);
         assert_eq!([&of[0], &of[2], &of[3]], [&vec![0], &vec![0], &vec![2]]);
         assert_eq!(
             unmatched.len(),

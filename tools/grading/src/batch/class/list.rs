@@ -35,7 +35,7 @@ pub(in crate::batch) struct Student {
 
 impl Student {
     /// Returns the name, or else the e-mail address, or else the student number.
-    pub(super) fn called(&self) -> &str {
+    pub(super) fn display_name(&self) -> &str {
         let known = [&self.name, &self.email, &self.number];
         known.into_iter().find(|one| !one.is_empty()).map_or("", String::as_str)
     }
@@ -58,14 +58,14 @@ pub(super) enum Column {
 
 impl Column {
     /// Returns whether this column alone can identify a student.
-    fn identifies(self) -> bool {
+    fn identifies_student(self) -> bool {
         matches!(self, Column::Name | Column::Last | Column::Number | Column::Email)
     }
 }
 
 /// The accepted headings of each column, reduced to letters and digits. If the list has several of
 /// a column's headings, the one named first here is used.
-const HEADINGS: [(Column, &[&str]); 10] = [
+const ACCEPTED_HEADINGS: [(Column, &[&str]); 10] = [
     (Column::Name, &["name", "fullname", "studentname", "student"]),
     (Column::First, &["firstname", "givenname", "forename"]),
     (Column::Last, &["lastname", "surname", "familyname"]),
@@ -79,43 +79,43 @@ const HEADINGS: [(Column, &[&str]); 10] = [
 ];
 
 /// A parsed class list.
-pub(super) struct List {
+pub(super) struct ClassList {
     pub(super) students: Vec<Student>,
     pub(super) separator: u8,
     /// The headings, and then a row for each student.
-    pub(super) rows: Vec<Row>,
+    pub(super) rows: Vec<CsvRow>,
     columns: Vec<(Column, usize)>,
     /// Whether there are rows above the headings, such as a title.
     has_title: bool,
 }
 
 /// A row that is not blank.
-pub(super) struct Row {
+pub(super) struct CsvRow {
     /// The row's byte range in the text, excluding line endings.
     pub(super) span: Range<usize>,
     /// The cells, without quotation marks.
     pub(super) cells: csv::StringRecord,
 }
 
-impl List {
+impl ClassList {
     /// Returns the index of a column, if the list has that column.
     pub(super) fn index(&self, column: Column) -> Option<usize> {
         self.columns.iter().find(|(other, _)| *other == column).map(|(_, index)| *index)
     }
 }
 
-impl Row {
+impl CsvRow {
     /// Returns the row's line number, starting at 1. Some programs end lines with CR alone.
-    pub(super) fn line(&self, text: &str) -> usize {
+    pub(super) fn line_number(&self, text: &str) -> usize {
         text[..self.span.start].replace("\r\n", "\n").matches(LINE_ENDS).count() + 1
     }
 
     fn values(&self) -> impl Iterator<Item = &str> {
-        self.cells.iter().map(value)
+        self.cells.iter().map(unescape_cell)
     }
 
     /// Counts the cells that are not empty.
-    fn width(&self) -> usize {
+    fn count_filled_cells(&self) -> usize {
         self.values().filter(|cell| !cell.is_empty()).count()
     }
 
@@ -125,16 +125,18 @@ impl Row {
     }
 
     /// Returns whether the row has the heading of a column that identifies students.
-    fn can_be_headings(&self) -> bool {
-        let names =
-            HEADINGS.iter().filter(|(column, _)| column.identifies()).flat_map(|(_, names)| *names);
-        self.values().map(letters).any(|head| names.clone().any(|name| *name == head))
+    fn can_be_heading_row(&self) -> bool {
+        let names = ACCEPTED_HEADINGS
+            .iter()
+            .filter(|(column, _)| column.identifies_student())
+            .flat_map(|(_, names)| *names);
+        self.values().map(normalize_heading).any(|head| names.clone().any(|name| *name == head))
     }
 }
 
 /// Returns a cell's value. Some programs escape text that looks like a number or a formula as
 /// `="0042"` or `'=Eve`.
-fn value(cell: &str) -> &str {
+fn unescape_cell(cell: &str) -> &str {
     let cell = cell.trim();
     let quoted = cell.strip_prefix("=\"").and_then(|rest| rest.strip_suffix('"'));
     let marked = cell.strip_prefix('\'').filter(|rest| rest.starts_with(['=', '+', '-', '@']));
@@ -143,55 +145,57 @@ fn value(cell: &str) -> &str {
 
 /// Reads the students of a list. An error says what is wrong with it, and in which line.
 pub(super) fn read(file: &Path) -> Result<Vec<Student>> {
-    let text = plain_text::read(file, BYTES_MAX).map_err(|error| anyhow!(about(file, &error)))?;
-    let List { students, rows, has_title, .. } =
-        parse(&text).map_err(|why| anyhow!(about(file, &why)))?;
+    let text = plain_text::read(file, BYTES_MAX)
+        .map_err(|error| anyhow!(class_list_message(file, &error)))?;
+    let ClassList { students, rows, has_title, .. } =
+        parse(&text).map_err(|why| anyhow!(class_list_message(file, &why)))?;
     if has_title {
-        let line = rows[0].line(&text);
-        note(&about(
+        let line = rows[0].line_number(&text);
+        note(&class_list_message(
             file,
             &format!("the headings are in line {line}; the rows above them are not used"),
         ));
     }
     if let Some(index) = students.iter().position(|student| number::is_rounded(&student.number)) {
-        let (line, number) = (rows[index + 1].line(&text), &students[index].number);
+        let (line, number) = (rows[index + 1].line_number(&text), &students[index].number);
         let advice =
             "so it matches no submission; format the column as text, and export the list again";
-        note(&about(
+        note(&class_list_message(
             file,
             &format!("line {line}: the spreadsheet has rounded the number to {number}, {advice}"),
         ));
     }
     let unused = rows[0].values().filter(|head| !head.is_empty() && !is_heading(head)).join(", ");
     if !unused.is_empty() {
-        note(&about(file, &format!("these columns are not used: {unused}")));
+        note(&class_list_message(file, &format!("these columns are not used: {unused}")));
     }
     Ok(students)
 }
 
 /// Formats a message about the class list.
-pub(super) fn about(file: &Path, what: &dyn std::fmt::Display) -> String {
+pub(super) fn class_list_message(file: &Path, what: &dyn std::fmt::Display) -> String {
     format!("--class {}: {what}", file.display())
 }
 
 /// Reads the text of a list, with the separator that gives the most known headings.
-pub(super) fn parse(text: &str) -> Result<List> {
+pub(super) fn parse(text: &str) -> Result<ClassList> {
     let readings = SEPARATORS.into_iter().map(|separator| {
-        let rows = rows(text, separator);
+        let rows = parse_rows(text, separator);
         (separator, count_title_rows(&rows), rows)
     });
     let (separator, title_rows, mut rows) = readings
-        .max_by_key(|(_, title_rows, rows)| rows.get(*title_rows).map_or(0, Row::known_headings))
+        .max_by_key(|(_, title_rows, rows)| rows.get(*title_rows).map_or(0, CsvRow::known_headings))
         .unwrap_or_default();
     rows.drain(..title_rows);
-    let at = |row: &Row, why: anyhow::Error| anyhow!("line {}: {why}", row.line(text));
+    let at = |row: &CsvRow, why: anyhow::Error| anyhow!("line {}: {why}", row.line_number(text));
     let first = rows.first().context("the list is empty")?;
-    let columns = columns(&first.values().collect_vec()).map_err(|why| at(first, why))?;
+    let columns =
+        find_column_indexes(&first.values().collect_vec()).map_err(|why| at(first, why))?;
     let mut list =
-        List { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
+        ClassList { students: Vec::new(), separator, rows, columns, has_title: title_rows > 0 };
     list.students = list.rows[1..]
         .iter()
-        .map(|row| student(&list, row).map_err(|why| at(row, why)))
+        .map(|row| parse_student(&list, row).map_err(|why| at(row, why)))
         .try_collect()?;
     if list.students.is_empty() {
         Err(anyhow!("there are no students below the headings"))
@@ -201,20 +205,21 @@ pub(super) fn parse(text: &str) -> Result<List> {
 }
 
 /// Counts the rows above the headings.
-fn count_title_rows(rows: &[Row]) -> usize {
+fn count_title_rows(rows: &[CsvRow]) -> usize {
     let mut candidates =
-        rows.iter().take(HEADING_ROWS_MAX).enumerate().filter(|(_, row)| row.can_be_headings());
+        rows.iter().take(HEADING_ROWS_MAX).enumerate().filter(|(_, row)| row.can_be_heading_row());
     let Some((index, first)) = candidates.next() else { return 0 };
     // A title may contain a label that is also a heading, as in `Name:,Distributed Systems`.
     let is_label = first.values().any(|cell| cell.ends_with(':'));
-    let is_better = |row: &Row| {
-        row.known_headings() > first.known_headings() && (is_label || row.width() > first.width())
+    let is_better = |row: &CsvRow| {
+        row.known_headings() > first.known_headings()
+            && (is_label || row.count_filled_cells() > first.count_filled_cells())
     };
     candidates.find(|(_, row)| is_better(row)).map_or(index, |(index, _)| index)
 }
 
 /// Splits CSV text into its rows, leaving out blank rows.
-fn rows(text: &str, separator: u8) -> Vec<Row> {
+fn parse_rows(text: &str, separator: u8) -> Vec<CsvRow> {
     let mut reader = csv::ReaderBuilder::new();
     let mut reader =
         reader.delimiter(separator).has_headers(false).flexible(true).from_reader(text.as_bytes());
@@ -226,7 +231,7 @@ fn rows(text: &str, separator: u8) -> Vec<Row> {
         let to = reader.position().byte() as usize;
         let read = text[from..to].trim_start_matches(LINE_ENDS);
         let start = to - read.len();
-        rows.push(Row {
+        rows.push(CsvRow {
             span: start..start + read.trim_end_matches(LINE_ENDS).len(),
             cells: cells.clone(),
         });
@@ -234,35 +239,35 @@ fn rows(text: &str, separator: u8) -> Vec<Row> {
     }
     rows.retain(|row| row.values().any(|cell| !cell.is_empty()));
     // Excel names the separator in a line before the headings.
-    if rows.first().is_some_and(|row| value(&row.cells[0]).starts_with("sep=")) {
+    if rows.first().is_some_and(|row| unescape_cell(&row.cells[0]).starts_with("sep=")) {
         rows.remove(0);
     }
     rows
 }
 
 /// Returns a heading in lowercase, without spaces and punctuation.
-fn letters(heading: &str) -> String {
+fn normalize_heading(heading: &str) -> String {
     heading.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_lowercase).collect()
 }
 
 fn is_heading(cell: &str) -> bool {
-    HEADINGS.iter().any(|(_, names)| names.contains(&letters(cell).as_str()))
+    ACCEPTED_HEADINGS.iter().any(|(_, names)| names.contains(&normalize_heading(cell).as_str()))
 }
 
 /// Returns the index of each recognized column.
-fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
+fn find_column_indexes(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
     let mut columns = Vec::new();
-    for (column, names) in HEADINGS {
-        let mut found = names
-            .iter()
-            .map(|name| heads.iter().positions(|head| letters(head) == *name).collect_vec());
+    for (column, names) in ACCEPTED_HEADINGS {
+        let mut found = names.iter().map(|name| {
+            heads.iter().positions(|head| normalize_heading(head) == *name).collect_vec()
+        });
         match found.find(|indexes| !indexes.is_empty()).as_deref() {
             Some([only]) => columns.push((column, *only)),
             Some([first, ..]) => return Err(anyhow!("two columns are called {}", heads[*first])),
             _ => {}
         }
     }
-    if columns.iter().any(|(column, _)| column.identifies()) {
+    if columns.iter().any(|(column, _)| column.identifies_student()) {
         return Ok(columns);
     }
     let heads = heads.iter().filter(|head| !head.is_empty()).join(", ");
@@ -272,13 +277,16 @@ fn columns(heads: &[&str]) -> Result<Vec<(Column, usize)>> {
 }
 
 /// Parses one row of the class list.
-fn student(list: &List, row: &Row) -> Result<Student> {
-    let cell = |column| list.index(column).and_then(|index| row.cells.get(index)).map_or("", value);
+fn parse_student(list: &ClassList, row: &CsvRow) -> Result<Student> {
+    let cell = |column| {
+        list.index(column).and_then(|index| row.cells.get(index)).map_or("", unescape_cell)
+    };
     let name = match cell(Column::Name) {
         "" => format!("{} {}", cell(Column::First), cell(Column::Last)).trim().to_owned(),
         name => name.to_owned(),
     };
-    let (number, email) = (number::plain(cell(Column::Number)), cell(Column::Email).to_owned());
+    let (number, email) =
+        (number::strip_number_formatting(cell(Column::Number)), cell(Column::Email).to_owned());
     if name.is_empty() && number.is_empty() && email.is_empty() {
         bail!("this row has no name, number or e-mail address");
     }
@@ -294,15 +302,15 @@ fn student(list: &List, row: &Row) -> Result<Student> {
         number,
         email,
         submission: cell(Column::Submission).to_owned(),
-        late: days(cell(Column::Late), "late days")?,
-        extension: days(cell(Column::Extension), "the extension")?,
+        late: parse_days(cell(Column::Late), "late days")?,
+        extension: parse_days(cell(Column::Extension), "the extension")?,
         corrected,
     })
 }
 
 /// Parses a cell as a whole number of days. An empty cell counts as 0. `what` names the cell in
 /// error messages.
-fn days(cell: &str, what: &str) -> Result<u32> {
+fn parse_days(cell: &str, what: &str) -> Result<u32> {
     let days = if cell.is_empty() { 0.0 } else { parse_number(cell, what)? };
     if days.fract() == 0.0 && days <= 366.0 {
         return Ok(days as u32);
@@ -330,7 +338,7 @@ mod tests {
     }
 
     /// Returns the two students that the class lists in these tests contain.
-    fn expected() -> Vec<Student> {
+    fn expected_students() -> Vec<Student> {
         let student = |name: &str, number: &str, email: &str| Student {
             name: name.into(),
             number: number.into(),
@@ -352,7 +360,7 @@ mod tests {
         for bytes in [comma.as_bytes(), semicolon.as_bytes(), tab.as_bytes(), &wide] {
             assert_eq!(
                 read_bytes(bytes).ok(),
-                Some(expected()),
+                Some(expected_students()),
                 "{}",
                 String::from_utf8_lossy(bytes)
             );
@@ -370,7 +378,7 @@ mod tests {
         ] {
             assert_eq!(
                 read_bytes(format!("{title}{list}").as_bytes()).ok(),
-                Some(expected()),
+                Some(expected_students()),
                 "{title}"
             );
         }
@@ -379,7 +387,7 @@ mod tests {
     #[test]
     fn a_student_is_not_mistaken_for_the_headings() {
         let students = read_bytes(b"name,status,role\nAda,late,student\nBob,,\n").expect("a list");
-        assert_eq!(students.iter().map(Student::called).collect_vec(), ["Ada", "Bob"]);
+        assert_eq!(students.iter().map(Student::display_name).collect_vec(), ["Ada", "Bob"]);
     }
 
     #[test]

@@ -25,21 +25,21 @@ pub use accept::{HELP as ACCEPT_HELP, Options as AcceptOptions, accept};
 use anyhow::{Result, bail};
 use itertools::Itertools;
 use list::Student;
-pub(super) use notices::NAMED_MAX;
-pub(crate) use standing::Standing;
+pub(super) use notices::LISTED_NAMES_MAX;
+pub(crate) use standing::FinalScore;
 
-use super::row::Row;
+use super::row::SubmissionRow;
 
 /// The files with each student's results: a workbook, and the same table as CSV for programs.
-pub(super) const RESULTS: [&str; 2] = ["grades.xlsx", "grades.csv"];
+pub(super) const RESULT_FILES: [&str; 2] = ["grades.xlsx", "grades.csv"];
 
 /// Rejects a results table that is passed as the class list. The two look alike, but every
 /// invocation of `lab grade-all` overwrites the results.
 fn reject_results_table(file: &Path) -> Result<()> {
     let place = file.canonicalize().unwrap_or_default();
-    let is_named_so = RESULTS.iter().any(|name| place.ends_with(name));
+    let is_named_so = RESULT_FILES.iter().any(|name| place.ends_with(name));
     if is_named_so && place.with_file_name("graded").is_dir() {
-        bail!(list::about(
+        bail!(list::class_list_message(
             file,
             &"this file has results, which lab grade-all overwrites; give the class list instead",
         ));
@@ -66,7 +66,8 @@ impl Class {
     pub(super) fn read(file: &Path, submissions: &[&str], late_percent: f64) -> Result<Self> {
         reject_results_table(file)?;
         let students = list::read(file)?;
-        let (submissions_of, unmatched) = join::join(&students, submissions);
+        let (submissions_of, unmatched) =
+            join::match_submissions_to_students(&students, submissions);
         Ok(Self { students, submissions_of, unmatched, late_percent })
     }
 
@@ -76,43 +77,60 @@ impl Class {
     }
 
     /// Returns each student together with the rows of that student's submissions.
-    pub(super) fn entries<'a>(&'a self, rows: &'a [Row]) -> Vec<Entry<'a>> {
-        (0..self.size()).map(|student| self.entry(student, rows)).collect()
+    pub(super) fn student_records<'a>(
+        &'a self,
+        rows: &'a [SubmissionRow],
+    ) -> Vec<StudentRecord<'a>> {
+        (0..self.size()).map(|student| self.student_record(student, rows)).collect()
     }
 
     /// Returns the final points of each student who handed in this submission and no other. There
     /// are several such students if they worked as a team.
-    pub(super) fn standings(&self, submission: usize, rows: &[Row]) -> Vec<Standing> {
+    pub(super) fn final_scores(
+        &self,
+        submission: usize,
+        rows: &[SubmissionRow],
+    ) -> Vec<FinalScore> {
         let students =
             self.submissions_of.iter().positions(|submissions| *submissions == [submission]);
-        students.map(|student| self.entry(student, rows).standing).collect()
+        students.map(|student| self.student_record(student, rows).standing).collect()
     }
 
     /// Returns the student at index `student`, with that student's submissions and points.
-    fn entry<'a>(&'a self, student: usize, rows: &'a [Row]) -> Entry<'a> {
-        let rows: Vec<&Row> =
+    fn student_record<'a>(
+        &'a self,
+        student: usize,
+        rows: &'a [SubmissionRow],
+    ) -> StudentRecord<'a> {
+        let rows: Vec<&SubmissionRow> =
             self.submissions_of[student].iter().map(|&index| &rows[index]).collect();
-        let (student, tests) =
-            (&self.students[student], only_graded(&rows).map(|row| row.totals.points));
-        Entry { student, rows, standing: Standing::new(student, tests, self.late_percent) }
+        let (student, tests) = (
+            &self.students[student],
+            sole_submission_if_graded(&rows).map(|row| row.totals.points),
+        );
+        StudentRecord {
+            student,
+            rows,
+            standing: FinalScore::new(student, tests, self.late_percent),
+        }
     }
 }
 
 /// A student, with the student's submissions and points.
-pub(super) struct Entry<'a> {
+pub(super) struct StudentRecord<'a> {
     pub(super) student: &'a Student,
-    rows: Vec<&'a Row>,
-    pub(super) standing: Standing,
+    rows: Vec<&'a SubmissionRow>,
+    pub(super) standing: FinalScore,
 }
 
-impl Entry<'_> {
+impl StudentRecord<'_> {
     /// Returns the student's submission, if there is exactly one and it is graded.
-    pub(super) fn graded(&self) -> Option<&Row> {
-        only_graded(&self.rows)
+    pub(super) fn graded_submission(&self) -> Option<&SubmissionRow> {
+        sole_submission_if_graded(&self.rows)
     }
 
     /// Returns the names of all the student's submissions.
-    pub(super) fn submissions(&self) -> String {
+    pub(super) fn submission_names(&self) -> String {
         self.rows.iter().map(|row| &row.name).join(", ")
     }
 
@@ -137,6 +155,6 @@ impl Entry<'_> {
 }
 
 /// Returns the row if `rows` has exactly one and that submission is graded.
-fn only_graded<'a>(rows: &[&'a Row]) -> Option<&'a Row> {
+fn sole_submission_if_graded<'a>(rows: &[&'a SubmissionRow]) -> Option<&'a SubmissionRow> {
     rows.iter().copied().exactly_one().ok().filter(|row| row.is_graded())
 }

@@ -2,66 +2,79 @@
 
 use itertools::Itertools;
 
-use super::{Class, Entry, Row, Student};
+use super::{Class, Student, StudentRecord, SubmissionRow};
 use crate::text::{days, points};
 
 /// The maximum number of names printed on the terminal. The page shows all names, and collapses
 /// lists that are longer than this.
-pub(crate) const NAMED_MAX: usize = 10;
+pub(crate) const LISTED_NAMES_MAX: usize = 10;
 
 impl Class {
     /// Returns the notices, grouped under headings.
-    pub(in crate::batch) fn notices(&self, rows: &[Row]) -> [(&'static str, Vec<String>); 5] {
-        let entries = self.entries(rows);
-        let all =
-            |notice: fn(&Entry<'_>) -> Option<String>| entries.iter().filter_map(notice).collect();
+    pub(in crate::batch) fn notices(
+        &self,
+        rows: &[SubmissionRow],
+    ) -> [(&'static str, Vec<String>); 5] {
+        let entries = self.student_records(rows);
+        let all = |notice: fn(&StudentRecord<'_>) -> Option<String>| {
+            entries.iter().filter_map(notice).collect()
+        };
         let unmatched =
             self.unmatched.iter().map(|(index, why)| format!("{} ({why})", rows[*index].name));
         [
-            ("nothing handed in", all(|one| one.rows.is_empty().then(|| address(one.student)))),
-            ("handed in more than once", all(several)),
+            (
+                "nothing handed in",
+                all(|one| one.rows.is_empty().then(|| name_and_email(one.student))),
+            ),
+            ("handed in more than once", all(multiple_submissions_notice)),
             ("submissions without a student", unmatched.collect()),
-            ("late", all(late)),
-            ("corrected by hand", all(corrected)),
+            ("late", all(late_submission_notice)),
+            ("corrected by hand", all(manual_correction_notice)),
         ]
     }
 
     /// Returns one line for the terminal for each group of notices that needs a decision by staff:
     /// students who handed in nothing, students who handed in more than once, and submissions
     /// without a student.
-    pub(in crate::batch) fn warnings(&self, rows: &[Row]) -> impl Iterator<Item = String> + use<> {
+    pub(in crate::batch) fn warnings(
+        &self,
+        rows: &[SubmissionRow],
+    ) -> impl Iterator<Item = String> + use<> {
         self.notices(rows).into_iter().take(3).filter(|(_, all)| !all.is_empty()).map(
             |(heading, all)| {
-                let more = all.len().saturating_sub(NAMED_MAX);
+                let more = all.len().saturating_sub(LISTED_NAMES_MAX);
                 let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-                format!("{heading}: {}{more}", all.iter().take(NAMED_MAX).join("; "))
+                format!("{heading}: {}{more}", all.iter().take(LISTED_NAMES_MAX).join("; "))
             },
         )
     }
 }
 
 /// Returns the student's name and e-mail address, formatted as the recipient of an e-mail.
-fn address(student: &Student) -> String {
-    match (student.called(), student.email.as_str()) {
+fn name_and_email(student: &Student) -> String {
+    match (student.display_name(), student.email.as_str()) {
         (name, email) if email.is_empty() || email == name => name.to_owned(),
         (name, email) => format!("{name} <{email}>"),
     }
 }
 
 /// Returns a notice if the student handed in more than one submission.
-fn several(one: &Entry<'_>) -> Option<String> {
-    let fix = "enter one of them in the class list's column `submission`";
-    (one.rows.len() > 1).then(|| format!("{} ({}; {fix})", one.standing.name, one.submissions()))
+fn multiple_submissions_notice(one: &StudentRecord<'_>) -> Option<String> {
+    let fix = "enter the submission that counts in the class list's column `submission`";
+    (one.rows.len() > 1)
+        .then(|| format!("{} ({}; {fix})", one.standing.name, one.submission_names()))
 }
 
 /// Returns a notice if the student handed in late.
-fn late(Entry { standing: one, .. }: &Entry<'_>) -> Option<String> {
+fn late_submission_notice(
+    StudentRecord { standing: one, .. }: &StudentRecord<'_>,
+) -> Option<String> {
     (one.late > 0)
         .then(|| format!("{}: {}, {} of them excused", one.name, days(one.late), one.granted))
 }
 
 /// Returns a notice if staff have overridden the student's points.
-fn corrected(one: &Entry<'_>) -> Option<String> {
+fn manual_correction_notice(one: &StudentRecord<'_>) -> Option<String> {
     let (corrected, reason) = one.student.corrected.as_ref()?;
     let by_tests = one.standing.tests.map_or("nothing".to_owned(), points);
     Some(format!(

@@ -2,11 +2,11 @@
 
 /// Undoes the formatting of a student number: `1002.0`, `1002,00`, `'1002` and `1.002E+03` all
 /// become `1002`. Any other text is returned unchanged.
-pub(super) fn plain(cell: &str) -> String {
+pub(super) fn strip_number_formatting(cell: &str) -> String {
     if let Some(digits) = cell.strip_prefix('\'').filter(|rest| is_digits(rest)) {
         return digits.to_owned();
     }
-    if let Some((digits, exponent)) = scientific(cell) {
+    if let Some((digits, exponent)) = parse_scientific_notation(cell) {
         let exact =
             digits.split_at_checked(exponent + 1).filter(|(_, fraction)| is_zeros(fraction));
         return exact.map_or(cell, |(whole, _)| whole).to_owned();
@@ -14,11 +14,11 @@ pub(super) fn plain(cell: &str) -> String {
     match cell.rsplit_once(['.', ',']) {
         // Keep a cell such as `12.000` unchanged, because its point may be a thousands separator
         // and not a decimal point.
-        _ if ungrouped(cell).is_some() => cell,
+        _ if strip_thousands_separators(cell).is_some() => cell,
         Some((whole, fraction))
             if is_digits(fraction)
                 && is_zeros(fraction)
-                && (is_digits(whole) || ungrouped(whole).is_some()) =>
+                && (is_digits(whole) || strip_thousands_separators(whole).is_some()) =>
         {
             whole
         }
@@ -27,15 +27,15 @@ pub(super) fn plain(cell: &str) -> String {
     .to_owned()
 }
 
-/// Returns whether a [`plain`] number is still in scientific notation, which means that its last
-/// digits are missing.
+/// Returns whether a number from [`strip_number_formatting`] is still in scientific notation, which
+/// means that its last digits are missing.
 pub(super) fn is_rounded(number: &str) -> bool {
-    scientific(number).is_some()
+    parse_scientific_notation(number).is_some()
 }
 
 /// Returns the digits of a number with thousands separators, such as `1,002` or `1 002`. Some
 /// universities write numbers like this, so both spellings can occur in the name of a submission.
-pub(super) fn ungrouped(number: &str) -> Option<String> {
+pub(super) fn strip_thousands_separators(number: &str) -> Option<String> {
     let groups: Vec<&str> =
         number.split([',', '.', '\'', '’', ' ', '\u{A0}', '\u{202F}']).collect();
     let (first, rest) = groups.split_first()?;
@@ -45,7 +45,7 @@ pub(super) fn ungrouped(number: &str) -> Option<String> {
 }
 
 /// Splits a number such as `1.002E+03` into its digits and its exponent.
-fn scientific(cell: &str) -> Option<(String, usize)> {
+fn parse_scientific_notation(cell: &str) -> Option<(String, usize)> {
     let (mantissa, exponent) = cell.split_once("E+").or_else(|| cell.split_once("e+"))?;
     let (whole, fraction) = mantissa.split_once(['.', ',']).unwrap_or((mantissa, ""));
     let digits = format!("{whole}{fraction}");
@@ -68,16 +68,16 @@ mod tests {
     #[test]
     fn formatting_is_removed() {
         for cell in ["1002", "1002.0", "1002,00", "1002.000", "'1002", "1.002E+03", "1,00200e+3"] {
-            assert_eq!(plain(cell), "1002", "{cell}");
+            assert_eq!(strip_number_formatting(cell), "1002", "{cell}");
         }
-        assert_eq!(plain("0042.0"), "0042");
-        assert_eq!(plain("1,002.00"), "1,002");
+        assert_eq!(strip_number_formatting("0042.0"), "0042");
+        assert_eq!(strip_number_formatting("1,002.00"), "1,002");
     }
 
     #[test]
     fn numbers_without_removable_formatting_are_unchanged() {
         for cell in ["", "1002.5", "12.000", "A7.0", "1E5", "12-345-678", "1002.", "1.23457E+11"] {
-            assert_eq!(plain(cell), cell);
+            assert_eq!(strip_number_formatting(cell), cell);
             assert_eq!(is_rounded(cell), cell == "1.23457E+11");
         }
     }

@@ -5,7 +5,7 @@ use crate::summary::round;
 
 /// A student's points from the tests, the late penalty or manual correction, and the final points.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct Standing {
+pub(crate) struct FinalScore {
     pub(crate) name: String,
     /// The points from the tests, or `None` if nothing was graded.
     pub(crate) tests: Option<f64>,
@@ -20,7 +20,7 @@ pub(crate) struct Standing {
     pub(crate) points: Option<f64>,
 }
 
-impl Standing {
+impl FinalScore {
     /// Computes the final points. A manual correction is final, so no late penalty applies to it.
     pub(super) fn new(student: &Student, tests: Option<f64>, late_percent: f64) -> Self {
         let granted = student.late.min(student.extension);
@@ -29,7 +29,7 @@ impl Standing {
         let late_points =
             if corrected.is_some() { 0.0 } else { tests.map_or(0.0, |tests| round(tests * share)) };
         Self {
-            name: student.called().to_owned(),
+            name: student.display_name().to_owned(),
             tests,
             late: student.late,
             granted,
@@ -55,7 +55,7 @@ mod tests {
             (3, 0, 0.0, 30.0),
         ] {
             let student = Student { late, extension, ..Student::default() };
-            let standing = Standing::new(&student, Some(30.0), percent);
+            let standing = FinalScore::new(&student, Some(30.0), percent);
             assert_eq!(standing.points, Some(points), "{late} days late, {extension} granted");
             assert_eq!(standing.late_points, 30.0 - points);
         }
@@ -66,14 +66,14 @@ mod tests {
         let corrected = Some((28.0, "accepted at home".to_owned()));
         let student = Student { late: 3, corrected, ..Student::default() };
         for tests in [None, Some(10.0)] {
-            let standing = Standing::new(&student, tests, 10.0);
+            let standing = FinalScore::new(&student, tests, 10.0);
             assert_eq!(
                 (standing.points, standing.tests, standing.late_points),
                 (Some(28.0), tests, 0.0)
             );
         }
         assert_eq!(
-            Standing::new(&Student::default(), None, 10.0).points,
+            FinalScore::new(&Student::default(), None, 10.0).points,
             None,
             "nothing was handed in"
         );

@@ -5,23 +5,23 @@ use std::io::Read;
 use super::*;
 
 /// A class list with three students, as a spreadsheet saves it.
-const LIST: &str = "\u{feff}Name;Number;E-Mail;Late days;Extension;Points;Reason\r\n\
+const CLASS_LIST_CSV: &str = "\u{feff}Name;Number;E-Mail;Late days;Extension;Points;Reason\r\n\
     Ada Lovelace;0042;ada@x.edu;3;1;;\r\n=Eve;7;eve@x.edu;;;;\r\nBob Brown;8;bob@x.edu;;;;\r\n;;;;;;\r\n";
 
 /// Sets up a class of three, one of whom handed in nothing, and a submission from an outsider.
-fn class() -> (Fixture, Options) {
+fn class_fixture() -> (Fixture, Options) {
     let stage = Fixture::new(&["Ada Lovelace_77_assignsubmission_file_", "=Eve", "mallory"]);
     fs::write(stage.path("policy.toml"), "[late]\npercent = 10\n").expect("written");
-    fs::write(stage.path("list.csv"), LIST).expect("written");
+    fs::write(stage.path("list.csv"), CLASS_LIST_CSV).expect("written");
     let options = Options { class: Some(stage.path("list.csv")), ..stage.options("1/1") };
     (stage, options)
 }
 
 /// Runs `lab grade-all`, and returns the names of the submissions that it graded.
-fn graded(stage: &Fixture, options: &Options) -> Vec<String> {
+fn run_grade_all(stage: &Fixture, options: &Options) -> Vec<String> {
     let command = ["/bin/sh".into(), stage.path("script").into_os_string()];
-    assert_eq!(grade_all_with(options, &command, None).expect("it can be written"), PASSED);
-    stage.called()
+    assert_eq!(grade_all_with_command(options, &command, None).expect("it can be written"), PASSED);
+    stage.take_graded_names()
 }
 
 /// Returns the cell in a student's row under the given heading.
@@ -50,9 +50,9 @@ fn file_in_workbook(stage: &Fixture, name: &str) -> String {
 /// points and three late days, one of them excused.
 #[test]
 fn a_class_is_joined_with_its_submissions() {
-    let (stage, options) = class();
-    assert_eq!(graded(&stage, &options).len(), 3);
-    let tests = report::tests::mixed().totals().points;
+    let (stage, options) = class_fixture();
+    assert_eq!(run_grade_all(&stage, &options).len(), 3);
+    let tests = report::tests::grade_with_mixed_results().totals().points;
     assert_eq!(cell(&stage, "Ada Lovelace", "points_by_tests").parse(), Ok(tests));
     let points: f64 = cell(&stage, "Ada Lovelace", "points").parse().expect("a number");
     assert!((points - tests * 0.8).abs() < 1e-5, "{points}");
@@ -72,13 +72,13 @@ fn a_class_is_joined_with_its_submissions() {
 /// the workbook stores both as text, exactly as the list has them.
 #[test]
 fn names_and_numbers_stay_text_in_a_spreadsheet() {
-    let (stage, options) = class();
-    graded(&stage, &options);
+    let (stage, options) = class_fixture();
+    run_grade_all(&stage, &options);
     let texts = file_in_workbook(&stage, "xl/sharedStrings.xml");
     assert!(texts.contains("<t>=Eve</t>") && texts.contains("<t>0042</t>"), "{texts}");
     let sheet = file_in_workbook(&stage, "xl/worksheets/sheet1.xml");
     fs::write(stage.path("list.csv"), "name\nZoë\n").expect("written");
-    graded(&stage, &options);
+    run_grade_all(&stage, &options);
     let table = fs::read_to_string(stage.path("out/grades.csv")).expect("a table");
     assert!(
         table.starts_with("\u{feff}name,"),
@@ -91,16 +91,16 @@ fn names_and_numbers_stay_text_in_a_spreadsheet() {
 /// correction nor a changed late penalty causes regrading.
 #[test]
 fn corrections_survive_the_next_call() {
-    let (stage, options) = class();
-    graded(&stage, &options);
+    let (stage, options) = class_fixture();
+    run_grade_all(&stage, &options);
     fs::write(
         stage.path("list.csv"),
-        LIST.replace("eve@x.edu;;;;", "eve@x.edu;;;9,5;2B accepted at home"),
+        CLASS_LIST_CSV.replace("eve@x.edu;;;;", "eve@x.edu;;;9,5;2B accepted at home"),
     )
     .expect("written");
     fs::write(stage.path("policy.toml"), "[late]\npercent = 50\n").expect("written");
     for _ in 0..2 {
-        assert_eq!(graded(&stage, &options), [""; 0]);
+        assert_eq!(run_grade_all(&stage, &options), [""; 0]);
         assert_eq!(
             (cell(&stage, "'=Eve", "points"), cell(&stage, "'=Eve", "reason")),
             ("9.5".into(), "2B accepted at home".into())
@@ -114,8 +114,8 @@ fn corrections_survive_the_next_call() {
 
 #[test]
 fn a_results_table_is_refused_as_a_class_list() {
-    let (stage, options) = class();
-    graded(&stage, &options);
+    let (stage, options) = class_fixture();
+    run_grade_all(&stage, &options);
     let again = Options { class: Some(stage.path("out/grades.csv")), ..options };
-    assert!(Fixture::complaint(&again).contains("results, which lab grade-all overwrites"));
+    assert!(Fixture::error_for_options(&again).contains("results, which lab grade-all overwrites"));
 }

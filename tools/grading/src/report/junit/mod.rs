@@ -17,7 +17,7 @@ use crate::{
 pub(super) fn write(grade: &Grade) -> Vec<u8> {
     let mut report = Report::new(grade.submission.as_str());
     report.set_time(seconds(grade.wall_seconds));
-    report.add_test_suite(build(grade));
+    report.add_test_suite(build_result_as_suite(grade));
     for part in grade.parts() {
         let mut suite = TestSuite::new(part.name);
         let runs = part.tests.iter().flat_map(|test| &test.runs);
@@ -34,7 +34,7 @@ pub(super) fn write(grade: &Grade) -> Vec<u8> {
 
 /// Reports the build as a suite with one case, so that a submission that does not compile is shown
 /// as failed, with the reason.
-fn build(grade: &Grade) -> TestSuite {
+fn build_result_as_suite(grade: &Grade) -> TestSuite {
     let status = match &grade.build {
         Build::Done => TestCaseStatus::success(),
         Build::Unfinished => skipped("not built yet"),
@@ -67,7 +67,7 @@ fn status(test: &TestGrade) -> TestCaseStatus {
         Status::Passed => TestCaseStatus::success(),
         Status::Failed | Status::Ungraded => match failures.next() {
             Some((run, first)) => {
-                let text = describe::run(test, run, first);
+                let text = describe::failed_run_report(test, run, first);
                 failed(kind(first), failure::name(first.kind), first_line(&first.message), &text)
             }
             None => failed(
@@ -100,7 +100,7 @@ fn rerun(test: &TestGrade, run: &RunGrade, failure: &Failure) -> TestRerun {
     rerun.set_time(seconds(run.wall_seconds)).set_type(failure::name(failure.kind));
     rerun
         .set_message(first_line(&failure.message))
-        .set_description(describe::run(test, run, failure));
+        .set_description(describe::failed_run_report(test, run, failure));
     rerun
 }
 

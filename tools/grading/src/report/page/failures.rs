@@ -13,22 +13,22 @@ use crate::{
 };
 
 /// The maximum number of lines of a failure message that a card shows as its summary.
-const RULE_LINES_MAX: usize = 3;
+const SUMMARY_LINES_MAX: usize = 3;
 /// The size limit for all diagrams on a page, which may be sent by e-mail. Causes beyond the limit
 /// are shown only as text.
 const DIAGRAMS_BYTES_MAX: usize = 500_000;
 
 /// Renders a card (a box on the page) for each distinct failure, and lists the tests without a
 /// verdict.
-pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
+pub(super) fn render_lost_points(grade: &Grade, out: &Path) -> Markup {
     let with = |status| grade.tests.iter().filter(move |test| test.status == status);
     let names =
         |status| Some(with(status).map(|test| &test.name).join(", ")).filter(|all| !all.is_empty());
-    let fault = grade.ungraded().map_or("", |(_, fault)| first_line(fault));
+    let fault = grade.ungraded_points_and_reason().map_or("", |(_, fault)| first_line(fault));
     let mut bytes_left = DIAGRAMS_BYTES_MAX;
     html! {
         @if grade.tests.iter().any(|test| test.status != Status::Passed) { h2 { "Lost points" } }
-        @for tests in cards(with(Status::Failed)) { (card(&tests, diagram(tests[0], out, &mut bytes_left))) }
+        @for tests in group_by_failure(with(Status::Failed)) { (render_failure_box(&tests, diagram(tests[0], out, &mut bytes_left))) }
         @if let Some(names) = names(Status::NotRun) { p { "Not run yet: " (names) "." } }
         @if let Some(names) = names(Status::Ungraded) { p { "These tests are not graded yet, and must be run again (" (fault) "): " (names) "." } }
     }
@@ -36,11 +36,13 @@ pub(super) fn section(grade: &Grade, out: &Path) -> Markup {
 
 /// Groups failed tests into cards. Tests share a card if their failure messages start with the same
 /// lines and none of them has a smallest cause to show.
-fn cards<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGrade>> {
+fn group_by_failure<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGrade>> {
     let mut cards: Vec<Vec<&TestGrade>> = Vec::new();
     for test in failed {
         let is_alike = |one: &TestGrade| {
-            rule(one) == rule(test) && one.cause.is_empty() && test.cause.is_empty()
+            failure_summary(one) == failure_summary(test)
+                && one.cause.is_empty()
+                && test.cause.is_empty()
         };
         match cards.iter_mut().find(|card| is_alike(card[0])) {
             Some(card) => card.push(test),
@@ -51,40 +53,40 @@ fn cards<'a>(failed: impl Iterator<Item = &'a TestGrade>) -> Vec<Vec<&'a TestGra
 }
 
 /// Returns the start of the failure message, without the lines about later consequences.
-fn rule(test: &TestGrade) -> &str {
-    let message = shown(test).map_or("", |(_, failure)| &failure.message);
+fn failure_summary(test: &TestGrade) -> &str {
+    let message = failure_to_show(test).map_or("", |(_, failure)| &failure.message);
     let lines = message.split_inclusive('\n').take_while(|line| !line.starts_with("then, at "));
-    message[..lines.take(RULE_LINES_MAX).map(str::len).sum()].trim_end()
+    message[..lines.take(SUMMARY_LINES_MAX).map(str::len).sum()].trim_end()
 }
 
 /// Returns the failure to show, preferring one that the student can repeat at home.
-fn shown(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
+fn failure_to_show(test: &TestGrade) -> Option<(&RunGrade, &Failure)> {
     test.failures().find_or_first(|(run, _)| !run.hidden)
 }
 
 /// Renders the box that explains one failure, which all of `tests` have in common.
-fn card(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
+fn render_failure_box(tests: &[&TestGrade], diagram: Option<String>) -> Markup {
     let test = tests[0];
     html! {
         section {
-            @for test in tests { (heading(test)) }
-            p.rule { (rule(test)) }
+            @for test in tests { (render_test_heading(test)) }
+            p.rule { (failure_summary(test)) }
             @if !test.cause.is_empty() { h4 { "The smallest cause" } pre { (test.cause.join("\n")) } }
             // The sandboxed frame keeps the diagram's script away from the rest of the page.
             @if let Some(page) = diagram { iframe title="The servers over time" sandbox="allow-scripts" srcdoc=(page) {} }
-            @if let Some((run, failure)) = shown(test) {
+            @if let Some((run, failure)) = failure_to_show(test) {
                 @if run.hidden {
                     p { "The seed of this run is hidden. To search for another seed that fails, run: " code.command { "make soak-" (test.part) " TEST=" (test.name) } }
                 } @else {
-                    p { "To replay this run: " code.command { (describe::replay(test, run)) } }
+                    p { "To replay this run: " code.command { (describe::replay_command(test, run)) } }
                 }
-                details { summary { "The full report of this run" } pre { (describe::run(test, run, failure).trim_end()) } }
+                details { summary { "The full report of this run" } pre { (describe::failed_run_report(test, run, failure).trim_end()) } }
             }
         }
     }
 }
 
-fn heading(test: &TestGrade) -> Markup {
+fn render_test_heading(test: &TestGrade) -> Markup {
     let title = if test.title.is_empty() { &test.name } else { &test.title };
     let rule = match test.rule.as_str() {
         "fraction" => "points are proportional to the runs that pass".to_owned(),

@@ -12,20 +12,20 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 
 use super::redact;
 use crate::{
-    batch::Standing,
+    batch::FinalScore,
     result::{Build, Grade},
     text::{clean, days, points},
 };
 
 /// A content security policy that forbids all network requests. Inline scripts are allowed, because
 /// one draws the diagram of a run.
-const LOADS_NOTHING: &str =
+const CONTENT_SECURITY_POLICY: &str =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src data:";
 
 /// Renders the page. `standings` are those of the students who handed in this submission, and `out`
 /// is the folder with the diagrams.
-pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8> {
-    let grade = redact::public(&redact::copy(grade));
+pub(super) fn write(grade: &Grade, standings: &[FinalScore], out: &Path) -> Vec<u8> {
+    let grade = redact::without_restricted_output(&redact::without_hidden_seeds(grade));
     // If team members have different final points, the heading shows the points from the tests.
     let of_all = standings.iter().map(|standing| standing.points).all_equal_value().ok().flatten();
     let (got, of) =
@@ -35,7 +35,7 @@ pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8
         html lang="en" {
             head {
                 meta charset="utf-8";
-                meta http-equiv="Content-Security-Policy" content=(LOADS_NOTHING);
+                meta http-equiv="Content-Security-Policy" content=(CONTENT_SECURITY_POLICY);
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
                 title { (grade.submission) ": " (got) " of " (of) " points" }
@@ -43,15 +43,15 @@ pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8
             }
             body {
                 header { p { (grade.submission) } h1 { (got) " " small { "of " (of) " points" } } }
-                @for one in standings.iter().filter(|one| one.late > 0 || !one.reason.is_empty()) { (standing(one)) }
+                @for one in standings.iter().filter(|one| one.late > 0 || !one.reason.is_empty()) { (render_score_adjustments(one)) }
                 @match &grade.build {
                     Build::Done => {}
                     Build::Unfinished => { p.standing { "Your submission has not been built yet." } }
                     Build::Refused(reason) => { h2 { "Your submission could not be graded" } pre.rule { (reason.trim_end()) } }
                     Build::Failed(errors) => { h2 { "Your submission does not compile" } pre.rule { (errors.trim_end()) } }
                 }
-                (parts(&grade))
-                @if grade.build == Build::Done { (failures::section(&grade, out)) }
+                (render_points_by_part(&grade))
+                @if grade.build == Build::Done { (failures::render_lost_points(&grade, out)) }
                 @if !grade.notes.is_empty() { h2 { "Notes" } ul { @for note in &grade.notes { li { (note) } } } }
                 footer {
                     "Graded with version " (grade.version.tests) " of the tests and version " (grade.version.policy)
@@ -64,7 +64,7 @@ pub(super) fn write(grade: &Grade, standings: &[Standing], out: &Path) -> Vec<u8
 }
 
 /// Explains why the final points differ from the points from the tests.
-fn standing(one: &Standing) -> Markup {
+fn render_score_adjustments(one: &FinalScore) -> Markup {
     html! {
         p.standing {
             strong { (clean(&one.name)) ": " (one.points.map_or_else(String::new, points)) " points" }
@@ -80,7 +80,7 @@ fn standing(one: &Standing) -> Markup {
     }
 }
 
-fn parts(grade: &Grade) -> Markup {
+fn render_points_by_part(grade: &Grade) -> Markup {
     html! {
         h2 { "Points" }
         table {

@@ -18,7 +18,7 @@ fn number(value: &Value) -> f64 {
 }
 
 /// Reads each test's points back from Gradescope's `results.json`.
-fn by_gradescope(grade: &Grade) -> Points {
+fn points_in_gradescope_report(grade: &Grade) -> Points {
     let results: Value = serde_json::from_str(&report(grade, "results.json")).expect("JSON");
     let tests =
         results["tests"].as_array().expect("tests").iter().filter(|test| test["name"] != "build");
@@ -32,7 +32,7 @@ fn by_gradescope(grade: &Grade) -> Points {
 }
 
 /// Reads each test's points back from `junit.xml`.
-fn by_junit(grade: &Grade) -> Points {
+fn points_in_junit_report(grade: &Grade) -> Points {
     let report = Report::deserialize_from_str(&report(grade, "junit.xml")).expect("JUnit");
     let cases = report.test_suites.iter().flat_map(|suite| &suite.test_cases);
     let property = |case: &quick_junit::TestCase, name: &str| {
@@ -44,7 +44,7 @@ fn by_junit(grade: &Grade) -> Points {
 }
 
 /// Reads each test's points back from `results.csv`.
-fn by_csv(grade: &Grade) -> Points {
+fn points_in_csv_report(grade: &Grade) -> Points {
     let text = report(grade, "results.csv");
     let mut reader = csv::Reader::from_reader(text.as_bytes());
     let rows = reader.deserialize::<BTreeMap<String, String>>().map(|row| row.expect("a row"));
@@ -54,7 +54,7 @@ fn by_csv(grade: &Grade) -> Points {
 }
 
 /// Reads each test's points back from `results.jsonl`.
-fn by_lines(grade: &Grade) -> Points {
+fn points_in_jsonl_report(grade: &Grade) -> Points {
     let text = report(grade, "results.jsonl");
     let lines: Vec<Value> =
         text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect();
@@ -73,13 +73,13 @@ fn by_lines(grade: &Grade) -> Points {
 /// compares the results.
 #[test]
 fn every_format_has_the_same_points() {
-    for grade in examples() {
+    for grade in example_grades() {
         let expected = expected(&grade);
         for (format, points) in [
-            ("Gradescope", by_gradescope(&grade)),
-            ("JUnit", by_junit(&grade)),
-            ("CSV", by_csv(&grade)),
-            ("JSON lines", by_lines(&grade)),
+            ("Gradescope", points_in_gradescope_report(&grade)),
+            ("JUnit", points_in_junit_report(&grade)),
+            ("CSV", points_in_csv_report(&grade)),
+            ("JSON lines", points_in_jsonl_report(&grade)),
         ] {
             assert_eq!(points, expected, "{format}");
         }
@@ -88,10 +88,10 @@ fn every_format_has_the_same_points() {
 
 /// The totals shown to people and to Classroom equal the sum of the tests' points.
 #[test]
-fn sums_are_the_same() {
-    for grade in examples() {
+fn reported_totals_equal_the_sum_of_test_points() {
+    for grade in example_grades() {
         let read: classroom::Classroom =
-            serde_json::from_str(&report(&grade, CLASSROOM)).expect("JSON");
+            serde_json::from_str(&report(&grade, CLASSROOM_JSON)).expect("JSON");
         let score = read.parts.iter().fold(0.0, |sum, part| sum + part.score);
         let tests = read.parts.iter().flat_map(|part| part.tests().expect("a result"));
         assert_eq!(

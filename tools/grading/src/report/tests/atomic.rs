@@ -20,9 +20,10 @@ fn names(folder: &Path) -> BTreeSet<String> {
 fn all_files_are_there_and_readable_by_others() {
     let folder = tempfile::tempdir().expect("a folder");
     let out = folder.path().join("not/there/yet");
-    write_all(&mixed(), &out).expect("written");
-    let (folder, page) = PAGE.split_once('/').expect("the page has a folder of its own");
-    let reports = FOR_STUDENTS.iter().map(|report| report.0);
+    write_all(&grade_with_mixed_results(), &out).expect("written");
+    let (folder, page) =
+        STUDENT_PAGE_PATH.split_once('/').expect("the page has a folder of its own");
+    let reports = STUDENT_REPORT_FORMATS.iter().map(|report| report.0);
     let expected: BTreeSet<String> =
         reports.chain([GRADE_JSON, folder]).map(str::to_owned).collect();
     assert_eq!(names(&out), expected);
@@ -37,7 +38,7 @@ fn all_files_are_there_and_readable_by_others() {
     }
     let read: Grade =
         serde_json::from_slice(&fs::read(out.join(GRADE_JSON)).expect("a file")).expect("JSON");
-    assert_eq!(read, mixed());
+    assert_eq!(read, grade_with_mixed_results());
 }
 
 /// No reader ever sees a partial file. In this test, one thread writes repeatedly while another
@@ -46,16 +47,21 @@ fn all_files_are_there_and_readable_by_others() {
 fn no_reader_sees_a_partial_file() {
     let folder = tempfile::tempdir().expect("a folder");
     let (out, over) = (folder.path(), AtomicBool::new(false));
-    write_all(&fresh(), out).expect("written");
+    write_all(&grade_before_any_run(), out).expect("written");
     thread::scope(|scope| {
         scope.spawn(|| {
-            for grade in [mixed(), uncompilable(), fresh()].iter().cycle().take(60) {
+            for grade in
+                [grade_with_mixed_results(), grade_with_compile_errors(), grade_before_any_run()]
+                    .iter()
+                    .cycle()
+                    .take(60)
+            {
                 write_all(grade, out).expect("written");
             }
             over.store(true, Ordering::Relaxed);
         });
         while !over.load(Ordering::Relaxed) {
-            for name in ["results.json", CLASSROOM, GRADE_JSON] {
+            for name in ["results.json", CLASSROOM_JSON, GRADE_JSON] {
                 let bytes = fs::read(out.join(name)).expect("it is always there");
                 serde_json::from_slice::<Value>(&bytes)
                     .unwrap_or_else(|error| panic!("{name}: {error}"));
@@ -69,11 +75,11 @@ fn no_reader_sees_a_partial_file() {
 #[test]
 fn unrelated_files_are_not_overwritten() {
     let folder = tempfile::tempdir().expect("a folder");
-    assert_eq!(foreign(folder.path()), None);
+    assert_eq!(unrelated_file_in_the_way(folder.path()), None);
     fs::write(folder.path().join("summary.md"), "My thesis").expect("written");
-    assert_eq!(foreign(folder.path()), Some("summary.md"));
-    write_all(&mixed(), folder.path()).expect("written");
+    assert_eq!(unrelated_file_in_the_way(folder.path()), Some("summary.md"));
+    write_all(&grade_with_mixed_results(), folder.path()).expect("written");
     // `lab grade-all` removes this file before it grades a submission again.
     fs::remove_file(folder.path().join(GRADE_JSON)).expect("it is there");
-    assert_eq!(foreign(folder.path()), None);
+    assert_eq!(unrelated_file_in_the_way(folder.path()), None);
 }

@@ -7,7 +7,7 @@ use super::*;
 
 /// Returns a pair for each part in `classroom.json`: its decoded `result`, and the part itself.
 fn results(grade: &Grade) -> Vec<(Value, Value)> {
-    let file: Value = serde_json::from_str(&report(grade, CLASSROOM)).expect("JSON");
+    let file: Value = serde_json::from_str(&report(grade, CLASSROOM_JSON)).expect("JSON");
     let parts = file["parts"].as_array().expect("parts").clone();
     let decode =
         |part: &Value| STANDARD.decode(part["result"].as_str().expect("text")).expect("base64");
@@ -19,7 +19,7 @@ fn results(grade: &Grade) -> Vec<(Value, Value)> {
 
 #[test]
 fn results_have_the_fields_that_the_reporter_reads() {
-    let results = results(&mixed());
+    let results = results(&grade_with_mixed_results());
     let (a, b) = (&results[0], &results[1]);
     assert_eq!(
         (&a.1["part"], &a.0["status"], &a.0["max_score"]),
@@ -47,7 +47,7 @@ fn results_have_the_fields_that_the_reporter_reads() {
 /// test has a very long failure message.
 #[test]
 fn results_stay_small() {
-    let mut grade = mixed();
+    let mut grade = grade_with_mixed_results();
     let long = "word ".repeat(100_000);
     grade.tests = (0..13)
         .map(|number| {

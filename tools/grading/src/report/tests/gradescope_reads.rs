@@ -3,7 +3,7 @@
 use super::*;
 
 /// The fields that Gradescope's specification allows at the top level of `results.json`.
-const TOP: [&str; 11] = [
+const ALLOWED_TOP_LEVEL_FIELDS: [&str; 11] = [
     "score",
     "execution_time",
     "output",
@@ -17,7 +17,7 @@ const TOP: [&str; 11] = [
     "leaderboard",
 ];
 /// The fields that Gradescope's specification allows in a test.
-const TEST: [&str; 11] = [
+const ALLOWED_TEST_FIELDS: [&str; 11] = [
     "score",
     "max_score",
     "status",
@@ -34,7 +34,10 @@ const VISIBILITIES: [&str; 4] = ["visible", "hidden", "after_due_date", "after_p
 const FORMATS: [&str; 5] = ["text", "html", "simple_format", "md", "ansi"];
 
 /// Asserts that `value` is an object whose keys are all in `fields`, and returns the object.
-fn known<'a>(value: &'a Value, fields: &[&str]) -> &'a serde_json::Map<String, Value> {
+fn assert_only_known_fields<'a>(
+    value: &'a Value,
+    fields: &[&str],
+) -> &'a serde_json::Map<String, Value> {
     let object = value.as_object().expect("an object");
     for key in object.keys() {
         assert!(fields.contains(&key.as_str()), "{key} is not a field in the specification");
@@ -43,22 +46,22 @@ fn known<'a>(value: &'a Value, fields: &[&str]) -> &'a serde_json::Map<String, V
 }
 
 /// Asserts that `value` is one of the strings in `words`.
-fn word(value: &Value, words: &[&str]) {
+fn assert_one_of(value: &Value, words: &[&str]) {
     let text = value.as_str().expect("a word");
     assert!(words.contains(&text), "{text} is not one of {words:?}");
 }
 
 fn check_test(test: &Value) {
-    let fields = known(test, &TEST);
+    let fields = assert_only_known_fields(test, &ALLOWED_TEST_FIELDS);
     let max = fields["max_score"].as_f64().expect("a number");
     // An ungraded test has neither a score nor a status.
     assert_eq!(fields.contains_key("score"), fields.contains_key("status"));
     if let Some(score) = fields.get("score") {
         let score = score.as_f64().expect("a number");
         assert!(score <= max, "{score} of {max}");
-        word(&fields["status"], &["passed", "failed"]);
+        assert_one_of(&fields["status"], &["passed", "failed"]);
     }
-    word(&fields["visibility"], &VISIBILITIES);
+    assert_one_of(&fields["visibility"], &VISIBILITIES);
     for text in ["name", "number", "output"] {
         assert!(fields[text].is_string(), "{text}");
     }
@@ -69,12 +72,12 @@ fn check_test(test: &Value) {
 /// treating unknown fields as errors.
 #[test]
 fn the_file_follows_the_specification() {
-    for grade in examples() {
+    for grade in example_grades() {
         let results: Value = serde_json::from_str(&report(&grade, "results.json")).expect("JSON");
-        let fields = known(&results, &TOP);
+        let fields = assert_only_known_fields(&results, &ALLOWED_TOP_LEVEL_FIELDS);
         assert!(fields["execution_time"].is_u64() && fields["output"].is_string());
         for format in ["output_format", "test_output_format", "test_name_format"] {
-            word(&fields[format], &FORMATS);
+            assert_one_of(&fields[format], &FORMATS);
         }
         let tests = fields["tests"].as_array().expect("tests");
         tests.iter().for_each(check_test);
@@ -85,16 +88,17 @@ fn the_file_follows_the_specification() {
             (!is_complete).then(|| grade.totals().points.into()).as_ref()
         );
         for entry in fields.get("leaderboard").and_then(Value::as_array).into_iter().flatten() {
-            let entry = known(entry, &["name", "value", "order"]);
+            let entry = assert_only_known_fields(entry, &["name", "value", "order"]);
             assert!(entry["name"].is_string() && entry["value"].is_number());
-            word(&entry["order"], &["asc", "desc"]);
+            assert_one_of(&entry["order"], &["asc", "desc"]);
         }
     }
 }
 
 #[test]
 fn tests_are_numbered_within_their_parts() {
-    let results: Value = serde_json::from_str(&report(&mixed(), "results.json")).expect("JSON");
+    let results: Value =
+        serde_json::from_str(&report(&grade_with_mixed_results(), "results.json")).expect("JSON");
     let numbers: Vec<_> =
         results["tests"].as_array().expect("tests").iter().map(|test| &test["number"]).collect();
     assert_eq!(numbers, ["2A.1", "2A.2", "2B.1", "2B.2", "2B.3"]);
@@ -102,7 +106,8 @@ fn tests_are_numbered_within_their_parts() {
 
 #[test]
 fn tests_that_were_not_run_are_reported_as_failed_with_the_output_not_run() {
-    let results: Value = serde_json::from_str(&report(&fresh(), "results.json")).expect("JSON");
+    let results: Value =
+        serde_json::from_str(&report(&grade_before_any_run(), "results.json")).expect("JSON");
     for test in results["tests"].as_array().expect("tests") {
         assert_eq!((&test["status"], &test["score"]), (&Value::from("failed"), &Value::from(0.0)));
         assert!(test["output"].as_str().expect("text").starts_with("not run"));

@@ -11,7 +11,7 @@ fn the_file_matches_the_junit_schema() {
     let folder = tempfile::tempdir().expect("a folder");
     let (schema, file) = (folder.path().join("schema.xsd"), folder.path().join("junit.xml"));
     fs::write(&schema, include_str!("../junit/schema.xsd")).expect("written");
-    for grade in examples() {
+    for grade in example_grades() {
         fs::write(&file, report(&grade, "junit.xml")).expect("written");
         match Command::new("xmllint").args(["--noout", "--schema"]).args([&schema, &file]).output()
         {
@@ -30,7 +30,8 @@ fn the_file_matches_the_junit_schema() {
 /// A JUnit reader gets the right counts. The test reads the file back with nextest's crate.
 #[test]
 fn a_junit_reader_gets_the_right_counts() {
-    let report = Report::deserialize_from_str(&report(&mixed(), "junit.xml")).expect("JUnit");
+    let report = Report::deserialize_from_str(&report(&grade_with_mixed_results(), "junit.xml"))
+        .expect("JUnit");
     assert_eq!((report.tests, report.failures, report.errors), (6, 2, 0));
     let suites: Vec<_> = report.test_suites.iter().map(|suite| suite.name.as_str()).collect();
     assert_eq!(suites, ["build", "2A", "2B"]);
@@ -42,6 +43,7 @@ fn a_junit_reader_gets_the_right_counts() {
     );
     assert!(matches!(case(2, 2), TestCaseStatus::Skipped { .. }));
     let uncompilable =
-        Report::deserialize_from_str(&super::report(&uncompilable(), "junit.xml")).expect("JUnit");
+        Report::deserialize_from_str(&super::report(&grade_with_compile_errors(), "junit.xml"))
+            .expect("JUnit");
     assert_eq!((uncompilable.errors, uncompilable.failures), (1, 0));
 }

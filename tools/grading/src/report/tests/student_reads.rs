@@ -1,15 +1,15 @@
 //! Tests of the HTML report that a student gets.
 
 use super::*;
-use crate::batch::Standing;
+use crate::batch::FinalScore;
 
-fn page(grade: &Grade, standings: &[Standing], out: &Path) -> String {
+fn page(grade: &Grade, standings: &[FinalScore], out: &Path) -> String {
     String::from_utf8(page::write(grade, standings, out)).expect("a page is text")
 }
 
 /// Returns the result of a student who was two days late, with these final points.
-fn standing(points: f64) -> Standing {
-    Standing {
+fn late_student_score(points: f64) -> FinalScore {
+    FinalScore {
         name: "Zoë <b>".to_owned(),
         tests: Some(20.0),
         late: 2,
@@ -22,8 +22,8 @@ fn standing(points: f64) -> Standing {
 
 /// For a lost point, the page shows which rule was broken and the command that replays the run.
 #[test]
-fn a_lost_point_has_its_rule_and_its_command() {
-    let page = page(&mixed(), &[], Path::new("/nowhere"));
+fn the_page_shows_the_failure_and_the_replay_command() {
+    let page = page(&grade_with_mixed_results(), &[], Path::new("/nowhere"));
     for part in [
         "<h1>3.83 <small>of 10.5 points</small></h1>",
         "<p class=\"rule\">no &lt;leader&gt; &amp; &quot;term&quot; at seed hidden seed\nsecond line",
@@ -50,9 +50,9 @@ fn tests_with_the_same_failure_are_shown_together() {
 
 #[test]
 fn notes_about_sandbox_gaps_are_hidden_from_students() {
-    let mut grade = mixed();
+    let mut grade = grade_with_mixed_results();
     grade.notes.push("isolation: no Landlock here".to_owned());
-    for (name, bytes) in crate::report::for_students(&grade) {
+    for (name, bytes) in crate::report::render_student_reports(&grade) {
         assert!(!String::from_utf8_lossy(&bytes).contains("Landlock"), "{name}");
     }
     assert!(!page(&grade, &[], Path::new("/nowhere")).contains("Landlock"));
@@ -62,11 +62,16 @@ fn notes_about_sandbox_gaps_are_hidden_from_students() {
 /// from the tests and each member's own.
 #[test]
 fn late_days_and_corrections_are_explained() {
-    let corrected = Standing { reason: "accepted at home".to_owned(), ..standing(28.0) };
-    let one = page(&mixed(), &[standing(18.0)], Path::new("/nowhere"));
+    let corrected =
+        FinalScore { reason: "accepted at home".to_owned(), ..late_student_score(28.0) };
+    let one = page(&grade_with_mixed_results(), &[late_student_score(18.0)], Path::new("/nowhere"));
     assert!(one.contains("<h1>18 <small>"), "{one}");
     assert!(one.contains("<strong>Zoë &lt;b&gt;: 18 points</strong>; the tests gave 20. 2 days late, 1 of them excused: 2 points deducted."), "{one}");
-    let team = page(&mixed(), &[standing(18.0), corrected], Path::new("/nowhere"));
+    let team = page(
+        &grade_with_mixed_results(),
+        &[late_student_score(18.0), corrected],
+        Path::new("/nowhere"),
+    );
     assert!(
         team.contains("<h1>3.83 <small>")
             && team.contains("Corrected by the staff: accepted at home."),
@@ -77,11 +82,11 @@ fn late_days_and_corrections_are_explained() {
 /// The page is safe to send. The test embeds a diagram with every character that could end its
 /// attribute, and checks that the page loads nothing.
 #[test]
-fn a_picture_stays_in_its_frame() {
+fn an_embedded_diagram_cannot_escape_its_iframe() {
     let folder = tempfile::tempdir().expect("a folder");
     let drawn = "<!DOCTYPE html><script>\"' & &quot; </iframe></script>";
     std::fs::write(folder.path().join("cause.html"), drawn).expect("written");
-    let mut grade = mixed();
+    let mut grade = grade_with_mixed_results();
     grade.tests[2].cause = vec!["S0 crashes".to_owned(), "broken: no leader".to_owned()];
     grade.tests[2].picture = "cause.html".to_owned();
     let shown = page(&grade, &[], folder.path());

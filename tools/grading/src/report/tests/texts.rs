@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn official_text_has_the_format_of_the_course() {
-    let mut grade = mixed();
+    let mut grade = grade_with_mixed_results();
     grade.tests.truncate(1);
     let expected = "\
 Test (2A): initial election ...
@@ -17,7 +17,7 @@ ok  \t6.824/raft\t3.500s
 
 #[test]
 fn official_text_of_a_failure_has_the_format_of_the_course() {
-    let text = report(&mixed(), "official.txt");
+    let text = report(&grade_with_mixed_results(), "official.txt");
     for line in [
         "--- FAIL: TestBasicAgree2B (1.25s)",
         "    tests/suites/raft-suite/src/basic_2b.rs:31: no <leader> & \"term\" at seed hidden seed",
@@ -28,14 +28,14 @@ fn official_text_of_a_failure_has_the_format_of_the_course() {
         assert!(text.lines().any(|shown| shown == line), "{line} is not in\n{text}");
     }
     assert!(text.ends_with("FAIL\t6.824/raft\t14.000s\n"), "{text}");
-    let failed = report(&uncompilable(), "official.txt");
+    let failed = report(&grade_with_compile_errors(), "official.txt");
     assert!(failed.starts_with("# 6.824/raft\nerror 1\n"), "{failed}");
     assert!(failed.ends_with("FAIL\t6.824/raft [build failed]\n"), "{failed}");
 }
 
 #[test]
 fn the_summary_has_a_row_per_part() {
-    let text = report(&mixed(), "summary.md");
+    let text = report(&grade_with_mixed_results(), "summary.md");
     assert!(text.starts_with("# ada \\& bob \\<2\\>: 3.83 of 10.5 points\n"), "{text}");
     for row in [
         "| 2A | 3.5 | 3.5 | 2 | 0 | 0 |",
@@ -51,13 +51,14 @@ fn the_summary_has_a_row_per_part() {
 failed: 2 of 3 runs failed (rule: fraction)
 ";
     assert!(text.contains(failure), "{text}");
-    assert!(report(&fresh(), "summary.md").contains("Not finished"));
+    assert!(report(&grade_before_any_run(), "summary.md").contains("Not finished"));
 }
 
 /// A problem with the machine is never reported as a failure of the submission.
 #[test]
 fn every_report_marks_ungraded_tests() {
-    let (grade, says) = (ungraded(), "ungraded: the machine lacks open files: too many");
+    let (grade, says) =
+        (grade_with_machine_failure(), "ungraded: the machine lacks open files: too many");
     for name in ["results.json", "junit.xml", "summary.md", "official.txt"] {
         assert!(report(&grade, name).contains("the machine lacks open files: too many"), "{name}");
     }
@@ -75,12 +76,12 @@ fn every_report_marks_ungraded_tests() {
         report(&grade, "results.csv")
     );
     assert!(report(&grade, "junit.xml").contains("<error"), "{}", report(&grade, "junit.xml"));
-    assert_eq!(grade.ungraded().map(|(points, _)| points), Some(1.0));
+    assert_eq!(grade.ungraded_points_and_reason().map(|(points, _)| points), Some(1.0));
 }
 
 #[test]
 fn each_row_of_the_csv_names_the_submission() {
-    let mut grade = mixed();
+    let mut grade = grade_with_mixed_results();
     grade.submission = "=cmd".to_owned();
     let text = report(&grade, "results.csv");
     let mut lines = text.lines();
@@ -93,10 +94,12 @@ fn each_row_of_the_csv_names_the_submission() {
 
 #[test]
 fn results_jsonl_omits_hidden_seeds() {
-    let text = report(&mixed(), "results.jsonl");
+    let text = report(&grade_with_mixed_results(), "results.jsonl");
     let test: Value = serde_json::from_str(text.lines().nth(1).expect("a line")).expect("JSON");
     let seeds: Vec<_> =
         test["runs"].as_array().expect("runs").iter().map(|run| &run["seed"]).collect();
     assert_eq!(seeds, [&Value::from(1), &Value::from(2), &Value::Null]);
-    assert!(report(&fresh(), "results.jsonl").contains("\"summary\":\"unfinished\""));
+    assert!(
+        report(&grade_before_any_run(), "results.jsonl").contains("\"summary\":\"unfinished\"")
+    );
 }
