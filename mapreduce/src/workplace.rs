@@ -280,7 +280,7 @@ fn remove_job_folder(own: &Path) -> std::io::Result<()> {
 }
 
 fn folder_name(job: u64) -> String {
-    format!("{JOB_FOLDER_PREFIX}{job:0NUMBER_DIGITS$x}")
+    format!("{JOB_FOLDER_PREFIX}{job:0JOB_ID_HEX_DIGITS$x}")
 }
 
 #[cfg(test)]

@@ -34,7 +34,7 @@ impl ShardedCluster {
 
     fn put_all_keys(&self) {
         (0..KEY_COUNT).for_each(|key| {
-            drop(self.run_kvctl(&["put", &format!("key-{key}"), &key.to_string()]))
+            drop(self.run_kvctl(&["put", &format!("key-{key}"), &key.to_string()]));
         });
     }
 

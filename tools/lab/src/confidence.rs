@@ -20,9 +20,9 @@ pub(super) fn failure_rate_upper_bound(failed: u64, runs: u64) -> f64 {
         let middle = low.midpoint(high);
         // The higher the rate, the less likely it is to see so few failures.
         if probability_of_at_most(failed, runs, middle) > 1.0 - CONFIDENCE {
-            low = middle
+            low = middle;
         } else {
-            high = middle
+            high = middle;
         }
     }
     high

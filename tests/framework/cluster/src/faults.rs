@@ -96,7 +96,7 @@ impl<R: Clone + Send + 'static> Cluster<R> {
                 sim.comes(&due).await;
                 match (group(), target) {
                     (Some(cluster), FaultTarget::Server(i)) => {
-                        cluster.inject_server_fault(i, Some(fault))
+                        cluster.inject_server_fault(i, Some(fault));
                     }
                     (Some(cluster), FaultTarget::Link(i, j)) => {
                         cluster.inject_link_fault((i, j), fault);

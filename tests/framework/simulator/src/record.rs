@@ -90,7 +90,7 @@ mod tests {
             |sim| ["0", "1"].iter().for_each(|server| sim.checks().state(server, 7, true));
         let storm: fn(&Sim) = |sim| {
             sim.checks()
-                .record_storm(MessageStorm { whose: "9 requests".into(), places: Vec::new() })
+                .record_storm(MessageStorm { whose: "9 requests".into(), places: Vec::new() });
         };
         let panic: fn(&Sim) =
             |sim| sim.note_failure(FailureKind::Panic, "late".into(), "raft/src/log.rs", 1);

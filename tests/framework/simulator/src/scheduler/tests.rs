@@ -180,11 +180,11 @@ async fn a_server_event_makes_identical_messages_worth_searching() {
         |scheduler| {
             scheduler.record_action_start(
                 &scheduler.followed_schedule().expect("a schedule").timetable()[0],
-            )
+            );
         },
         |scheduler| assert_eq!(scheduler.allow_faults(AllowedFaults::None), Duration::ZERO),
         |scheduler| {
-            assert_eq!(decision_for(scheduler, &"y".into(), Chance::Lost), Some(Duration::ZERO))
+            assert_eq!(decision_for(scheduler, &"y".into(), Chance::Lost), Some(Duration::ZERO));
         },
     ];
     for (number, change) in changes.into_iter().enumerate() {

@@ -185,6 +185,17 @@ impl Evidence<'_> {
                 first.index, last.index
             ));
         };
+        Some(self.unrecognized_after_restore(write, restore, findings))
+    }
+
+    /// Returns the cause of a duplicate that a server applied after it had restored a snapshot
+    /// from between the write's two entries.
+    fn unrecognized_after_restore(
+        &self,
+        write: &Call<'_>,
+        restore: &Restore<'_>,
+        findings: &mut Findings,
+    ) -> String {
         let name = server_name(restore.snapshot.server);
         let Some(id) = self.id_of(write) else {
             findings.add(
@@ -194,26 +205,26 @@ impl Evidence<'_> {
                     restore.describe()
                 ),
             );
-            return Some(format!(
+            return format!(
                 "{name} applied the duplicate after it had restored a snapshot taken after the first entry. The \
                  session table must be saved in the snapshot, restored from it, and checked when an entry is applied."
-            ));
+            );
         };
         if id.is_in(&restore.snapshot.bytes) {
             findings.add(restore.at, format!("{}, which has the client's ID", restore.describe()));
-            return Some(format!(
+            return format!(
                 "{name} applied the duplicate although its snapshot has the client's ID. The session table \
                  must be restored from the snapshot, and checked when an entry is applied."
-            ));
+            );
         }
         findings.add(
             restore.at,
             format!("{}, which lacks the client's ID {}", restore.describe(), id.text),
         );
-        Some(format!(
+        format!(
             "{name} restored a snapshot without the client's ID, so it could not recognize the retry. The \
              session table must be part of the snapshot."
-        ))
+        )
     }
 
     /// Returns an entry between `first` and `last` that installs another group's record of the

@@ -1,0 +1,403 @@
+//! Follows the chain of groups that wait for each other, until it closes a cycle or ends.
+
+use std::collections::BTreeSet;
+
+use super::{End, Hang, STUCK_AFTER, ShardData, Wait, member};
+use crate::{
+    Message, What, gid_of,
+    history::{
+        contents::{Transfer, contains},
+        shards::Move,
+    },
+};
+
+impl<'e> Hang<'e> {
+    /// Follows the groups that wait for each other, beginning with `first`.
+    pub(super) fn follow_groups(&mut self, first: u64) -> End {
+        if !self.sees_configurations() {
+            let heard = self.evidence.shards.newest_heard(first).unwrap_or(0);
+            self.state(format!("group {first} has received configurations up to {heard}, but none is recognized in any log"));
+            return self.follow_raft(&member(first)).unwrap_or(End(None));
+        }
+        let (mut chain, mut waits) = (vec![first], Vec::<Wait>::new());
+        loop {
+            let gid = chain[chain.len() - 1];
+            if self.is_down(gid) {
+                self.state(format!("the test has shut down group {gid}"));
+                return self.blocked_by_other_shard(&chain);
+            }
+            let evidence = self.evidence;
+            if let Some(cause) = evidence.skipped(gid, evidence.end, &mut self.findings) {
+                return End(Some(cause));
+            }
+            if let Some(end) =
+                self.follow_raft(&member(gid)).or_else(|| self.forgot_configuration(gid))
+            {
+                return end;
+            }
+            let wait = match self.wait_of(gid) {
+                Ok(Some(wait)) => wait,
+                Ok(None) => return self.follow_last_group(&chain, waits.last()),
+                Err(end) => return end,
+            };
+            let cycle = chain.iter().position(|earlier| *earlier == wait.gid);
+            chain.push(wait.gid);
+            waits.push(wait);
+            if let Some(start) = cycle {
+                let names: Vec<String> =
+                    chain[start..].iter().map(|gid| format!("group {gid}")).collect();
+                let rule = self.rule_for_deadlock(&chain[start..], &waits[start..]);
+                let cycle = names[1..].join(", which waits for ");
+                return End(Some(format!("deadlock: {} waits for {cycle}. {rule}", names[0])));
+            }
+        }
+    }
+
+    /// Returns the rule that a cycle of groups breaks. Each group in `cycle` waits for the next one,
+    /// in the way that the entry of `waits` at the same position describes.
+    fn rule_for_deadlock(&self, cycle: &[u64], waits: &[Wait]) -> String {
+        if waits.iter().all(|wait| wait.is_blocked) {
+            return "A server must not hold a lock, or stop applying entries, while it waits for an RPC.".into();
+        }
+        // A group can never catch up with one that is ahead of it and keeps refusing its request.
+        let refused = cycle.iter().zip(waits).find(|(waiter, wait)| {
+            wait.reply.is_some() && self.configuration(**waiter) < self.configuration(wait.gid)
+        });
+        match refused {
+            Some((waiter, Wait { gid, .. })) => format!(
+                "Group {gid} is in a later configuration than group {waiter}, and keeps refusing its request. A \
+                 request from an older configuration must get a reply that lets the sender finish."
+            ),
+            None => {
+                "A group must answer requests for a shard even while it waits for other shards."
+                    .into()
+            }
+        }
+    }
+
+    /// Returns whether no server of the group is running when the run fails.
+    pub(super) fn is_down(&self, gid: u64) -> bool {
+        let mut running = BTreeSet::new();
+        for event in self.evidence.trace.events[..self.evidence.end.event]
+            .iter()
+            .filter(|event| event.topic() == "CRASH")
+        {
+            match event.what() {
+                What::Starts if gid_of(event.server()) == Some(gid) => {
+                    running.insert(event.server())
+                }
+                What::Crashes => running.remove(event.server()),
+                _ => false,
+            };
+        }
+        running.is_empty()
+    }
+
+    /// Returns the newest configuration in a group's log, or 0 if it has none.
+    pub(super) fn configuration(&self, gid: u64) -> u64 {
+        let logged = self.evidence.logged_configurations(&member(gid));
+        logged.iter().map(|(num, _)| *num).max().unwrap_or(0)
+    }
+
+    /// Returns whether the logs show which configuration each group is in. They do not if entries
+    /// cannot be read, or if groups take configurations in a form that is not recognized.
+    fn sees_configurations(&self) -> bool {
+        let evidence = self.evidence;
+        let entries = || {
+            let all = evidence.contents.logs.values().flat_map(|log| &log.entries);
+            all.filter(|entry| gid_of(entry.server).is_some())
+        };
+        let has_none = || {
+            !evidence.contents.logs.is_empty()
+                && evidence.calls.iter().all(|call| call.answer.is_none())
+                && !entries().any(|entry| contains(&entry.bytes, b"server-"))
+        };
+        entries().any(|entry| entry.configuration.is_some()) || has_none()
+    }
+
+    /// Checks whether a group fell back to an older configuration when it restarted.
+    fn forgot_configuration(&mut self, gid: u64) -> Option<End> {
+        let (evidence, newest) = (self.evidence, self.configuration(gid));
+        let logged = evidence.logged_configurations(&member(gid));
+        let (num, entry) = *logged.last().filter(|(num, _)| num + 1 < newest)?;
+        let restores = evidence.restores(entry.server);
+        let restore = restores.iter().rfind(|restore| restore.at < entry.at)?;
+        self.findings.add(restore.at, restore.describe());
+        let what = format!("configuration {num}, after {newest},");
+        self.findings.add(entry.at, evidence.describe_entry(entry, &what));
+        Some(End(Some(format!(
+            "group {gid} went back to an old configuration after it had to restore a snapshot. The configuration \
+             and the state of each shard must be saved in the snapshot and restored from it."
+        ))))
+    }
+
+    /// Returns the group's latest request to another group that arrived long ago and has no reply.
+    pub(super) fn unanswered(&self, gid: u64) -> Option<&'e Message<'e>> {
+        let evidence = self.evidence;
+        let mut calls = evidence.messages.list.iter().filter(|message| Self::leaves(gid, message));
+        let last_reply = calls.clone().filter_map(|message| message.returned).max();
+        calls.rfind(|message| {
+            message.replied.or(message.dropped).is_none()
+                && message.delivered.is_some_and(|at| {
+                    evidence.moment(at).micros + STUCK_AFTER <= evidence.end.micros
+                })
+                && (last_reply < Some(self.recently.event) || message.sent > self.recently.event)
+        })
+    }
+
+    /// Returns whether a message goes from group `gid` to another group that stores shards.
+    pub(super) fn leaves(gid: u64, message: &Message<'_>) -> bool {
+        gid_of(message.from) == Some(gid) && gid_of(message.to).is_some_and(|to| to != gid)
+    }
+
+    /// Finds the group that group `gid` waits for. Returns `Ok(None)` if it waits for no group, and
+    /// `Err` with the result if the investigation ends here.
+    fn wait_of(&mut self, gid: u64) -> Result<Option<Wait>, End> {
+        let (evidence, num) = (self.evidence, self.configuration(gid));
+        let awaited = self.awaited(gid, num);
+        let shard = |from: u64| {
+            awaited
+                .iter()
+                .find(|(.., source)| *source == from)
+                .map(|(shard, num, _)| (*shard, *num))
+        };
+        if let Some(message) = self.unanswered(gid) {
+            let text = format!(
+                "{} sends {} to {}; it arrives, and gets no reply",
+                message.from,
+                self.request(message),
+                message.to
+            );
+            self.findings.add(evidence.moment(message.sent), text);
+            self.findings.blocked.extend([message.from, message.to].map(str::to_owned));
+            let to = gid_of(message.to).unwrap_or(0);
+            return Ok(Some(Wait { gid: to, is_blocked: true, shard: shard(to), reply: None }));
+        }
+        if let Some(&(shard, moved, from)) = awaited.first()
+            && let Some(end) = self.ignored_transfer(gid, shard, moved, from)
+        {
+            return Err(end);
+        }
+        let calls: Vec<&Message<'_>> =
+            self.recent().filter(|message| Self::leaves(gid, message)).collect();
+        let targets: BTreeSet<u64> =
+            calls.iter().filter_map(|message| gid_of(message.to)).collect();
+        if let Some(to) =
+            targets.into_iter().min_by_key(|to| (shard(*to).is_none(), self.configuration(*to)))
+        {
+            let reply = self.repeated_request(gid, to, calls)?;
+            return Ok(Some(Wait { gid: to, is_blocked: false, shard: shard(to), reply }));
+        }
+        if let Some(&(shard, moved, from)) = awaited.first() {
+            self.state(format!("group {gid} lacks shard {shard}, which configuration {moved} moves to it from group {from}"));
+            return Ok(Some(Wait {
+                gid: from,
+                is_blocked: false,
+                shard: Some((shard, moved)),
+                reply: None,
+            }));
+        }
+        // The transfer of an empty shard cannot be recognized in messages. But it cannot have
+        // happened yet if the other group has not reached the configuration that moves the shard.
+        let moves = evidence.shards.all().flat_map(|shard| {
+            evidence.shards.moves(shard).into_iter().map(move |step| (shard, step))
+        });
+        let mut partners =
+            moves.filter(|(_, step)| step.num == num && (step.from == gid || step.to == gid));
+        let partner = |step: &Move| if step.to == gid { step.from } else { step.to };
+        let Some((shard, step)) =
+            partners.find(|(_, step)| self.configuration(partner(step)) < num)
+        else {
+            return Ok(None);
+        };
+        let to = partner(&step);
+        self.state(format!("group {gid} is in configuration {num}, which moves shard {shard} between it and group {to}"));
+        Ok(Some(Wait { gid: to, is_blocked: false, shard: None, reply: None }))
+    }
+
+    /// Adds a line about the request that group `gid` keeps sending to group `to`, and returns the
+    /// reply to it, if any. Returns `Err` with the cause of the hang if the request always goes to
+    /// one server that is not that group's leader.
+    fn repeated_request(
+        &mut self,
+        gid: u64,
+        to: u64,
+        mut calls: Vec<&Message<'_>>,
+    ) -> Result<Option<String>, End> {
+        calls.retain(|message| gid_of(message.to) == Some(to));
+        let (num, leader) =
+            (self.configuration(gid), self.leader(&member(to)).map(|leader| leader.server));
+        let answered =
+            calls.iter().rfind(|message| Some(message.to) == leader && message.returned.is_some());
+        let Some(message) = answered.or(calls.last()) else { return Ok(None) };
+        let (request, server, outcome) = (self.request(message), message.to, self.outcome(message));
+        self.state(format!(
+            "group {gid}, in configuration {num}, keeps sending {request} to {server}; {outcome}"
+        ));
+        let is_only = calls.len() > 3 && calls.iter().all(|other| other.to == server);
+        match leader.filter(|leader| is_only && server != *leader) {
+            Some(leader) => Err(End(Some(format!(
+                "group {gid} calls only {server}, but the leader of that group is {leader}. It must try every \
+                 server of the other group."
+            )))),
+            None => Ok(self.reply(message)),
+        }
+    }
+
+    /// Returns the data that should reach group `gid` with a shard in configuration `num`.
+    pub(super) fn shard_data(&self, gid: u64, shard: u64, num: u64) -> ShardData<'e> {
+        let evidence = self.evidence;
+        let made = evidence.shards.made(num).unwrap_or(evidence.end);
+        let writes = evidence.calls.iter().filter(|call| {
+            call.is_write()
+                && evidence.shards.of_key(call.key) == shard
+                && (call.has_ended(made.event)
+                    || call.answered_by().is_some_and(|by| gid_of(by) != Some(gid)))
+        });
+        let (mut data, mut started) = (ShardData::default(), BTreeSet::new());
+        for write in writes {
+            if write.op == "Put" {
+                started.remove(write.key);
+            }
+            if !write.value.is_empty() && started.insert(write.key) {
+                data.0.entry(write.key).or_default().push(&write.value);
+            }
+        }
+        // Omit keys whose value was last set to the empty string, because an empty value cannot be
+        // found in a payload.
+        data.0.retain(|key, _| started.contains(key));
+        data
+    }
+
+    /// Returns the shards whose data the group should have in configuration `num` but has never
+    /// committed, each with the configuration that moves it and its previous owner.
+    fn awaited(&self, gid: u64, num: u64) -> Vec<(u64, u64, u64)> {
+        let evidence = self.evidence;
+        let Some(log) = evidence.contents.log(&member(gid)) else { return Vec::new() };
+        let logged = evidence.logged_configurations(&member(gid));
+        let awaited = evidence.shards.all().filter_map(|shard| {
+            let step = evidence.shards.moves(shard).into_iter().rfind(|step| step.num <= num);
+            let step = step.filter(|step| step.to == gid)?;
+            let data = self.shard_data(gid, shard, step.num);
+            let mut messages = self.incoming(gid, step.num);
+            let is_installed = if data.0.is_empty() {
+                // An empty shard cannot be recognized in a payload, so any message from its
+                // previous owner counts as its transfer.
+                messages.any(|message| gid_of(message.from) == Some(step.from))
+            } else {
+                let previous = logged.iter().find(|(num, _)| *num + 1 == step.num);
+                let since = previous.map_or(0, |(_, entry)| entry.index);
+                messages.find(|message| data.is_in(&message.bytes)).is_some_and(|arrival| {
+                    log.committed().any(|entry| {
+                        entry.index > since && entry.at >= arrival.at && data.is_in(&entry.bytes)
+                    })
+                })
+            };
+            (!is_installed).then_some((shard, step.num, step.from))
+        });
+        let mut awaited: Vec<_> = awaited.collect();
+        awaited.sort_by_key(|(shard, ..)| *shard != evidence.shards.of_key(self.call.key));
+        awaited
+    }
+
+    /// Returns the messages to the group that may belong to configuration `num`. The test can learn
+    /// of a configuration later than the servers do, so this includes all messages since
+    /// configuration `num - 1` was created.
+    fn incoming(
+        &self,
+        gid: u64,
+        num: u64,
+    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
+        let since = self.evidence.shards.made(num.saturating_sub(1));
+        let transfers = self.evidence.contents.transfers.iter();
+        transfers
+            .filter(move |transfer| Some(transfer.at) > since && gid_of(transfer.to) == Some(gid))
+    }
+
+    /// Returns the messages that brought the shard's data to the group for configuration `num`.
+    fn arrivals(
+        &self,
+        gid: u64,
+        shard: u64,
+        num: u64,
+    ) -> impl DoubleEndedIterator<Item = &'e Transfer<'e>> + use<'e> {
+        let data = self.shard_data(gid, shard, num);
+        self.incoming(gid, num).filter(move |transfer| data.is_in(&transfer.bytes))
+    }
+
+    /// Checks whether a shard's data reached the group, which never committed it.
+    fn ignored_transfer(&mut self, gid: u64, shard: u64, num: u64, source: u64) -> Option<End> {
+        let made = self.evidence.shards.made(num)?;
+        let Transfer { at, from, to, .. } = self
+            .arrivals(gid, shard, num)
+            .next_back()
+            .filter(|transfer| transfer.at > made && gid_of(transfer.from) == Some(source))?;
+        let leader = self.leader(to)?.server;
+        let is_misdirected = self
+            .arrivals(gid, shard, num)
+            .all(|transfer| transfer.at < self.recently || transfer.to != leader);
+        if *at > self.recently && is_misdirected {
+            // The sender never reaches the leader. The diagnosis of the sender's repeated requests
+            // reports that more clearly.
+            return None;
+        }
+        // If the sending group is down or stuck, that explains why the data is not sent again, so
+        // the receiver is not blamed.
+        let lines = self.findings.lines.len();
+        let is_stuck = self.is_down(source)
+            || self.unanswered(source).is_some()
+            || self.follow_raft(from).or_else(|| self.forgot_configuration(source)).is_some();
+        self.findings.lines.truncate(lines);
+        if is_stuck && *at < self.recently {
+            return None;
+        }
+        self.findings.add(*at, format!("shard {shard} goes from {from} to {to} for the last time"));
+        let logged = self.evidence.logged_configurations(to);
+        if let Some((_, entry)) = logged.iter().find(|(logged, _)| *logged == num) {
+            self.findings.add(
+                entry.at,
+                self.evidence.describe_entry(entry, &format!("configuration {num}")),
+            );
+        }
+        let ahead = logged.iter().find(|(later, entry)| *later > num && entry.at < *at);
+        if let Some((later, entry)) = ahead {
+            self.findings.add(
+                entry.at,
+                self.evidence.describe_entry(entry, &format!("configuration {later}")),
+            );
+            return Some(End(Some(format!(
+                "group {gid} committed configuration {later} while it still lacked shard {shard} from configuration \
+                 {num}, and then ignored the data. It must finish a configuration's transfers before it takes the \
+                 next one, or still accept them afterwards."
+            ))));
+        }
+        Some(End(Some(if *at > self.recently {
+            format!(
+                "the data of shard {shard} keeps reaching group {gid}, which never commits it in its log."
+            )
+        } else {
+            format!(
+                "the data of shard {shard} reached group {gid} but was never committed there, and it is not sent \
+                 again. The old owner must keep a shard, also in its snapshots, and offer it until the new owner \
+                 has committed and installed it."
+            )
+        })))
+    }
+
+    /// Returns a cause if the first group in `chain` already has the call's shard, but does not
+    /// serve it while it waits for other shards.
+    fn blocked_by_other_shard(&self, chain: &[u64]) -> End {
+        let (shards, owner) = (&self.evidence.shards, chain[0]);
+        let (shard, num) = (shards.of_key(self.call.key), self.configuration(owner));
+        let is_ready = chain.len() > 1
+            && num >= shards.owned_since(shard)
+            && shards.moves(shard).last().is_none_or(|step| {
+                !self.is_down(step.from) || self.arrivals(owner, shard, step.num).next().is_some()
+            })
+            && self.awaited(owner, num).iter().all(|(other, ..)| *other != shard);
+        End(is_ready.then(|| format!(
+            "group {owner} has shard {shard}, but does not serve it while it waits for a group that is down. It \
+             must serve each shard as soon as that shard has arrived, even if other shards are missing."
+        )))
+    }
+}
