@@ -182,7 +182,7 @@ async fn the_coordinator_waits_until_the_last_worker_has_left() {
     let (noticed, ()) = tokio::join!(know(1), run_worker_session(&service, short));
     assert!(noticed, "the coordinator must notice that the worker has left");
     run_worker_session(&service, async |_| {
-        assert!(!know(1).await, "the worker is still connected")
+        assert!(!know(1).await, "the worker is still connected");
     })
     .await;
     assert!(know(1).await, "the only expected worker has left");

@@ -48,7 +48,7 @@ fn copy_reference_kvraft(files: &mut Files) -> Result<(), Error> {
     })?;
     let suite = Path::new(Lab::SHARDKV.row().suite_folder).join("Cargo.toml");
     edit(files, &suite, |manifest| {
-        depend_on_kvraft_copy(manifest, &format!("../../../{KVRAFT_COPY_FOLDER}"))
+        depend_on_kvraft_copy(manifest, &format!("../../../{KVRAFT_COPY_FOLDER}"));
     })
 }
 

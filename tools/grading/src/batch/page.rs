@@ -74,7 +74,7 @@ fn render_score_histogram(rows: &[SubmissionRow]) -> Markup {
     let mut bars = [0; HISTOGRAM_BARS];
     // A full score belongs in the last bar.
     shares.iter().for_each(|share| {
-        bars[((share * HISTOGRAM_BARS as f64) as usize).min(HISTOGRAM_BARS - 1)] += 1
+        bars[((share * HISTOGRAM_BARS as f64) as usize).min(HISTOGRAM_BARS - 1)] += 1;
     });
     let most = bars.into_iter().max().unwrap_or(1);
     let quartiles =
