@@ -108,7 +108,7 @@ fn the_first_wrong_event_is_found_and_named() {
         (vec![vote_line(5, 1, 0, (4, 2), (9, 1)), vote_line(6, 2, 0, (4, 1), (2, 2))], "§5.4.1"),
         (
             vec![vote_line(5, 1, 0, (0, 0), (0, 0)), vote_line(6, 1, 2, (0, 0), (0, 0))],
-            "has already voted for 0",
+            "has already voted for server 0",
         ),
         (
             vec![

@@ -63,7 +63,10 @@ fn an_invalid_suite_only_causes_a_note() {
     let output = run_lab_with_suites_in(folder.path(), &["test", "TestGOB"]);
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stdout));
     let notes = text(&output.stderr);
-    contains(&notes, &["dead-suite cannot list its tests: exit status: 7", "it uses version 99"]);
+    contains(
+        &notes,
+        &["dead-suite cannot list its tests: exit status: 7", "suite uses version 99"],
+    );
 }
 
 /// If only `lab` has been built, its other commands name the program that is missing.

@@ -208,7 +208,7 @@ fn the_page_opens_at_the_failure() {
         "the page should open at the failure"
     );
     assert!(
-        dom.contains("1 broken lines left out, the first is line 3"),
+        dom.contains("1 unreadable lines of the trace are omitted, starting with line 3"),
         "the page should report the damaged line"
     );
     assert!(!dom.contains("<img"), "text was not escaped, and became HTML");

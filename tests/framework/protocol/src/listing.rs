@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{Kind, TestCase};
 
 /// The protocol version. A suite with a different version is rejected instead of being misread.
-const VERSION: u32 = 1;
+const PROTOCOL_VERSION: u32 = 1;
 
 /// A suite's response to [`LIST_ARGUMENT`](crate::LIST_ARGUMENT).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -32,9 +32,14 @@ pub enum ListingError {
 impl fmt::Display for ListingError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Malformed(error) => write!(f, "it printed no list of tests: {error}"),
+            Self::Malformed(error) => {
+                write!(f, "the suite printed no valid list of tests: {error}")
+            }
             Self::Version(other) => {
-                write!(f, "it uses version {other} of the protocol, not {VERSION}")
+                write!(
+                    f,
+                    "the suite uses version {other} of the protocol, but this program requires version {PROTOCOL_VERSION}"
+                )
             }
         }
     }
@@ -64,7 +69,7 @@ struct OwnedTestCase {
 impl Listing {
     /// Creates the listing of a suite with these tests.
     pub fn new(seedable: bool, tests: Vec<TestCase>) -> Listing {
-        Listing { protocol: VERSION, seedable, tests }
+        Listing { protocol: PROTOCOL_VERSION, seedable, tests }
     }
 
     /// Serializes the listing.
@@ -79,7 +84,7 @@ impl Listing {
     /// Fails if the text is not a listing or has a different protocol version.
     pub fn from_json(text: &str) -> Result<Listing, ListingError> {
         let listing: OwnedListing = serde_json::from_str(text).map_err(ListingError::Malformed)?;
-        if listing.protocol != VERSION {
+        if listing.protocol != PROTOCOL_VERSION {
             return Err(ListingError::Version(listing.protocol));
         }
         Ok(Listing::new(

@@ -167,7 +167,7 @@ pub enum Message {
 }
 
 /// The prefix of a skipped section's line.
-const SKIPPED: &str = "  ... Skipped: ";
+const SKIPPED_LINE_PREFIX: &str = "  ... Skipped: ";
 
 /// One titled section of a test. Most tests have exactly one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -194,14 +194,14 @@ pub struct Section {
 impl Section {
     /// Creates the section of a test that was skipped after `seconds` on the run's clock.
     pub fn skipped(test: String, reason: impl Display, seconds: f64) -> Section {
-        let line = format!("{SKIPPED}{test}: {reason}");
+        let line = format!("{SKIPPED_LINE_PREFIX}{test}: {reason}");
         let (warning, title) = (String::new(), test);
         Section { title, warning, line, seconds, servers: 0, rpcs: 0, bytes: 0, operations: 0 }
     }
 
     /// Returns why `test` was skipped, if this line of its printed report says so.
     pub fn why_skipped_in<'a>(line: &'a str, test: &str) -> Option<&'a str> {
-        line.strip_prefix(SKIPPED)?.strip_prefix(test)?.strip_prefix(": ")
+        line.strip_prefix(SKIPPED_LINE_PREFIX)?.strip_prefix(test)?.strip_prefix(": ")
     }
 
     /// Returns why the section was skipped, or `None` if it ran.

@@ -5,12 +5,12 @@ use std::{env, path::Path};
 
 /// The characters that need no quoting, besides letters and digits of any script. `~` is missing
 /// because a shell expands it at the start of a word.
-const PLAIN: &str = "/._-+:,@%";
+const UNQUOTED_PUNCTUATION: &str = "/._-+:,@%";
 
 /// Returns the value as one shell word, quoted if necessary.
 #[must_use]
 pub fn word(value: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || PLAIN.contains(c);
+    let is_plain = |c: char| c.is_alphanumeric() || UNQUOTED_PUNCTUATION.contains(c);
     if !value.is_empty() && value.chars().all(is_plain) {
         return value.to_owned();
     }
@@ -28,12 +28,12 @@ pub fn path(path: &Path) -> String {
 /// `RAFT=folder` and the other variables to its programs in the environment.
 #[must_use]
 pub fn other_solutions() -> String {
-    variables(|name| env::var(name).ok())
+    format_make_variables(|name| env::var(name).ok())
 }
 
 /// Returns ` NAME=value` for each `make` variable that selects a solution, isolation or disks, and
 /// for which `given` returns a non-empty value.
-fn variables(given: impl Fn(&str) -> Option<String>) -> String {
+fn format_make_variables(given: impl Fn(&str) -> Option<String>) -> String {
     let variable = |name: String| {
         Some(format!(" {name}={}", word(&given(&name).filter(|value| !value.is_empty())?)))
     };
@@ -72,13 +72,13 @@ mod tests {
     fn a_printed_command_repeats_the_solution_variables() {
         let all = " RAFT=raft KVRAFT=kvraft SHARDCTRLER=shardctrler SHARDKV=shardkv \
             KVSRV1=kvsrv1 KVRAFT1=kvraft1 SHARDKV1=shardkv1 ISOLATE=isolate DISK=disk";
-        assert_eq!(variables(|name| Some(name.to_lowercase())), all);
+        assert_eq!(format_make_variables(|name| Some(name.to_lowercase())), all);
         let one = |name: &str| match name {
             "RAFT" => Some("my raft".to_owned()),
             "DISK" => Some(String::new()),
             _ => None,
         };
-        assert_eq!(variables(one), " RAFT='my raft'");
+        assert_eq!(format_make_variables(one), " RAFT='my raft'");
     }
 
     #[test]

@@ -5,16 +5,16 @@ use std::time::Duration;
 use crate::{
     Call, Rule, Violation,
     group::Group,
-    messages::{Command, Reply},
+    messages::{CommandHash, Reply},
     server::{StateBeforeRequest, TermObservation},
     stale,
     timers::{self, TimerReset},
 };
 
 /// The time within which a leader must step down after it receives a reply with a higher term.
-const STEP_DOWN_WITHIN: Duration = Duration::from_millis(150);
+const STEP_DOWN_DELAY_MAX: Duration = Duration::from_millis(150);
 /// The time within which a committed entry is expected to reach the service.
-const APPLIED_WITHIN: Duration = Duration::from_secs(1);
+const APPLY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// Checks the term in a server's reply to a leader's request. `asked` is the term of that request.
 pub(crate) fn check_reply_term(
@@ -33,7 +33,7 @@ pub(crate) fn check_reply_term(
         if std::mem::replace(&mut group.servers[call.to].answered_below, asked) == asked {
             let why = || {
                 format!(
-                    "server {name} keeps answering in term {term} to server {leader}, although that server leads the higher term {asked}"
+                    "server {name} keeps answering in term {term} to server {leader}, although server {leader} is the leader of the higher term {asked}"
                 )
             };
             group.suspicions.note(call.to, at, Rule::AdoptTerm, why);
@@ -47,11 +47,11 @@ pub(crate) fn check_reply_term(
         };
         group.suspicions.note(call.to, at, Rule::AnswerTerm, why);
     } else if term > asked {
-        group.obeyed.note(Rule::AnswerTerm);
+        group.obeyed.increment(Rule::AnswerTerm);
     } else {
-        group.obeyed.note(Rule::RisingTerm);
+        group.obeyed.increment(Rule::RisingTerm);
         if known < asked {
-            group.obeyed.note(Rule::AdoptTerm);
+            group.obeyed.increment(Rule::AdoptTerm);
         }
         timers::record_timer_reset(group, call.to, TimerReset::Leader(call.from), at);
     }
@@ -81,7 +81,7 @@ pub(crate) fn record_leader_request(group: &mut Group, leader: usize, term: u64,
     }
     if let Some((higher, when)) = group.servers[leader].outdated
         && higher > term
-        && when + STEP_DOWN_WITHIN < at
+        && when + STEP_DOWN_DELAY_MAX < at
     {
         let (name, when) = (group.name(leader).to_owned(), when.as_secs_f64());
         let why = || {
@@ -101,18 +101,21 @@ pub(crate) fn check_applied_entry(
     at: Duration,
 ) -> Option<Violation> {
     group.is_applying = true;
-    let before_first =
-        group.indices.before_first().filter(|_| group.indices.commit_indices_agree())?;
-    let entry = group.log_index(index)?;
+    let before_first = group
+        .indices
+        .index_before_first_entry()
+        .filter(|_| group.indices.commit_indices_agree())?;
+    let entry = group.to_log_index(index)?;
     let (majority, servers) = (group.majority(), group.servers.len());
     let server = &mut group.servers[number];
-    server.applied.applies(entry, at);
+    server.applied.record_apply(entry, at);
     let campaign = &server.campaign;
-    let by_itself = if campaign.leads { campaign.accepted_by(majority) } else { i64::MIN };
+    let by_itself =
+        if campaign.leads { campaign.highest_index_accepted_by(majority) } else { i64::MIN };
     if entry <= server.commit_max.max(by_itself) || server.asks_itself {
-        group.obeyed.note(Rule::Apply);
+        group.obeyed.increment(Rule::Apply);
         if !campaign.leads {
-            group.obeyed.note(Rule::FollowerCommit);
+            group.obeyed.increment(Rule::FollowerCommit);
         }
         return None;
     }
@@ -120,7 +123,7 @@ pub(crate) fn check_applied_entry(
     if campaign.leads && server.term.term == term {
         let have = 1 + campaign.matched.iter().filter(|&&last| last >= entry).count();
         let why = format!(
-            "server {name} applies entry {entry} as the leader of term {term}, but at most {have} of {servers} servers have accepted the entry: a majority is {majority}"
+            "server {name} applies entry {entry} as the leader of term {term}, but at most {have} of {servers} servers have accepted the entry, and a majority is {majority} servers"
         );
         return Some(Violation::new(Rule::Replicated, why));
     }
@@ -131,7 +134,7 @@ pub(crate) fn check_applied_entry(
     let why = format!(
         "server {name} applies entry {entry}{when}, but leaders have confirmed to it only that entries up to {last} are committed"
     );
-    Some(stale::mention(group, number, Violation::new(Rule::FollowerCommit, why)))
+    Some(stale::mention_stale_request(group, number, Violation::new(Rule::FollowerCommit, why)))
 }
 
 /// Checks that the command that a server has applied is the one that the leader sent at this index.
@@ -142,12 +145,12 @@ pub(crate) fn check_applied_command(
     command: &[u8],
 ) -> Option<Violation> {
     let (term, sent) = *group.commands.get(usize::try_from(index.checked_sub(1)?).ok()?)?;
-    let entry = group.log_index(index)?;
+    let entry = group.to_log_index(index)?;
     let server = &group.servers[number];
     if server.log.term(entry) != Some(term) || !server.log.is_acknowledged(entry) {
         return None;
     }
-    let is_it = Command::of(command).0 == sent;
+    let is_it = CommandHash::from_bytes(command).0 == sent;
     // A solution may wrap commands in its own type, so that the bytes that it sends differ from
     // those that it applies. If even the first command differs, this check is disabled.
     let are_plain = *group.are_plain.get_or_insert(is_it);
@@ -155,10 +158,10 @@ pub(crate) fn check_applied_command(
         return None;
     }
     let why = format!(
-        "server {} has accepted the leader's log up to entry {entry} of term {term}, but applies a different command at that index: it did not check the previous entry's term, or it kept a conflicting entry",
+        "server {} has accepted the leader's log up to entry {entry} of term {term}, but applies a different command at that index. Either this server did not check the previous entry's term, or it kept a conflicting entry",
         server.name
     );
-    Some(Violation::new(Rule::Conflict, why).or(Some(Rule::EntryBefore)))
+    Some(Violation::new(Rule::Conflict, why).with_alternative_rule(Some(Rule::EntryBefore)))
 }
 
 /// After a test has failed, looks for entries that were committed but not applied.
@@ -172,14 +175,14 @@ pub(crate) fn find_unapplied_entries(group: &mut Group, at: Duration) {
     for number in 0..group.servers.len() {
         let server = &group.servers[number];
         let Some((committed, applied)) =
-            server.applied.unapplied_since(at.saturating_sub(APPLIED_WITHIN))
+            server.applied.unapplied_since(at.saturating_sub(APPLY_DELAY_MAX))
         else {
             continue;
         };
         let name = server.name.clone();
         let why = || {
             format!(
-                "messages show that server {name} has committed entry {committed}, but its service has received only up to {applied}, and nothing more for a second"
+                "messages show that server {name} has committed entry {committed}, but its service has received entries only up to index {applied}, and no further entry for at least a second"
             )
         };
         group.suspicions.note(number, at, Rule::Apply, why);

@@ -6,14 +6,14 @@ use crate::{
     Call, Rule, Violation, all_servers,
     group::Group,
     messages::{Entry, LogPosition, Reply},
-    request_vote::entry,
+    request_vote::describe_entry,
     server::{StateBeforeRequest, TermObservation},
     stale::{self, StaleRequest},
 };
 
 /// The fields of an AppendEntries request.
 #[derive(Clone, Copy)]
-pub(crate) struct Append<'a> {
+pub(crate) struct AppendEntriesFields<'a> {
     pub(crate) term: u64,
     pub(crate) prev: Option<LogPosition>,
     pub(crate) entries: Option<&'a [Entry]>,
@@ -21,14 +21,14 @@ pub(crate) struct Append<'a> {
     pub(crate) commit: Option<i64>,
 }
 
-impl<'a> Append<'a> {
+impl<'a> AppendEntriesFields<'a> {
     /// Returns the previous entry's position and the new entries, if both are readable.
-    fn read(self) -> Option<(LogPosition, &'a [Entry])> {
+    fn prev_and_entries(self) -> Option<(LogPosition, &'a [Entry])> {
         Some((self.prev?, self.entries?))
     }
 
     /// Returns the index of the last entry that the request carries or confirms.
-    pub(crate) fn last(self) -> Option<i64> {
+    pub(crate) fn last_index(self) -> Option<i64> {
         Some(self.prev?.index + self.count? as i64)
     }
 }
@@ -39,18 +39,20 @@ pub(crate) fn record_arrival(
     group: &mut Group,
     number: u64,
     call: &Call,
-    append: Append<'_>,
+    append: AppendEntriesFields<'_>,
     at: Duration,
 ) -> Option<LogPosition> {
-    let before_first = group.indices.before_first();
+    let before_first = group.indices.index_before_first_entry();
     let server = &mut group.servers[call.to];
     server.appends += 1;
     if append.term < server.term.term {
         // A request from an older term must have no effect.
-        if let Some((prev, entries)) = append.read() {
+        if let Some((prev, entries)) = append.prev_and_entries() {
             let last = prev.index + entries.len() as i64;
-            let conflicts =
-                server.log.conflict(prev, entries).is_some_and(|place| place.index > prev.index);
+            let conflicts = server
+                .log
+                .first_conflict(prev, entries)
+                .is_some_and(|place| place.index > prev.index);
             if conflicts || !entries.is_empty() && server.end_max.is_some_and(|end| end < last) {
                 server.stale = Some(StaleRequest {
                     rule: Rule::OldLeader,
@@ -64,28 +66,28 @@ pub(crate) fn record_arrival(
         return None;
     }
     server.log.by = server.log.by.max(append.term);
-    let last = append.last().unwrap_or(i64::MAX);
+    let last = append.last_index().unwrap_or(i64::MAX);
     let commit = append.commit.unwrap_or(i64::MAX);
     server.confirmed.record_arrival(number, append.term, last, commit);
-    server.commit_max = server.commit_max.max(server.confirmed.committed());
+    server.commit_max = server.commit_max.max(server.confirmed.commit_index_max());
     if server.incarnation == 0 && server.end_max.is_none() && server.appends == 1 {
         // This is the follower's first request, so its log must still be empty.
         server.end_max = before_first.filter(|_| server.campaign.term == 0);
     }
     let end_max = server.end_max;
     server.end_max = server.end_max.map(|end| end.max(last));
-    let Some((prev, entries)) = append.read() else {
-        server.log.forget();
+    let Some((prev, entries)) = append.prev_and_entries() else {
+        server.log.forget_entries();
         return None;
     };
-    if server.log.is_beyond(prev, entries) {
-        server.log.forget();
+    if server.log.request_ends_before_known_entries(prev, entries) {
+        server.log.forget_entries();
     }
-    let conflict = server.log.conflict(prev, entries);
+    let conflict = server.log.first_conflict(prev, entries);
     if let Some(conflict) = conflict {
         server.log.truncate_from(conflict.index);
         if conflict.index > prev.index {
-            group.obeyed.note(Rule::Conflict);
+            group.obeyed.increment(Rule::Conflict);
         }
     }
     let is_short =
@@ -98,18 +100,18 @@ pub(crate) fn check_reply(
     group: &mut Group,
     number: u64,
     call: &Call,
-    append: Append<'_>,
+    append: AppendEntriesFields<'_>,
     (before, reply): (StateBeforeRequest, Reply),
     at: Duration,
 ) -> Option<Violation> {
-    let Append { term, .. } = append;
+    let AppendEntriesFields { term, .. } = append;
     let is_accepted =
         reply.success.unwrap_or(reply.is_free_of_conflict && reply.term == Some(term));
     let is_unknown =
         reply.success.is_none() && !(reply.is_free_of_conflict && reply.term.is_some());
     all_servers::check_reply_term(group, call, term, (before, reply), at);
     let server = &mut group.servers[call.to];
-    server.confirmed.answers(number, is_accepted || is_unknown);
+    server.confirmed.record_answer(number, is_accepted || is_unknown);
     let is_heartbeat = append.count == Some(0);
     if !is_accepted {
         // If the server replied with a rejection, it has ignored the old leader's entries, so that
@@ -121,9 +123,9 @@ pub(crate) fn check_reply(
         group.checks_heartbeats |=
             is_heartbeat && reply.success == Some(false) && reply.term == Some(term);
         if term < before.term.term {
-            group.obeyed.note(Rule::OldLeader);
+            group.obeyed.increment(Rule::OldLeader);
         } else if call.conflict.is_some() {
-            group.obeyed.note(Rule::EntryBefore);
+            group.obeyed.increment(Rule::EntryBefore);
         }
         return None;
     }
@@ -131,8 +133,8 @@ pub(crate) fn check_reply(
     // If the follower accepted a heartbeat although its log does not match the heartbeat's previous
     // entry, its reply proves nothing about its log or its commit index.
     let is_unchecked = is_heartbeat && call.conflict.is_some();
-    if let (Some(last), Some(commit), false) = (append.last(), append.commit, is_unchecked) {
-        server.applied.commits(commit.min(last), at);
+    if let (Some(last), Some(commit), false) = (append.last_index(), append.commit, is_unchecked) {
+        server.applied.record_commit(commit.min(last), at);
     }
     let broken = check_stale_leader(group, call, term, (before, reply))
         .or_else(|| check_missing_previous_entry(group, call, append, before, at));
@@ -145,15 +147,15 @@ pub(crate) fn check_reply(
     // request arrived.
     if broken.is_none()
         && term == server.log.by
-        && let Some((prev, entries)) = append.read()
+        && let Some((prev, entries)) = append.prev_and_entries()
     {
         let last = prev.index + entries.len() as i64;
-        if server.log.last().is_some_and(|known| known.index > last) {
-            group.obeyed.note(Rule::KeepEntries);
+        if server.log.last_known_entry().is_some_and(|known| known.index > last) {
+            group.obeyed.increment(Rule::KeepEntries);
         }
         if shows_log {
             server.log.record_entries(prev, entries);
-            server.log.acknowledged(last, server.incarnation);
+            server.log.record_acknowledgement(last, server.incarnation);
             server.stale = None;
         }
     }
@@ -174,12 +176,11 @@ fn check_stale_leader(
     }
     let (follower, leader, at) = (group.name(call.to), group.name(call.from), at.as_secs_f64());
     let why = format!(
-        "server {follower} accepts entries of {leader} from term {term}, but was already in term {known} at {at:.3} s"
+        "server {follower} accepts entries that server {leader} sent in term {term}, but was already in term {known} at {at:.3} s"
     );
-    Some(
-        Violation::new(Rule::OldLeader, why)
-            .or(group.servers[call.to].may_have_lost(before.term, reply.term)),
-    )
+    Some(Violation::new(Rule::OldLeader, why).with_alternative_rule(
+        group.servers[call.to].rule_broken_if_term_was_lost(before.term, reply.term),
+    ))
 }
 
 /// Detects that new entries were accepted although the previous entry is missing or has another
@@ -187,20 +188,23 @@ fn check_stale_leader(
 fn check_missing_previous_entry(
     group: &mut Group,
     call: &Call,
-    append: Append<'_>,
+    append: AppendEntriesFields<'_>,
     before: StateBeforeRequest,
     at: Duration,
 ) -> Option<Violation> {
-    let (prev, entries) = append.read()?;
+    let (prev, entries) = append.prev_and_entries()?;
     // Another request may have repaired the log in the meantime.
     if before.appends != group.servers[call.to].appends {
         return None;
     }
     let LogPosition { term, index } = call.conflict?;
-    let (follower, prev) = (group.name(call.to).to_owned(), entry(prev));
+    let (follower, prev) = (group.name(call.to).to_owned(), describe_entry(prev));
     let instead = match term {
-        0 => format!("no valid request has given it entries past index {index}"),
-        _ => format!("it was last seen with {} there", entry(LogPosition { term, index })),
+        0 => format!("no valid request has given this server any entry past index {index}"),
+        _ => format!(
+            "its own log was last known to have {} instead",
+            describe_entry(LogPosition { term, index })
+        ),
     };
     if entries.is_empty() {
         // Accepting a heartbeat may only mean that the follower recognizes the leader.
@@ -210,5 +214,5 @@ fn check_missing_previous_entry(
         return None;
     }
     let why = format!("server {follower} accepts entries that follow {prev}, but {instead}");
-    Some(stale::mention(group, call.to, Violation::new(Rule::EntryBefore, why)))
+    Some(stale::mention_stale_request(group, call.to, Violation::new(Rule::EntryBefore, why)))
 }

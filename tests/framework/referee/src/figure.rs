@@ -45,7 +45,7 @@ rules! {
     StoredTerm = 2 "Persistent state", "§5.1", "a server remembers its term and its vote after a restart";
     StoredLog = 2 "Persistent state", "§5.3", "a server still has its accepted entries after a restart";
     Apply = 2 "All Servers 1", "§5.3", "every committed entry is applied";
-    AdoptTerm = 2 "All Servers 2", "§5.1", "a higher term is adopted";
+    AdoptTerm = 2 "All Servers 2", "§5.1", "a server that sees a higher term adopts that term";
     StepDown = 2 "All Servers 2", "§5.1", "a leader steps down when a reply has a higher term";
     AnswerTerm = 2 "RequestVote 1, AppendEntries 1", "§5.1", "a reply contains the server's current term, so that the caller can update its own";
     OldCandidate = 2 "RequestVote 1", "§5.1", "a server rejects a vote request from an older term";
@@ -64,10 +64,10 @@ rules! {
     Majority = 2 "Candidates", "§5.2", "a candidate leads when a majority has voted for it in this term";
     AppendOnly = 2 "Leaders", "§5.3", "entries with the same index and term have the same command";
     BackUp = 2 "Leaders 3", "§5.3", "after a refusal the leader goes back in its log and tries again";
-    Replicated = 2 "Leaders, match_index", "§5.3", "a leader commits what a majority has accepted";
-    OwnTerm = 2 "Leaders, last sentence", "§5.4.2", "a leader counts replicas of an entry of its own term only";
+    Replicated = 2 "Leaders, match_index", "§5.3", "a leader commits only entries that a majority has accepted";
+    OwnTerm = 2 "Leaders, last sentence", "§5.4.2", "a leader commits an entry by counting its replicas only if the entry is of the leader's own term";
     OldSnapshot = 13 "InstallSnapshot 1", "§5.1", "a snapshot from a leader of an older term is ignored";
-    Ahead = 13 "InstallSnapshot 5 and 8", "§7", "a snapshot never sets the service back";
+    Ahead = 13 "InstallSnapshot 5 and 8", "§7", "a snapshot never replaces a newer state of the service";
     KeepBehindSnapshot = 13 "InstallSnapshot 6", "§7", "entries after a snapshot that matches the log are kept";
     DiscardLog = 13 "InstallSnapshot 7", "§7", "a log that conflicts with a snapshot is discarded";
 }
@@ -84,13 +84,13 @@ impl Default for ObeyedCounts {
 
 impl ObeyedCounts {
     /// Counts one occasion on which `rule` was obeyed.
-    pub(crate) fn note(&self, rule: Rule) {
+    pub(crate) fn increment(&self, rule: Rule) {
         let times = &self.0[rule as usize];
         times.set(times.get().saturating_add(1));
     }
 
     /// Returns how often `rule` was obeyed.
-    pub(crate) fn times(&self, rule: Rule) -> u32 {
+    pub(crate) fn count(&self, rule: Rule) -> u32 {
         self.0[rule as usize].get()
     }
 }

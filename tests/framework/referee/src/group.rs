@@ -51,7 +51,7 @@ pub(crate) struct IndexConvention {
 
 impl IndexConvention {
     /// Infers RequestVote's "no entry yet" value from a candidate whose log is empty.
-    pub(crate) fn ends(&mut self, last: Option<LogPosition>) {
+    pub(crate) fn infer_from_request_vote(&mut self, last: Option<LogPosition>) {
         if let Some(LogPosition { term: 0, index }) = last {
             self.vote.get_or_insert(index);
         }
@@ -59,7 +59,11 @@ impl IndexConvention {
 
     /// Infers the "no entry yet" values from an AppendEntries request. The first request of a run
     /// is sent before anything can be committed, so its commit index is that value.
-    pub(crate) fn follow(&mut self, prev: Option<LogPosition>, commit: Option<i64>) {
+    pub(crate) fn infer_from_append_entries(
+        &mut self,
+        prev: Option<LogPosition>,
+        commit: Option<i64>,
+    ) {
         if self.commit.is_none() {
             self.commit = commit;
         }
@@ -69,7 +73,7 @@ impl IndexConvention {
     }
 
     /// Returns the index before the first entry, as AppendEntries uses it.
-    pub(crate) fn before_first(&self) -> Option<i64> {
+    pub(crate) fn index_before_first_entry(&self) -> Option<i64> {
         self.append
     }
 
@@ -107,8 +111,8 @@ impl Group {
 
     /// Records a server's crash. If `is_stored` is false, the server has saved nothing and loses
     /// all its state.
-    pub(crate) fn crashed(&mut self, server: usize, is_stored: bool) {
-        self.servers[server].crashed(is_stored);
+    pub(crate) fn record_crash(&mut self, server: usize, is_stored: bool) {
+        self.servers[server].record_crash(is_stored);
         if !is_stored {
             self.commands.clear();
         }
@@ -116,9 +120,9 @@ impl Group {
 
     /// Converts an index that a service has seen (the first is 1) to the index that messages use.
     /// Returns `None` if the relation between the two is unknown.
-    pub(crate) fn log_index(&self, index: u64) -> Option<i64> {
+    pub(crate) fn to_log_index(&self, index: u64) -> Option<i64> {
         self.indices
-            .before_first()
+            .index_before_first_entry()
             .filter(|_| !self.has_entries_without_commands)?
             .checked_add_unsigned(index)
     }

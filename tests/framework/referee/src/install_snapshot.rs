@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::{
-    Call, Rule, Violation, group::Group, messages::LogPosition, request_vote::entry,
+    Call, Rule, Violation, group::Group, messages::LogPosition, request_vote::describe_entry,
     stale::StaleRequest,
 };
 
@@ -37,20 +37,20 @@ pub(crate) fn record_arrival(
     match last {
         Some(LogPosition { term, index }) if server.log.term(index) == Some(term) => {
             server.log.has_snapshot = true;
-            if server.log.last().is_some_and(|known| known.index > index) {
-                group.obeyed.note(Rule::KeepBehindSnapshot);
+            if server.log.last_known_entry().is_some_and(|known| known.index > index) {
+                group.obeyed.increment(Rule::KeepBehindSnapshot);
             }
         }
         _ => {
             server.conflicting_snapshot = last;
-            server.log.forget();
+            server.log.forget_entries();
         }
     }
 }
 
 /// Checks a snapshot that the leader of `term` sends. The term that the request gives for the
 /// snapshot's `last` entry must be the term of that entry in the leader's log.
-pub(crate) fn check_sent(
+pub(crate) fn check_sent_snapshot(
     group: &mut Group,
     leader: usize,
     term: u64,
@@ -66,10 +66,10 @@ pub(crate) fn check_sent(
     else {
         return;
     };
-    let (name, last) = (group.name(leader).to_owned(), entry(last));
+    let (name, last) = (group.name(leader).to_owned(), describe_entry(last));
     let why = || {
         format!(
-            "server {name} sends a snapshot up to {last}, but that entry has term {known}: an entry keeps its term when it is in a snapshot"
+            "server {name} sends a snapshot up to {last}, but in its log that entry has term {known}. An entry must keep its term when it is in a snapshot"
         )
     };
     group.suspicions.note(leader, at, Rule::EntryBefore, why);
@@ -85,44 +85,45 @@ pub(crate) fn check_conflict_discarded(
 ) {
     let Some(snapshot) = group.servers[candidate].conflicting_snapshot else { return };
     if last.term >= snapshot.term || last.index <= snapshot.index {
-        return group.obeyed.note(Rule::DiscardLog);
+        return group.obeyed.increment(Rule::DiscardLog);
     }
-    let (name, snapshot, last) = (group.name(candidate).to_owned(), entry(snapshot), entry(last));
+    let (name, snapshot, last) =
+        (group.name(candidate).to_owned(), describe_entry(snapshot), describe_entry(last));
     let why = || {
         format!(
-            "server {name} has received a snapshot up to {snapshot}, but its log still ends with {last}: a log that conflicts with a snapshot is discarded"
+            "server {name} has received a snapshot up to {snapshot}, but its log still ends with {last}. A server must discard a log that conflicts with a snapshot"
         )
     };
     group.suspicions.note(candidate, at, Rule::DiscardLog, why);
 }
 
 /// Checks a snapshot up to `index` that a server has delivered to its service. Indexes start at 1.
-pub(crate) fn check_applied(
+pub(crate) fn check_applied_snapshot(
     group: &mut Group,
     number: usize,
     index: u64,
     at: Duration,
 ) -> Option<Violation> {
-    let last = group.log_index(index)?;
+    let last = group.to_log_index(index)?;
     let server = &mut group.servers[number];
-    let before = server.applied.last();
-    server.applied.applies(last, at);
+    let before = server.applied.applied_index();
+    server.applied.record_apply(last, at);
     // A snapshot that ends exactly at the applied index changes nothing, so only an older snapshot
     // is a violation.
     if last < before {
         let name = &server.name;
         let why = format!(
-            "server {name} has applied up to {before}, and then delivers an older snapshot up to {last}"
+            "server {name} has applied up to entry {before}, and then delivers an older snapshot up to entry {last} to its service"
         );
         return Some(Violation::new(Rule::Ahead, why));
     }
-    group.obeyed.note(Rule::Ahead);
-    from_old_leader(group, number, last).filter(|_| last > before)
+    group.obeyed.increment(Rule::Ahead);
+    check_snapshot_from_old_leader(group, number, last).filter(|_| last > before)
 }
 
 /// Returns a violation if the snapshot up to `last` that server `number` has delivered to its
 /// service can only have come from the leader of an older term.
-fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Violation> {
+fn check_snapshot_from_old_leader(group: &Group, number: usize, last: i64) -> Option<Violation> {
     let server = &group.servers[number];
     let request =
         server.stale.filter(|request| request.rule == Rule::OldSnapshot && request.last == last)?;
@@ -132,10 +133,13 @@ fn from_old_leader(group: &Group, number: usize, last: i64) -> Option<Violation>
         return None;
     }
     let why = format!(
-        "server {} installs {}, although it was in term {} already",
+        "server {} installs {}, although the installing server was already in term {}",
         server.name,
         request.describe(group),
         server.term.term
     );
-    Some(Violation::new(Rule::OldSnapshot, why).or(server.may_have_lost(server.term, None)))
+    Some(
+        Violation::new(Rule::OldSnapshot, why)
+            .with_alternative_rule(server.rule_broken_if_term_was_lost(server.term, None)),
+    )
 }

@@ -4,19 +4,19 @@ use std::time::Duration;
 
 use crate::{
     Call, Rule, Violation, all_servers,
-    append_entries::Append,
+    append_entries::AppendEntriesFields,
     group::Group,
     messages::{Entry, LogPosition, Request},
-    request_vote::entry,
+    request_vote::describe_entry,
     stale,
 };
 
 /// The time within which a leader must react to a reply that it has received.
-const REACTION_WITHIN: Duration = Duration::from_millis(50);
+const LEADER_REACTION_DELAY_MAX: Duration = Duration::from_millis(50);
 
 /// A leader that has moved back through a follower's log this many times, by one entry each time,
 /// is suspected of backing up too slowly. Fewer steps may only mean that each term has few entries.
-const SINGLE_BACKUPS_MAX: u32 = 20;
+const SINGLE_ENTRY_BACKTRACKS_MAX: u32 = 20;
 
 /// Checks that a server that acts as the leader of `term` has won its election.
 pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Option<Violation> {
@@ -37,10 +37,10 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
     }
     let votes = 1 + campaign.votes.iter().filter(|&&vote| vote).count();
     if votes >= majority {
-        group.obeyed.note(Rule::Majority);
+        group.obeyed.increment(Rule::Majority);
         let candidates = group.elections.iter().filter(|candidacy| candidacy.term == term);
         if candidates.count() == 1 {
-            group.obeyed.note(Rule::Random);
+            group.obeyed.increment(Rule::Random);
         }
     }
     // The server may have votes that the referee cannot see: its own vote, if it requests that by
@@ -51,7 +51,7 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
         return None;
     }
     let why = format!(
-        "server {} leads term {term} although only {votes} of {servers} votes of this term have reached it: a majority is {majority}",
+        "server {} leads term {term} although only {votes} of {servers} votes of this term have reached it, and a majority is {majority} votes",
         server.name
     );
     Some(Violation::new(Rule::Majority, why))
@@ -61,23 +61,23 @@ pub(crate) fn check_elected(group: &mut Group, leader: usize, term: u64) -> Opti
 pub(crate) fn check_append_request(
     group: &mut Group,
     call: &Call,
-    append: Append<'_>,
+    append: AppendEntriesFields<'_>,
     at: Duration,
 ) -> Option<Violation> {
-    group.indices.follow(append.prev, append.commit);
-    let Append { term, prev, entries, commit, .. } = append;
+    group.indices.infer_from_append_entries(append.prev, append.commit);
+    let AppendEntriesFields { term, prev, entries, commit, .. } = append;
     group.has_entries_without_commands |=
         entries.is_some_and(|all| all.iter().any(|entry| entry.is_empty));
     let broken = check_elected(group, call.from, term);
     all_servers::record_leader_request(group, call.from, term, at);
     let refused = group.servers[call.from].campaign.refused[call.to];
     if refused.zip(prev).is_some_and(|((refused, _), prev)| prev.index < refused) {
-        group.obeyed.note(Rule::BackUp);
+        group.obeyed.increment(Rule::BackUp);
     }
     let leader = &mut group.servers[call.from];
     leader.record_term(term, at);
     if leader.leads.is_some_and(|(known, _)| known == term) {
-        leader.sent = leader.sent.max(append.last());
+        leader.sent = leader.sent.max(append.last_index());
     }
     leader.end_max = None;
     // A request from the sender's earlier term may be sent late, after a newer leader has changed
@@ -87,14 +87,14 @@ pub(crate) fn check_append_request(
     }
     leader.log.by = leader.log.by.max(term);
     let (Some(prev), Some(entries)) = (prev, entries) else { return broken };
-    let conflict = leader.log.conflict(prev, entries);
+    let conflict = leader.log.first_conflict(prev, entries);
     let was_accepted = conflict.is_some_and(|place| leader.log.is_acknowledged(place.index));
     if let Some(place) = conflict {
         leader.log.truncate_from(place.index);
     }
     leader.log.record_entries(prev, entries);
     if conflict.is_none() && !entries.is_empty() {
-        group.obeyed.note(Rule::AppendOnly);
+        group.obeyed.increment(Rule::AppendOnly);
     }
     broken
         .or_else(|| Some(replaced_entry_finding(group, call.from, conflict?, prev, was_accepted)))
@@ -105,14 +105,14 @@ pub(crate) fn check_append_request(
 /// Notes a suspicion if the leader resent entries that it knew the follower had rejected.
 fn note_resent_rejected_entries(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
     let refused = group.servers[call.from].campaign.refused[call.to];
-    if refused
-        .is_some_and(|(refused, when)| refused == prev.index && when + REACTION_WITHIN < call.sent)
-    {
+    if refused.is_some_and(|(refused, when)| {
+        refused == prev.index && when + LEADER_REACTION_DELAY_MAX < call.sent
+    }) {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
-                "server {leader} sends entries after {} to server {follower} again, although that server has refused them",
-                entry(prev)
+                "server {leader} sends entries after {} to server {follower} again, although server {follower} has already refused these entries",
+                describe_entry(prev)
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -121,7 +121,7 @@ fn note_resent_rejected_entries(group: &mut Group, call: &Call, prev: LogPositio
 
 /// Records that the entries after `prev` were rejected. Backing up one entry at a time is correct,
 /// but too slow for long logs.
-fn record_backup(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
+fn record_backtracking_step(group: &mut Group, call: &Call, prev: LogPosition, at: Duration) {
     let lowest = &mut group.servers[call.from].campaign.lowest[call.to];
     let steps = match *lowest {
         Some((index, _)) if index <= prev.index => return,
@@ -129,11 +129,11 @@ fn record_backup(group: &mut Group, call: &Call, prev: LogPosition, at: Duration
         _ => 0,
     };
     *lowest = Some((prev.index, steps));
-    if steps >= SINGLE_BACKUPS_MAX {
+    if steps >= SINGLE_ENTRY_BACKTRACKS_MAX {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
         let why = || {
             format!(
-                "server {leader} has gone back {steps} entries for server {follower}, at most one for each refusal: that is allowed, but too slow for long logs"
+                "server {leader} has gone back {steps} entries to find where the log of server {follower} matches its own, by only one entry per refused request. That is allowed, but too slow for long logs"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -149,14 +149,14 @@ pub(crate) fn note_resent_snapshot(
     at: Duration,
 ) {
     let installed = group.servers[call.from].campaign.installed[call.to];
-    if let Some((place, when)) =
-        installed.filter(|(place, when)| Some(*place) == last && *when + REACTION_WITHIN < at)
+    if let Some((place, when)) = installed
+        .filter(|(place, when)| Some(*place) == last && *when + LEADER_REACTION_DELAY_MAX < at)
     {
         let (leader, follower) = (group.name(call.from).to_owned(), group.name(call.to).to_owned());
-        let (last, when) = (entry(place), when.as_secs_f64());
+        let (last, when) = (describe_entry(place), when.as_secs_f64());
         let why = || {
             format!(
-                "server {leader} sends its snapshot up to {last} to server {follower} again, although that server acknowledged the snapshot at {when:.3} s"
+                "server {leader} sends its snapshot up to {last} to server {follower} again, although server {follower} acknowledged the snapshot at {when:.3} s"
             )
         };
         group.suspicions.note(call.from, at, Rule::BackUp, why);
@@ -172,23 +172,23 @@ fn replaced_entry_finding(
     prev: LogPosition,
     was_accepted: bool,
 ) -> Violation {
-    let (name, had) = (group.name(leader), entry(known));
+    let (name, had) = (group.name(leader), describe_entry(known));
     if prev == (LogPosition { term: 0, index: known.index }) {
         let why = format!(
-            "server {name} had {had}, but now sends 0 as that entry's term: an entry keeps its term when it is in a snapshot"
+            "server {name} had {had}, but now sends 0 as that entry's term. An entry must keep its term when it is in a snapshot"
         );
         return Violation::new(Rule::EntryBefore, why);
     }
     if prev.index == known.index {
         let why = format!(
-            "server {name} had {had}, and now sends prev_log_index {} with prev_log_term {}",
+            "server {name} had {had} in its log, but now contradicts that by sending prev_log_index {} with prev_log_term {}",
             prev.index, prev.term
         );
         let changed = if was_accepted { Rule::Conflict } else { Rule::AppendOnly };
-        return stale::mention(
+        return stale::mention_stale_request(
             group,
             leader,
-            Violation::new(changed, why).or(Some(Rule::EntryBefore)),
+            Violation::new(changed, why).with_alternative_rule(Some(Rule::EntryBefore)),
         );
     }
     let is_own = group.servers[leader].leads.is_some_and(|(term, _)| term == known.term);
@@ -196,7 +196,7 @@ fn replaced_entry_finding(
     let why = format!(
         "server {name} had {had}, but as the leader it now sends a different entry at that index"
     );
-    stale::mention(group, leader, Violation::new(rule, why))
+    stale::mention_stale_request(group, leader, Violation::new(rule, why))
 }
 
 /// Checks that entries with the same index and term have the same command.
@@ -206,7 +206,7 @@ fn check_same_command(
     prev: LogPosition,
     entries: &[Entry],
 ) -> Option<Violation> {
-    let first = prev.index - group.indices.before_first()?;
+    let first = prev.index - group.indices.index_before_first_entry()?;
     let mut found = None;
     for (place, sent) in (first..).zip(entries) {
         let (Ok(place), Some(command)) = (usize::try_from(place), sent.command) else { continue };
@@ -219,9 +219,9 @@ fn check_same_command(
             found.get_or_insert(LogPosition { term, index });
         }
     }
-    let (name, found) = (group.name(leader), entry(found?));
+    let (name, found) = (group.name(leader), describe_entry(found?));
     let why = format!(
-        "server {name} sends {found} with a different command than other servers have for it"
+        "server {name} sends {found} with a different command than was sent earlier for the same index and term"
     );
     Some(Violation::new(Rule::AppendOnly, why))
 }
@@ -235,38 +235,40 @@ fn check_commit_index(
     at: Duration,
 ) -> Option<Violation> {
     let (majority, servers) = (group.majority(), group.servers.len());
-    let before_first =
-        group.indices.before_first().filter(|_| group.indices.commit_indices_agree())?;
+    let before_first = group
+        .indices
+        .index_before_first_entry()
+        .filter(|_| group.indices.commit_indices_agree())?;
     let server = &mut group.servers[leader];
     let known = server.commit_max.max(before_first);
     server.commit_max = known.max(commit);
-    server.applied.commits(commit, at);
+    server.applied.record_commit(commit, at);
     let campaign = &server.campaign;
     if commit <= known || campaign.term != term {
         return None;
     }
-    let last = campaign.accepted_by(majority);
+    let last = campaign.highest_index_accepted_by(majority);
     if campaign.matched.iter().filter(|&&last| last >= commit).count() < majority {
         // The majority includes the leader's own copy, so that copy must be stored by now.
-        server.log.acknowledged(commit, server.incarnation);
+        server.log.record_acknowledgement(commit, server.incarnation);
     }
     let name = &server.name;
     if last < commit {
         let have = 1 + campaign.matched.iter().filter(|&&last| last >= commit).count();
         let why = format!(
-            "server {name} commits entry {commit}, which at most {have} of {servers} servers have accepted: a majority is {majority}"
+            "server {name} commits entry {commit}, which at most {have} of {servers} servers have accepted, but a majority is {majority} servers"
         );
         return Some(Violation::new(Rule::Replicated, why));
     }
-    group.obeyed.note(Rule::Replicated);
+    group.obeyed.increment(Rule::Replicated);
     let Some(of) = server.log.term(last).filter(|of| *of < term) else {
         if server.log.term(known + 1).is_some_and(|of| of < term) {
-            group.obeyed.note(Rule::OwnTerm);
+            group.obeyed.increment(Rule::OwnTerm);
         }
         return None;
     };
     let why = format!(
-        "server {name} commits entry {commit} as the leader of term {term}, but no entry of that term is on a majority yet: the last entry on a majority has term {of}"
+        "server {name} commits entry {commit} as the leader of term {term}, but no entry of that term is stored on a majority of the servers yet: the last entry that a majority stores has term {of}"
     );
     Some(Violation::new(Rule::OwnTerm, why))
 }
@@ -294,10 +296,11 @@ pub(crate) fn record_reply(group: &mut Group, call: &Call, at: Duration) {
                 }
                 _ => None,
             };
-            let refused = call.append().and_then(|append| append.prev).filter(|_| is_refused);
+            let refused =
+                call.append_entries_fields().and_then(|append| append.prev).filter(|_| is_refused);
             if let Some(prev) = refused {
                 note_resent_rejected_entries(group, call, prev, at);
-                record_backup(group, call, prev, at);
+                record_backtracking_step(group, call, prev, at);
             } else if reply.success == Some(true) {
                 group.servers[call.from].campaign.lowest[call.to] = None;
             }
@@ -325,7 +328,7 @@ pub(crate) fn record_possible_reply(group: &mut Group, call: &Call) {
             None
         }
         Some(Request::Append { term, .. }) if term == campaign.term => {
-            call.append().and_then(Append::last)
+            call.append_entries_fields().and_then(AppendEntriesFields::last_index)
         }
         Some(Request::Install { term, last }) if term == campaign.term => {
             last.map(|last| last.index + 1)

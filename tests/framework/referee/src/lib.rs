@@ -42,11 +42,11 @@ use std::{collections::VecDeque, fmt, time::Duration};
 use labgob::fields::Contents;
 use rustc_hash::FxHashMap;
 
-use append_entries::Append;
+use append_entries::AppendEntriesFields;
 pub use figure::Rule;
 use group::Group;
 use messages::{LogPosition, Reply, Request};
-use names::Names;
+use names::FieldNameCache;
 pub use replicated::Replicated;
 pub use said::Said;
 use server::StateBeforeRequest;
@@ -178,11 +178,11 @@ struct Call {
 
 impl Call {
     /// Returns the fields of the request, or `None` if it is not an AppendEntries request.
-    fn append(&self) -> Option<Append<'_>> {
+    fn append_entries_fields(&self) -> Option<AppendEntriesFields<'_>> {
         let Some(Request::Append { term, prev, entries, count, commit }) = &self.request else {
             return None;
         };
-        Some(Append {
+        Some(AppendEntriesFields {
             term: *term,
             prev: *prev,
             entries: entries.as_deref(),
@@ -194,7 +194,7 @@ impl Call {
 
 /// Watches one group of servers.
 pub struct Referee {
-    names: Names,
+    names: FieldNameCache,
     coverage: MessageCoverage,
     group: Group,
     calls: FxHashMap<u64, Call>,
@@ -205,13 +205,13 @@ pub struct Referee {
 }
 
 /// The maximum number of calls that are remembered.
-const CALLS_MAX: usize = 4096;
+const REMEMBERED_CALLS_MAX: usize = 4096;
 
 impl Referee {
     /// Creates a referee for servers with these names.
     pub fn new(names: impl IntoIterator<Item = String>) -> Self {
         Referee {
-            names: Names::default(),
+            names: FieldNameCache::default(),
             coverage: MessageCoverage::default(),
             group: Group::new(names),
             calls: FxHashMap::default(),
@@ -227,14 +227,15 @@ impl Referee {
 
     /// Returns how often servers obeyed `rule` in a situation where it applied.
     pub fn kept(&self, rule: Rule) -> u32 {
-        if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.times(rule) }
+        if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.count(rule) }
     }
 
     /// Returns a message for the student if requests or fields were not recognized. In that case
     /// some or all rules are not checked.
     pub fn not_understood(&self) -> Option<String> {
-        let hidden =
-            || self.has_entries_without_commands().then(understood::entries_without_commands);
+        let hidden = || {
+            self.has_entries_without_commands().then(understood::note_on_entries_without_commands)
+        };
         self.coverage.advice().or_else(hidden)
     }
 
@@ -247,7 +248,7 @@ impl Referee {
     /// Returns whether Figure 2's two requests and their replies are fully readable. The solution
     /// may have additional requests.
     pub fn reads_figure_2(&self) -> bool {
-        self.coverage.is_complete()
+        self.coverage.is_fully_readable()
     }
 
     /// Returns the first rule that was found to be broken.
@@ -260,17 +261,19 @@ impl Referee {
         let Violation { rule, alternative, why } = match seen {
             // Messages from a crashed incarnation are never delivered.
             Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
-            Seen::Asks { call, from, to, request, .. } => self.sent(call, (from, to), request, at),
+            Seen::Asks { call, from, to, request, .. } => {
+                self.record_sent_request(call, (from, to), request, at)
+            }
             Seen::Arrives { call, to } => {
                 match self.calls.get(&call) {
-                    Some(_) => self.arrived(call, at),
+                    Some(_) => self.record_request_arrival(call, at),
                     // The referee no longer remembers this call, so the request's effect on the
                     // receiver's log is unknown.
                     None => self.group.servers[to].record_unreadable_request(),
                 }
                 None
             }
-            Seen::Answers { call, reply } => self.answered(call, reply, at),
+            Seen::Answers { call, reply } => self.record_and_check_reply(call, reply, at),
             Seen::Returns { call } => {
                 // Keep the call, because its request may arrive again after the reply.
                 match self.calls.get(&call) {
@@ -284,7 +287,7 @@ impl Referee {
                 None
             }
             Seen::Crashes { server, is_stored } => {
-                self.group.crashed(server, is_stored);
+                self.group.record_crash(server, is_stored);
                 self.group.servers[server].crashed_at = Some(at);
                 None
             }
@@ -294,12 +297,12 @@ impl Referee {
             }
             Seen::Leads { server, term } => leaders::check_elected(&mut self.group, server, term),
             Seen::Restores { server, index } => {
-                let last = self.group.log_index(index)?;
-                self.group.servers[server].applied.applies(last, at);
+                let last = self.group.to_log_index(index)?;
+                self.group.servers[server].applied.record_apply(last, at);
                 None
             }
             Seen::Resets { server, index } => {
-                install_snapshot::check_applied(&mut self.group, server, index, at)
+                install_snapshot::check_applied_snapshot(&mut self.group, server, index, at)
             }
             Seen::Applies { server, index, command } => {
                 all_servers::check_applied_entry(&mut self.group, server, index, at).or_else(|| {
@@ -318,7 +321,11 @@ impl Referee {
         request_vote::note_unexplained_refusals(&mut self.group);
         timers::find_missing_elections(&mut self.group, at);
         all_servers::find_unapplied_entries(&mut self.group, at);
-        let found = self.group.suspicions.best(at).filter(|_| self.coverage.is_complete())?;
+        let found = self
+            .group
+            .suspicions
+            .most_likely_cause(at)
+            .filter(|_| self.coverage.is_fully_readable())?;
         self.broken.get_or_insert(found.rule);
         Some(Finding {
             rule: found.rule,
@@ -329,14 +336,14 @@ impl Referee {
     }
 
     /// Reads and checks a request and remembers it, evicting the oldest call if necessary.
-    fn sent(
+    fn record_sent_request(
         &mut self,
         call: u64,
         (from, to): (usize, usize),
         contents: &dyn Contents,
         at: Duration,
     ) -> Option<Violation> {
-        let request = messages::request(contents, &mut self.names);
+        let request = messages::read_request(contents, &mut self.names);
         let may_lead = self.group.servers[from].campaign.term > 0;
         self.coverage.note_request((request.as_ref(), may_lead), contents, &mut self.names);
         let sent = Call {
@@ -350,10 +357,10 @@ impl Referee {
             reply: None,
             accepted: i64::MIN,
         };
-        let broken = self.asked(&sent, at);
+        let broken = self.check_sent_request(&sent, at);
         self.calls.insert(call, sent);
         self.sent.push_back(call);
-        if self.sent.len() > CALLS_MAX
+        if self.sent.len() > REMEMBERED_CALLS_MAX
             && let Some(oldest) =
                 self.sent.pop_front().and_then(|oldest| self.calls.remove(&oldest))
         {
@@ -364,19 +371,19 @@ impl Referee {
 
     /// Checks a request at the moment when it is sent, and returns the violation that it shows, if
     /// any.
-    fn asked(&mut self, call: &Call, at: Duration) -> Option<Violation> {
+    fn check_sent_request(&mut self, call: &Call, at: Duration) -> Option<Violation> {
         let group = &mut self.group;
         match &call.request {
             Some(Request::Vote { term, last }) => {
                 request_vote::check_request(group, call, (*term, *last), at)
             }
             Some(Request::Append { .. }) => {
-                leaders::check_append_request(group, call, call.append()?, at)
+                leaders::check_append_request(group, call, call.append_entries_fields()?, at)
             }
             Some(Request::Install { term, last }) => {
                 all_servers::record_leader_request(group, call.from, *term, at);
                 leaders::note_resent_snapshot(group, call, *last, at);
-                install_snapshot::check_sent(group, call.from, *term, *last, at);
+                install_snapshot::check_sent_snapshot(group, call.from, *term, *last, at);
                 leaders::check_elected(group, call.from, *term)
             }
             Some(Request::Question) | None => {
@@ -387,10 +394,10 @@ impl Referee {
     }
 
     /// Records that the request of the call with ID `number` has reached its receiver.
-    fn arrived(&mut self, number: u64, at: Duration) {
+    fn record_request_arrival(&mut self, number: u64, at: Duration) {
         let Some(call) = self.calls.get_mut(&number) else { return };
         let conflict = match &call.request {
-            Some(Request::Append { .. }) => call.append().and_then(|append| {
+            Some(Request::Append { .. }) => call.append_entries_fields().and_then(|append| {
                 append_entries::record_arrival(&mut self.group, number, call, append, at)
             }),
             Some(Request::Install { term, last }) => {
@@ -411,18 +418,23 @@ impl Referee {
         // A duplicate request may get the same reply as its first copy, so keep the receiver's
         // state from the first arrival, unless the receiver has crashed in between.
         if call.before.is_none_or(|before| before.incarnation != server.incarnation) {
-            (call.before, call.conflict) = (Some(server.before()), conflict);
+            (call.before, call.conflict) = (Some(server.state_before_request()), conflict);
         }
     }
 
     /// Records and checks the reply to the call with ID `number`, and returns the violation that it
     /// shows, if any.
-    fn answered(&mut self, number: u64, reply: &dyn Contents, at: Duration) -> Option<Violation> {
+    fn record_and_check_reply(
+        &mut self,
+        number: u64,
+        reply: &dyn Contents,
+        at: Duration,
+    ) -> Option<Violation> {
         let call = self.calls.get_mut(&number)?;
         let before = call
             .before
             .filter(|before| before.incarnation == self.group.servers[call.to].incarnation)?;
-        let known = (before, messages::reply(reply, &mut self.names));
+        let known = (before, messages::read_reply(reply, &mut self.names));
         if let Some(request) = &call.request {
             self.coverage.note_reply((request, known.1), reply, &mut self.names);
         }
@@ -433,21 +445,26 @@ impl Referee {
             Some(Request::Vote { term, last }) => {
                 request_vote::check_reply(group, call, (*term, *last), known, at)
             }
-            Some(Request::Append { .. }) => {
-                append_entries::check_reply(group, number, call, call.append()?, known, at)
-            }
+            Some(Request::Append { .. }) => append_entries::check_reply(
+                group,
+                number,
+                call,
+                call.append_entries_fields()?,
+                known,
+                at,
+            ),
             Some(Request::Install { term, .. }) => {
                 all_servers::check_reply_term(group, call, *term, known, at);
                 if *term < known.0.term.term {
-                    group.obeyed.note(Rule::OldSnapshot);
+                    group.obeyed.increment(Rule::OldSnapshot);
                 }
-                group.servers[call.to].confirmed.answers(number, true);
+                group.servers[call.to].confirmed.record_answer(number, true);
                 None
             }
             Some(Request::Question) | None => None,
         };
         if let Some(Request::Append { term, .. } | Request::Install { term, .. }) = call.request {
-            call.accepted = group.servers[call.to].confirmed.accepted(term);
+            call.accepted = group.servers[call.to].confirmed.accepted_index_max(term);
         }
         // If a request arrives twice, either reply may reach the caller, so a granted vote stays
         // granted.
@@ -469,7 +486,7 @@ impl Violation {
     }
 
     /// Adds a second rule that explains the evidence equally well.
-    fn or(self, alternative: Option<Rule>) -> Self {
+    fn with_alternative_rule(self, alternative: Option<Rule>) -> Self {
         Violation {
             alternative: self.alternative.or(alternative).filter(|other| *other != self.rule),
             ..self

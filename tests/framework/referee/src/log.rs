@@ -5,7 +5,7 @@ use crate::messages::{Entry, LogPosition};
 /// The known part of a server's log, as the terms of consecutive entries. Entries that may have
 /// changed are dropped, so every entry here is certainly in the real log.
 #[derive(Debug, Default)]
-pub(crate) struct Log {
+pub(crate) struct KnownLog {
     /// The index of the first entry in `terms`.
     first: i64,
     terms: Vec<u64>,
@@ -24,15 +24,15 @@ pub(crate) struct Log {
     pub(crate) has_snapshot: bool,
 }
 
-impl Log {
+impl KnownLog {
     /// Returns the last entry that the log certainly contains.
-    pub(crate) fn last(&self) -> Option<LogPosition> {
+    pub(crate) fn last_known_entry(&self) -> Option<LogPosition> {
         let term = *self.terms.last()?;
-        Some(LogPosition { term, index: self.end() - 1 })
+        Some(LogPosition { term, index: self.index_after_last() - 1 })
     }
 
     /// Returns the index after the last known entry.
-    fn end(&self) -> i64 {
+    fn index_after_last(&self) -> i64 {
         self.first + self.terms.len() as i64
     }
 
@@ -42,10 +42,14 @@ impl Log {
     }
 
     /// Returns the index and term of the first known entry that conflicts with `prev` or `entries`.
-    pub(crate) fn conflict(&self, prev: LogPosition, entries: &[Entry]) -> Option<LogPosition> {
+    pub(crate) fn first_conflict(
+        &self,
+        prev: LogPosition,
+        entries: &[Entry],
+    ) -> Option<LogPosition> {
         let terms = std::iter::once(prev.term).chain(entries.iter().map(|entry| entry.term));
         let skipped = (self.first - prev.index).max(0);
-        let mut both = (prev.index..self.end()).zip(terms).skip(skipped as usize);
+        let mut both = (prev.index..self.index_after_last()).zip(terms).skip(skipped as usize);
         both.find_map(|(index, theirs)| {
             let term = self.term(index)?;
             (term != theirs).then_some(LogPosition { term, index })
@@ -55,13 +59,17 @@ impl Log {
     /// Returns whether a request with `prev` and `entries` ends before the first known entry. If
     /// so, the referee cannot tell whether the request conflicts with the log and so removes all
     /// known entries.
-    pub(crate) fn is_beyond(&self, prev: LogPosition, entries: &[Entry]) -> bool {
+    pub(crate) fn request_ends_before_known_entries(
+        &self,
+        prev: LogPosition,
+        entries: &[Entry],
+    ) -> bool {
         prev.index + (entries.len() as i64) < self.first
     }
 
     /// Forgets the entries from this index on.
     pub(crate) fn truncate_from(&mut self, from: i64) {
-        if from < self.end() {
+        if from < self.index_after_last() {
             self.terms.truncate((from - self.first).max(0) as usize);
             self.stored = self.stored.min(from - 1);
             self.cuts += 1;
@@ -71,19 +79,19 @@ impl Log {
     /// Records that the log contains these entries. The caller has already cut any conflicting
     /// entries.
     pub(crate) fn record_entries(&mut self, prev: LogPosition, entries: &[Entry]) {
-        if self.terms.is_empty() || !(self.first..=self.end()).contains(&prev.index) {
+        if self.terms.is_empty() || !(self.first..=self.index_after_last()).contains(&prev.index) {
             (self.first, self.stored) = (prev.index, prev.index - 1);
             self.terms.clear();
         }
-        if prev.index == self.end() {
+        if prev.index == self.index_after_last() {
             self.terms.push(prev.term);
         }
-        let known = usize::try_from(self.end() - prev.index - 1).unwrap_or(0);
+        let known = usize::try_from(self.index_after_last() - prev.index - 1).unwrap_or(0);
         self.terms.extend(entries.iter().skip(known).map(|entry| entry.term));
     }
 
     /// Records that the server has acknowledged its log up to `index` in this incarnation.
-    pub(crate) fn acknowledged(&mut self, index: i64, incarnation: u64) {
+    pub(crate) fn record_acknowledgement(&mut self, index: i64, incarnation: u64) {
         self.stored = self.stored.max(index);
         (self.incarnation, self.has_snapshot) = (incarnation, false);
     }
@@ -94,25 +102,25 @@ impl Log {
     }
 
     /// Records that the log ends with `last`.
-    pub(crate) fn ends(&mut self, last: LogPosition) {
-        let from = self.conflict(last, &[]).map_or(last.index + 1, |conflict| conflict.index);
+    pub(crate) fn record_last_entry(&mut self, last: LogPosition) {
+        let from = self.first_conflict(last, &[]).map_or(last.index + 1, |conflict| conflict.index);
         self.truncate_from(from);
         self.record_entries(last, &[]);
     }
 
     /// Forgets all entries.
-    pub(crate) fn forget(&mut self) {
+    pub(crate) fn forget_entries(&mut self) {
         self.truncate_from(self.first);
     }
 
     /// Forgets all entries and stops tracking the log for good.
     pub(crate) fn stop_tracking(&mut self) {
-        self.forget();
+        self.forget_entries();
         self.by = u64::MAX;
     }
 
     /// Keeps only the entries that were certainly stored before the crash.
-    pub(crate) fn crashed(&mut self) {
+    pub(crate) fn drop_unacknowledged_entries(&mut self) {
         self.truncate_from(self.stored + 1);
     }
 }

@@ -1,7 +1,7 @@
 //! Reads the messages of any Raft implementation by the names of their fields. A field that a
 //! message lacks stays unknown.
 
-use crate::names::{Field, Names};
+use crate::names::{Field, FieldNameCache};
 use labgob::fields::{Contents, Reader, Value};
 
 /// The position of an entry. Positions are ordered by term and then by index, as logs are (§5.4.1).
@@ -57,8 +57,8 @@ pub(crate) struct Reply {
 }
 
 /// Reads a request. Returns `None` if it resembles none in the paper.
-pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Request> {
-    let read = MessageReader::of(contents, names);
+pub(crate) fn read_request(contents: &dyn Contents, names: &mut FieldNameCache) -> Option<Request> {
+    let read = MessageReader::read_message(contents, names);
     let term = read.number(Field::Term).filter(|_| !read.is_reply())?;
     let place =
         |index, term| Some(LogPosition { index: read.index(index)?, term: read.number(term)? });
@@ -84,7 +84,7 @@ pub(crate) fn request(contents: &dyn Contents, names: &mut Names) -> Option<Requ
 }
 
 /// A summary of the parts of a message that the referee did not recognise.
-pub(crate) struct Unrecognized {
+pub(crate) struct UnrecognizedParts {
     /// The name of the message.
     pub(crate) method: &'static str,
     /// The number of integers, flags and lists with unrecognized names. The field for the sender's
@@ -104,7 +104,7 @@ pub(crate) struct Unrecognized {
 }
 
 /// The fields that describe a position in the log.
-const POSITIONS: [Field; 6] = [
+const LOG_POSITION_FIELDS: [Field; 6] = [
     Field::LastLogIndex,
     Field::LastLogTerm,
     Field::PrevLogIndex,
@@ -114,12 +114,15 @@ const POSITIONS: [Field; 6] = [
 ];
 
 /// Reads a message again to describe the parts that were not recognised.
-pub(crate) fn unrecognized_parts(contents: &dyn Contents, names: &mut Names) -> Unrecognized {
-    let read = MessageReader::of(contents, names);
+pub(crate) fn unrecognized_parts(
+    contents: &dyn Contents,
+    names: &mut FieldNameCache,
+) -> UnrecognizedParts {
+    let read = MessageReader::read_message(contents, names);
     let is_reply = read.is_reply();
-    let has_position = POSITIONS.iter().any(|field| read.known(*field).is_some());
+    let has_position = LOG_POSITION_FIELDS.iter().any(|field| read.field_value(*field).is_some());
     let MessageReader { method, unknown, has_conflict, has_other_list, count, entries, .. } = read;
-    Unrecognized {
+    UnrecognizedParts {
         method,
         unknown,
         lacks_entry_terms: count.is_some() && entries.is_none(),
@@ -131,8 +134,8 @@ pub(crate) fn unrecognized_parts(contents: &dyn Contents, names: &mut Names) -> 
 }
 
 /// Reads a reply.
-pub(crate) fn reply(contents: &dyn Contents, names: &mut Names) -> Reply {
-    let read = MessageReader::of(contents, names);
+pub(crate) fn read_reply(contents: &dyn Contents, names: &mut FieldNameCache) -> Reply {
+    let read = MessageReader::read_message(contents, names);
     Reply {
         term: read.number(Field::Term),
         vote: read.flag(Field::VoteGranted),
@@ -154,11 +157,11 @@ enum FieldValue {
 
 /// The name of a pseudo-element of a list, whose value is the number of elements that were not
 /// recorded.
-pub(crate) const LEFT_OUT: &str = "…";
+pub(crate) const OMITTED_COUNT_NAME: &str = "…";
 
 /// A message that is being read.
 struct MessageReader<'n> {
-    names: &'n mut Names,
+    names: &'n mut FieldNameCache,
     /// The name of the outermost struct or variant.
     method: &'static str,
     depth: usize,
@@ -168,7 +171,7 @@ struct MessageReader<'n> {
     /// Whether the message has a value that suggests a special kind of request: a pre-vote flag
     /// that is true, or a true flag or a text with an unrecognized name.
     is_marked: bool,
-    /// The number of integers, flags and lists with unrecognized names; see [`Unrecognized`].
+    /// The number of integers, flags and lists with unrecognized names; see [`UnrecognizedParts`].
     unknown: usize,
     has_conflict: bool,
     has_other_list: bool,
@@ -179,7 +182,7 @@ struct MessageReader<'n> {
     /// How many log entries have been read, including those without a readable term. `None` if the
     /// message has no list of entries.
     count: Option<usize>,
-    /// The number of entries that were not recorded; see [`LEFT_OUT`].
+    /// The number of entries that were not recorded; see [`OMITTED_COUNT_NAME`].
     left_out: usize,
     /// The depth of the list of entries, while that list is being read.
     list: Option<usize>,
@@ -190,7 +193,7 @@ struct MessageReader<'n> {
 #[derive(Default)]
 struct EntryReader {
     term: Option<u64>,
-    command: Command,
+    command: CommandHash,
     /// The depth of the entry's command, while the command is being read.
     inside: Option<usize>,
     has_command: bool,
@@ -199,7 +202,7 @@ struct EntryReader {
 
 impl<'n> MessageReader<'n> {
     /// Reads a whole message, and returns the reader with everything that it has found.
-    fn of(contents: &dyn Contents, names: &'n mut Names) -> Self {
+    fn read_message(contents: &dyn Contents, names: &'n mut FieldNameCache) -> Self {
         let mut reading = MessageReader {
             names,
             method: "",
@@ -233,26 +236,26 @@ impl<'n> MessageReader<'n> {
     }
 
     /// Returns the value of `field`, or `None` if the message lacks that field.
-    fn known(&self, field: Field) -> Option<FieldValue> {
+    fn field_value(&self, field: Field) -> Option<FieldValue> {
         self.values[field as usize].map(|(_, value)| value)
     }
 
     fn number(&self, field: Field) -> Option<u64> {
-        match self.known(field)? {
+        match self.field_value(field)? {
             FieldValue::Number(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
     fn index(&self, field: Field) -> Option<i64> {
-        match self.known(field)? {
+        match self.field_value(field)? {
             FieldValue::Number(number) => number.try_into().ok(),
             _ => None,
         }
     }
 
     fn flag(&self, field: Field) -> Option<bool> {
-        match self.known(field)? {
+        match self.field_value(field)? {
             FieldValue::Flag(flag) => Some(flag),
             _ => None,
         }
@@ -260,7 +263,7 @@ impl<'n> MessageReader<'n> {
 
     /// Stores the value of `field`, unless a value was already found at this nesting depth or
     /// further out.
-    fn keep(&mut self, field: Field, value: FieldValue) {
+    fn store_outermost_value(&mut self, field: Field, value: FieldValue) {
         let kept = &mut self.values[field as usize];
         if kept.is_none_or(|(depth, _)| depth > self.depth) {
             *kept = Some((self.depth, value));
@@ -268,7 +271,7 @@ impl<'n> MessageReader<'n> {
     }
 
     /// Reads one value inside an entry.
-    fn part(&mut self, name: &'static str, value: Value<'_>) {
+    fn read_value_in_entry(&mut self, name: &'static str, value: Value<'_>) {
         let field = self.names.field(name);
         let entry = &mut self.entry;
         match value {
@@ -279,7 +282,7 @@ impl<'n> MessageReader<'n> {
                 entry.has_command_field = true;
                 entry.has_command |=
                     !matches!(value, Value::Nothing | Value::Bytes([]) | Value::Text(""));
-                entry.command.take(value);
+                entry.command.add_value(value);
             }
             _ => {}
         }
@@ -302,51 +305,51 @@ impl<'n> MessageReader<'n> {
 }
 
 /// The number of leading bytes of a command that are hashed.
-const BYTES_MAX: usize = 64;
+const HASHED_BYTES_MAX: usize = 64;
 
 /// The hash of a command. A byte string and a list of the same bytes have the same hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Command(pub(crate) u64, usize);
+pub(crate) struct CommandHash(pub(crate) u64, usize);
 
-impl Default for Command {
+impl Default for CommandHash {
     fn default() -> Self {
-        Command(0xcbf2_9ce4_8422_2325, 0)
+        CommandHash(0xcbf2_9ce4_8422_2325, 0)
     }
 }
 
-impl Command {
+impl CommandHash {
     /// Returns the hash of a command that consists of `bytes`.
-    pub(crate) fn of(bytes: &[u8]) -> Self {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Self {
         let mut command = Self::default();
-        command.bytes(bytes);
+        command.add_bytes(bytes);
         command
     }
 
-    /// Adds the first `BYTES_MAX` bytes to the hash.
-    fn bytes(&mut self, bytes: &[u8]) {
-        for byte in bytes.iter().take(BYTES_MAX) {
-            self.number(u64::from(*byte));
+    /// Adds the first `HASHED_BYTES_MAX` bytes to the hash.
+    fn add_bytes(&mut self, bytes: &[u8]) {
+        for byte in bytes.iter().take(HASHED_BYTES_MAX) {
+            self.add_number(u64::from(*byte));
         }
     }
 
     /// Adds a number to the FNV-1a hash.
-    fn number(&mut self, number: u64) {
-        if self.1 < BYTES_MAX {
+    fn add_number(&mut self, number: u64) {
+        if self.1 < HASHED_BYTES_MAX {
             self.0 = (self.0 ^ number).wrapping_mul(0x0100_0000_01b3);
             self.1 += 1;
         }
     }
 
     /// Adds one value of a command to the hash.
-    fn take(&mut self, value: Value<'_>) {
+    fn add_value(&mut self, value: Value<'_>) {
         match value {
-            Value::Nothing => self.number(0),
-            Value::Flag(flag) => self.number(u64::from(flag)),
-            Value::Number(number) => self.number(number),
-            Value::Negative(number) => self.number(number.unsigned_abs()),
-            Value::Real(number) => self.number(number.to_bits()),
-            Value::Text(text) => self.bytes(text.as_bytes()),
-            Value::Bytes(bytes) => self.bytes(bytes),
+            Value::Nothing => self.add_number(0),
+            Value::Flag(flag) => self.add_number(u64::from(flag)),
+            Value::Number(number) => self.add_number(number),
+            Value::Negative(number) => self.add_number(number.unsigned_abs()),
+            Value::Real(number) => self.add_number(number.to_bits()),
+            Value::Text(text) => self.add_bytes(text.as_bytes()),
+            Value::Bytes(bytes) => self.add_bytes(bytes),
         }
     }
 }
@@ -354,12 +357,12 @@ impl Command {
 impl Reader for MessageReader<'_> {
     fn value(&mut self, name: &'static str, value: Value<'_>) {
         match self.list {
-            Some(list) if self.depth == list && name == LEFT_OUT => {
+            Some(list) if self.depth == list && name == OMITTED_COUNT_NAME => {
                 self.left_out = if let Value::Number(more) = value { more as usize } else { 0 };
             }
             // An entry that is a plain value has no term.
             Some(list) if self.depth == list => self.end_entry(),
-            Some(_) => self.part(name, value),
+            Some(_) => self.read_value_in_entry(name, value),
             None if self.other_list.is_some() => {}
             None => {
                 let field = self.names.field(name);
@@ -381,7 +384,7 @@ impl Reader for MessageReader<'_> {
                 self.is_marked |= matches!(known, FieldValue::Flag(true))
                     && matches!(field, None | Some(Field::PreVote));
                 match field {
-                    Some(field) => self.keep(field, known),
+                    Some(field) => self.store_outermost_value(field, known),
                     None => self.unknown += 1,
                 }
             }

@@ -29,17 +29,17 @@ impl Field {
 }
 
 /// The maximum length of a name that is looked up.
-const LETTERS_MAX: usize = 24;
+const FIELD_NAME_LENGTH_MAX: usize = 24;
 
 /// A cache that maps the field names in a solution's messages to the paper's fields. Its key is the
 /// address of the name, which is a static string. The cache matters because names are looked up for
 /// every entry that is sent.
 #[derive(Default)]
-pub(crate) struct Names {
+pub(crate) struct FieldNameCache {
     known: FxHashMap<usize, Option<Field>>,
 }
 
-impl Names {
+impl FieldNameCache {
     /// Returns the field with this name.
     pub(crate) fn field(&mut self, name: &'static str) -> Option<Field> {
         if name.is_empty() {
@@ -47,13 +47,13 @@ impl Names {
         }
         // Include the length, because two names may start at the same address.
         let place = name.as_ptr().addr().wrapping_mul(256) + name.len();
-        *self.known.entry(place).or_insert_with(|| field(name))
+        *self.known.entry(place).or_insert_with(|| field_for_name(name))
     }
 }
 
 /// Returns the field with this name, without using the cache.
-fn field(name: &str) -> Option<Field> {
-    let mut letters = [0; LETTERS_MAX];
+fn field_for_name(name: &str) -> Option<Field> {
+    let mut letters = [0; FIELD_NAME_LENGTH_MAX];
     let mut length = 0;
     for byte in name.bytes().filter(|byte| *byte != b'_') {
         *letters.get_mut(length)? = byte.to_ascii_lowercase();
@@ -87,9 +87,9 @@ mod tests {
     #[test]
     fn field_names_are_recognized_regardless_of_case_and_underscores() {
         for name in ["lastLogIndex", "last_log_index", "LastLogIndex", "LAST_LOG_INDEX"] {
-            assert_eq!(field(name), Some(Field::LastLogIndex), "{name}");
+            assert_eq!(field_for_name(name), Some(Field::LastLogIndex), "{name}");
         }
-        assert_eq!(field("epoch"), None);
-        assert_eq!(field(&"a_very_long_name".repeat(9)), None);
+        assert_eq!(field_for_name("epoch"), None);
+        assert_eq!(field_for_name(&"a_very_long_name".repeat(9)), None);
     }
 }

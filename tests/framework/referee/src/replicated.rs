@@ -4,7 +4,7 @@ use labgob::fields::{Contents, Reader, Value};
 
 use crate::{
     messages::{self, Request},
-    names::{Field, Names},
+    names::{Field, FieldNameCache},
 };
 
 /// What an AppendEntries request shows of the leader's log. Indexes are in the solution's own
@@ -24,14 +24,14 @@ pub struct Replicated {
 impl Replicated {
     /// Reads a request. Returns `None` unless it has the fields of Figure 2's AppendEntries.
     pub fn read(request: &dyn Contents) -> Option<Self> {
-        let mut names = Names::default();
+        let mut names = FieldNameCache::default();
         let Request::Append { term, prev, entries, commit, .. } =
-            messages::request(request, &mut names)?
+            messages::read_request(request, &mut names)?
         else {
             return None;
         };
         let (prev, entries, commit) = (prev?, entries?, commit?);
-        let mut reader = Commands { names, depth: 0, list: None, commands: Vec::new() };
+        let mut reader = CommandBytesReader { names, depth: 0, list: None, commands: Vec::new() };
         request.read(&mut reader);
         let entries = entries.iter().map(|entry| entry.term).zip(reader.commands).collect();
         Some(Replicated { term, prev: (prev.index, prev.term), commit, entries })
@@ -40,15 +40,15 @@ impl Replicated {
 
 /// A message reader that collects the bytes of each log entry's command from an AppendEntries
 /// request.
-struct Commands {
-    names: Names,
+struct CommandBytesReader {
+    names: FieldNameCache,
     depth: usize,
     /// The depth of the list's elements, while the list is being read.
     list: Option<usize>,
     commands: Vec<Vec<u8>>,
 }
 
-impl Reader for Commands {
+impl Reader for CommandBytesReader {
     fn value(&mut self, name: &'static str, value: Value<'_>) {
         let (Some(_), Some(command)) = (self.list, self.commands.last_mut()) else { return };
         match value {

@@ -21,11 +21,11 @@ pub(crate) fn check_request(
     (term, last): (u64, Option<LogPosition>),
     at: Duration,
 ) -> Option<Violation> {
-    group.indices.ends(last);
+    group.indices.infer_from_request_vote(last);
     let broken = check_term_persisted(group, call.from, term)
         .or_else(|| last.and_then(|last| check_entries_persisted(group, call.from, term, last)));
     if broken.is_none() {
-        count_persisted_state(group, &group.servers[call.from]);
+        count_persistence_rules_as_obeyed(group, &group.servers[call.from]);
     }
     if let Some(last) = last.filter(|_| term > group.servers[call.from].log.by) {
         install_snapshot::check_conflict_discarded(group, call.from, last, at);
@@ -44,21 +44,25 @@ pub(crate) fn check_request(
         && term > candidate.log.by
         && let Some(last) = last
     {
-        candidate.log.ends(last);
+        candidate.log.record_last_entry(last);
         (candidate.end_max, candidate.stale) = (Some(last.index), None);
     }
     timers::check_election_timing(group, call.from, call.to, term, at);
     let votes_for_itself = !group.servers[call.from].asks_itself;
-    broken.or_else(|| votes_for_itself.then(|| vote(group, call.from, call.from, term, at))?)
+    broken.or_else(|| {
+        votes_for_itself.then(|| record_and_check_vote(group, call.from, call.from, term, at))?
+    })
 }
 
 /// Counts the persistence rules as obeyed if a candidate still has its state from before a crash.
-fn count_persisted_state(group: &Group, candidate: &Server) {
+fn count_persistence_rules_as_obeyed(group: &Group, candidate: &Server) {
     if candidate.term.term > 0 && candidate.term.incarnation != candidate.incarnation {
-        group.obeyed.note(Rule::StoredTerm);
+        group.obeyed.increment(Rule::StoredTerm);
     }
-    if candidate.log.last().is_some() && candidate.log.incarnation != candidate.incarnation {
-        group.obeyed.note(Rule::StoredLog);
+    if candidate.log.last_known_entry().is_some()
+        && candidate.log.incarnation != candidate.incarnation
+    {
+        group.obeyed.increment(Rule::StoredLog);
     }
 }
 
@@ -85,24 +89,24 @@ fn check_entries_persisted(
     last: LogPosition,
 ) -> Option<Violation> {
     let server = &group.servers[candidate];
-    let known = server.log.last()?;
+    let known = server.log.last_known_entry()?;
     if !group.indices.vote_indices_agree() || term <= server.log.by || last >= known {
         return None;
     }
-    if last.term == 0 && Some(last.index) > group.indices.before_first() {
+    if last.term == 0 && Some(last.index) > group.indices.index_before_first_entry() {
         let why = format!(
-            "server {} asks for votes with last index {} and last term 0: an entry keeps its term when it is in a snapshot",
+            "server {} asks for votes with last index {} and last term 0, but no entry has term 0. An entry must keep its term when it is in a snapshot",
             server.name, last.index
         );
         return Some(Violation::new(Rule::UpToDate, why));
     }
     let late = if last.term < known.term { Rule::Conflict } else { Rule::KeepEntries };
     let (rule, since) = cause_of_lost_entries(server).unwrap_or((late, ""));
-    let (name, last, known) = (&server.name, end(last), entry(known));
+    let (name, last, known) = (&server.name, describe_log_end(last), describe_entry(known));
     let why = format!(
-        "server {name} asks for votes with a log that {last}, although it had {known}{since}"
+        "server {name} asks for votes with a log that {last}, although its log already had {known}{since}"
     );
-    Some(stale::mention(group, candidate, Violation::new(rule, why)))
+    Some(stale::mention_stale_request(group, candidate, Violation::new(rule, why)))
 }
 
 /// Returns the event, a crash or a snapshot, that may explain why a server has lost acknowledged
@@ -132,11 +136,11 @@ pub(crate) fn check_reply(
     }
     group.servers[call.to].record_term(term, at);
     timers::record_timer_reset(group, call.to, TimerReset::Voted, at);
-    let broken = vote(group, call.to, call.from, term, at)
+    let broken = record_and_check_vote(group, call.to, call.from, term, at)
         .or_else(|| check_stale_candidate(group, call, term, (before, reply)))
         .or_else(|| check_candidate_up_to_date(group, call, last?, before));
     if broken.is_none() {
-        group.obeyed.note(Rule::FreeVote);
+        group.obeyed.increment(Rule::FreeVote);
     }
     broken
 }
@@ -156,7 +160,7 @@ fn examine_refusal(
     let may_have_voted = voter.contested >= term || before.term.incarnation != voter.incarnation;
     let has_reason =
         voter.votes.contains_key(&term) || voter.campaign.term >= term || may_have_voted;
-    let is_behind = voter.log.last().is_some_and(|known| last < known)
+    let is_behind = voter.log.last_known_entry().is_some_and(|known| last < known)
         || voter.end_max.is_some_and(|end| last.index < end);
     if reply.vote == Some(false) {
         let voted_for = voter.votes.get(&term).map(|(candidate, _)| *candidate);
@@ -168,7 +172,7 @@ fn examine_refusal(
         reasons
             .into_iter()
             .filter(|(is_it, _)| *is_it)
-            .for_each(|(_, rule)| group.obeyed.note(rule));
+            .for_each(|(_, rule)| group.obeyed.increment(rule));
     }
     // A server that follows a leader may ignore a candidate without adopting its term, so a refusal
     // is suspicious only if the reply has the candidate's term.
@@ -177,7 +181,7 @@ fn examine_refusal(
         && before.term.term < term
         && !has_reason
         && !is_behind
-        && !may_hide_entries(voter, last)
+        && !may_have_unseen_entries(voter, last)
     {
         group.servers[call.to].refusals.push((call.from, term, at));
     }
@@ -209,7 +213,7 @@ pub(crate) fn note_unexplained_refusals(group: &mut Group) {
                 (group.name(number).to_owned(), group.name(candidate).to_owned());
             let why = || {
                 format!(
-                    "server {voter} refuses its vote to {candidate} in term {term}, although it has given no vote in that term and its log is not ahead: is a vote from an older term still remembered?"
+                    "server {voter} refuses its vote to server {candidate} in term {term}, although it has given no vote in that term and its log is not ahead of the candidate's. Check that voted_for is cleared when the term increases"
                 )
             };
             group.suspicions.note(number, at, Rule::FreeVote, why);
@@ -219,9 +223,9 @@ pub(crate) fn note_unexplained_refusals(group: &mut Group) {
 
 /// Returns whether a voter's log may be ahead of `last` by entries that no message has shown. A
 /// leader appends entries before it sends them.
-fn may_hide_entries(voter: &Server, last: LogPosition) -> bool {
+fn may_have_unseen_entries(voter: &Server, last: LogPosition) -> bool {
     let Some(end) = voter.end_max else { return voter.log.by > 0 };
-    voter.log.by > last.term && voter.log.last().is_none_or(|known| known.index < end)
+    voter.log.by > last.term && voter.log.last_known_entry().is_none_or(|known| known.index < end)
 }
 
 /// Returns the rule and the earlier evidence that justify a refusal that a voter has just sent.
@@ -249,14 +253,19 @@ pub(crate) fn why_refused(group: &Group, call: &Call) -> Option<(Rule, String)> 
     let (last, known) = ((*last)?, before.last?);
     let is_certain = before.cuts == voter.log.cuts
         && (last.term < known.term || group.indices.vote_indices_agree() && last < known);
-    let why =
-        || format!("it had {}, and the log of server {candidate} {}", entry(known), end(last));
+    let why = || {
+        format!(
+            "it had {}, and the log of server {candidate} {}",
+            describe_entry(known),
+            describe_log_end(last)
+        )
+    };
     is_certain.then(|| (Rule::UpToDate, why()))
 }
 
 /// Records the vote of `voter` for `candidate`. Returns a violation if the voter has already voted
 /// for another server in `term`.
-fn vote(
+fn record_and_check_vote(
     group: &mut Group,
     voter: usize,
     candidate: usize,
@@ -279,7 +288,7 @@ fn vote(
     let why = format!(
         "server {name} gave its vote to {first} in term {term} at {when:.3} s, and to {second} in the same term{crash}"
     );
-    Some(Violation::new(Rule::VoteOnce, why).or(alternative))
+    Some(Violation::new(Rule::VoteOnce, why).with_alternative_rule(alternative))
 }
 
 /// Returns a violation if a server that has granted its vote in `term` was already in a higher
@@ -296,12 +305,11 @@ fn check_stale_candidate(
     }
     let (voter, candidate, at) = (group.name(call.to), group.name(call.from), at.as_secs_f64());
     let why = format!(
-        "server {voter} gives its vote to {candidate} in term {term}, but was already in term {known} at {at:.3} s"
+        "server {voter} gives its vote to server {candidate} in term {term}, but was already in term {known} at {at:.3} s"
     );
-    Some(
-        Violation::new(Rule::OldCandidate, why)
-            .or(group.servers[call.to].may_have_lost(before.term, reply.term)),
-    )
+    Some(Violation::new(Rule::OldCandidate, why).with_alternative_rule(
+        group.servers[call.to].rule_broken_if_term_was_lost(before.term, reply.term),
+    ))
 }
 
 /// Detects a vote for a candidate whose log ends before an entry that the voter had throughout the
@@ -319,28 +327,36 @@ fn check_candidate_up_to_date(
         return None;
     }
     let (voter, candidate, last, known) =
-        (group.name(call.to), group.name(call.from), end(last), entry(known));
+        (group.name(call.to), group.name(call.from), describe_log_end(last), describe_entry(known));
     // Either the voter has lost the entry, or it still has it and compares logs wrongly.
     let (rule, alternative, since) = match cause_of_lost_entries(&group.servers[call.to]) {
         Some((rule, since)) => (rule, Rule::UpToDate, since),
         None => (
             Rule::UpToDate,
             Rule::KeepEntries,
-            " itself: it compares logs wrongly, or a request with fewer entries has removed that entry from its log",
+            " in its own log. Either the voter compares logs wrongly, or a request with fewer entries has removed that entry from its log",
         ),
     };
     let why = format!(
-        "server {voter} gives its vote to {candidate}, whose log {last}, although the voter had {known}{since}"
+        "server {voter} gives its vote to server {candidate}, whose log {last}, although the voter had {known}{since}"
     );
-    Some(stale::mention(group, call.to, Violation::new(rule, why).or(Some(alternative))))
+    Some(stale::mention_stale_request(
+        group,
+        call.to,
+        Violation::new(rule, why).with_alternative_rule(Some(alternative)),
+    ))
 }
 
 /// Describes the end of a log for a message: "is empty", or "ends with" and the last entry.
-fn end(last: LogPosition) -> String {
-    if last.term == 0 { "is empty".to_owned() } else { format!("ends with {}", entry(last)) }
+fn describe_log_end(last: LogPosition) -> String {
+    if last.term == 0 {
+        "is empty".to_owned()
+    } else {
+        format!("ends with {}", describe_entry(last))
+    }
 }
 
 /// Formats a log position for a message, such as "entry 5 of term 2".
-pub(crate) fn entry(LogPosition { term, index }: LogPosition) -> String {
+pub(crate) fn describe_entry(LogPosition { term, index }: LogPosition) -> String {
     format!("entry {index} of term {term}")
 }

@@ -5,10 +5,10 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use labgob::fields::{Contents, Reader, Value};
 use rustc_hash::FxHashSet;
 
-use crate::messages::LEFT_OUT;
+use crate::messages::OMITTED_COUNT_NAME;
 
 /// The number of list elements that a trace records; see `labgob::fields::in_words`.
-const ELEMENTS: u64 = 6;
+const RECORDED_LIST_ELEMENTS_MAX: u64 = 6;
 
 /// A message of a recorded run.
 #[derive(Clone, Copy, Debug)]
@@ -33,10 +33,13 @@ impl Contents for Said<'_> {
             } else if first == '…' {
                 let (all, after) = rest.split_at(rest.find(']').unwrap_or(rest.len()));
                 let all = all.split(' ').find_map(|word| word.parse::<u64>().ok()).unwrap_or(0);
-                reader.value(LEFT_OUT, Value::Number(all.saturating_sub(ELEMENTS)));
+                reader.value(
+                    OMITTED_COUNT_NAME,
+                    Value::Number(all.saturating_sub(RECORDED_LIST_ELEMENTS_MAX)),
+                );
                 rest = after;
             } else {
-                let (is_open, after) = part(rest, reader);
+                let (is_open, after) = read_value_or_opening_bracket(rest, reader);
                 open += usize::from(is_open);
                 rest = after;
             }
@@ -48,15 +51,15 @@ impl Contents for Said<'_> {
 
 /// Reads one value, or the opening bracket of a struct or list, from the start of `text`. Returns
 /// `true` if it was an opening bracket, and the remaining text.
-fn part<'a>(text: &'a str, reader: &mut dyn Reader) -> (bool, &'a str) {
+fn read_value_or_opening_bracket<'a>(text: &'a str, reader: &mut dyn Reader) -> (bool, &'a str) {
     let (name, rest) = split_at_delimiter(text);
     match rest.chars().next() {
         Some(bracket @ ('(' | '[')) => {
             reader.begin(intern(name), bracket == '[');
             (true, &rest[1..])
         }
-        Some('=') => (false, value(intern(name), &rest[1..], reader)),
-        _ => (false, value("", text, reader)),
+        Some('=') => (false, read_value(intern(name), &rest[1..], reader)),
+        _ => (false, read_value("", text, reader)),
     }
 }
 
@@ -66,7 +69,7 @@ fn split_at_delimiter(text: &str) -> (&str, &str) {
 }
 
 /// Reads a value and returns the remaining text.
-fn value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a str {
+fn read_value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a str {
     if let Some(quoted) = text.strip_prefix('"') {
         let mut is_escaped = false;
         let end = quoted.find(|c| {
@@ -83,13 +86,13 @@ fn value<'a>(name: &'static str, text: &'a str, reader: &mut dyn Reader) -> &'a 
         return rest;
     }
     let (word, rest) = split_at_delimiter(text);
-    reader.value(name, plain(word));
+    reader.value(name, parse_unquoted_word(word));
     // Skip a stray delimiter.
     if word.is_empty() { rest.get(1..).unwrap_or_default() } else { rest }
 }
 
 /// Parses an unquoted word as an empty value (`-`), a Boolean or a number, or else as text.
-fn plain(word: &str) -> Value<'_> {
+fn parse_unquoted_word(word: &str) -> Value<'_> {
     match word {
         "-" | "" => Value::Nothing,
         "true" | "false" => Value::Flag(word == "true"),
@@ -124,8 +127,8 @@ mod tests {
 
     use super::*;
     use crate::{
-        messages::{Request, reply, request},
-        names::Names,
+        messages::{Request, read_reply, read_request},
+        names::FieldNameCache,
     };
 
     #[derive(Serialize)]
@@ -169,7 +172,10 @@ mod tests {
             let call = Call::AppendEntries { args };
             let text = in_words(&call);
             let said = Said { method: "Service.append_entries", text: &text };
-            [request(&call, &mut Names::default()), request(&said, &mut Names::default())]
+            [
+                read_request(&call, &mut FieldNameCache::default()),
+                read_request(&said, &mut FieldNameCache::default()),
+            ]
         };
         for (entries, bytes) in [(0, 0), (1, 2), (6, 3)] {
             let [own, replayed] = said(entries, bytes);
@@ -181,7 +187,7 @@ mod tests {
             "{replayed:?}"
         );
         let answer = Said { method: "", text: "conflict(term=1) term=7 vote_granted=false" };
-        let answer = reply(&answer, &mut Names::default());
+        let answer = read_reply(&answer, &mut FieldNameCache::default());
         assert_eq!((answer.term, answer.vote), (Some(7), Some(false)));
     }
 
@@ -202,7 +208,7 @@ mod tests {
             "term=1 )) [",
             "a\"b\"c",
         ] {
-            request(&Said { method: "x", text }, &mut Names::default());
+            read_request(&Said { method: "x", text }, &mut FieldNameCache::default());
         }
     }
 }

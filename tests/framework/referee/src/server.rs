@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
-use crate::{Rule, log::Log, messages::LogPosition, stale::StaleRequest, timers::TimerReset};
+use crate::{Rule, log::KnownLog, messages::LogPosition, stale::StaleRequest, timers::TimerReset};
 
 /// The maximum number of pending requests to one server that are tracked individually.
-const PENDING_MAX: usize = 64;
+const PENDING_REQUESTS_MAX: usize = 64;
 
 /// A server, as seen from the outside.
 pub(crate) struct Server {
@@ -30,7 +30,7 @@ pub(crate) struct Server {
     /// Whether the server also sends RPCs to itself. If so, becoming a candidate does not imply
     /// that it has voted for itself.
     pub(crate) asks_itself: bool,
-    pub(crate) log: Log,
+    pub(crate) log: KnownLog,
     /// The last entry of a snapshot that has arrived since the server started and is not known to
     /// match the server's log.
     pub(crate) conflicting_snapshot: Option<LogPosition>,
@@ -42,7 +42,7 @@ pub(crate) struct Server {
     /// How many requests with entries or a snapshot the server has received.
     pub(crate) appends: u64,
     pub(crate) campaign: Campaign,
-    pub(crate) confirmed: Confirmed,
+    pub(crate) confirmed: FollowerProgress,
     /// The highest index that the server may know to be committed.
     pub(crate) commit_max: i64,
     /// The last event that reset the server's election timer, and its time. `None` if the server is
@@ -54,7 +54,7 @@ pub(crate) struct Server {
     /// The highest term that the server has received in a reply, and when. It is recorded only if
     /// it is above the term in which the server last stood for election.
     pub(crate) outdated: Option<(u64, Duration)>,
-    pub(crate) applied: Applied,
+    pub(crate) applied: ApplyProgress,
     /// The last term in which the server sent a request as the leader, and the time of its first
     /// such request in that term.
     pub(crate) leads: Option<(u64, Duration)>,
@@ -119,7 +119,7 @@ impl Campaign {
 
     /// Returns the highest log index that as many as `servers` servers, including the leader, can
     /// have accepted.
-    pub(crate) fn accepted_by(&self, servers: usize) -> i64 {
+    pub(crate) fn highest_index_accepted_by(&self, servers: usize) -> i64 {
         let mut accepted = self.matched.clone();
         accepted.sort_unstable_by(|one, other| other.cmp(one));
         // The leader itself has every entry.
@@ -130,7 +130,7 @@ impl Campaign {
 /// The entries that a server has certainly committed, and how many of them its service has
 /// received.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Applied {
+pub(crate) struct ApplyProgress {
     /// The highest commit index that the server has sent as a leader or accepted as a follower.
     confirmed: Option<i64>,
     committed: i64,
@@ -139,9 +139,9 @@ pub(crate) struct Applied {
     since: Option<Duration>,
 }
 
-impl Applied {
+impl ApplyProgress {
     /// Records that the server has committed the log up to `index`.
-    pub(crate) fn commits(&mut self, index: i64, at: Duration) {
+    pub(crate) fn record_commit(&mut self, index: i64, at: Duration) {
         self.confirmed = self.confirmed.max(Some(index));
         self.committed = self.committed.max(index);
         if self.committed > self.applied {
@@ -150,18 +150,18 @@ impl Applied {
     }
 
     /// Records that the server's service has received the log up to `index`.
-    pub(crate) fn applies(&mut self, index: i64, at: Duration) {
+    pub(crate) fn record_apply(&mut self, index: i64, at: Duration) {
         self.applied = self.applied.max(index);
         self.since = (self.committed > self.applied).then_some(at);
     }
 
     /// Returns the last entry that the server has certainly committed.
-    pub(crate) fn committed(&self) -> Option<i64> {
+    pub(crate) fn commit_index(&self) -> Option<i64> {
         self.confirmed
     }
 
     /// Returns the last entry that the service has received.
-    pub(crate) fn last(&self) -> i64 {
+    pub(crate) fn applied_index(&self) -> i64 {
         self.applied
     }
 
@@ -174,7 +174,7 @@ impl Applied {
 
 /// How far a follower's log is confirmed to match the leader's.
 #[derive(Default)]
-pub(crate) struct Confirmed {
+pub(crate) struct FollowerProgress {
     /// The leader's term.
     term: u64,
     /// The last entry that the follower has accepted.
@@ -185,15 +185,15 @@ pub(crate) struct Confirmed {
     commit: i64,
 }
 
-impl Confirmed {
+impl FollowerProgress {
     /// Records that a leader's request has arrived.
     pub(crate) fn record_arrival(&mut self, call: u64, term: u64, last: i64, commit: i64) {
         if term > self.term {
-            *self = Confirmed { term, accepted: i64::MIN, pending: Vec::new(), commit };
+            *self = FollowerProgress { term, accepted: i64::MIN, pending: Vec::new(), commit };
         }
         if term == self.term {
             self.commit = self.commit.max(commit);
-            if self.pending.len() == PENDING_MAX {
+            if self.pending.len() == PENDING_REQUESTS_MAX {
                 let (_, oldest) = self.pending.remove(0);
                 self.accepted = self.accepted.max(oldest);
             }
@@ -202,7 +202,7 @@ impl Confirmed {
     }
 
     /// Records that a request's handler has returned.
-    pub(crate) fn answers(&mut self, call: u64, is_accepted: bool) {
+    pub(crate) fn record_answer(&mut self, call: u64, is_accepted: bool) {
         if let Some(place) = self.pending.iter().position(|(pending, _)| *pending == call) {
             let (_, last) = self.pending.remove(place);
             if is_accepted {
@@ -213,7 +213,7 @@ impl Confirmed {
 
     /// Returns the last entry that the follower may report as accepted to the leader of `term`. For
     /// an earlier leader this is no longer known, so there is no bound.
-    pub(crate) fn accepted(&self, term: u64) -> i64 {
+    pub(crate) fn accepted_index_max(&self, term: u64) -> i64 {
         if term != self.term {
             return i64::MAX;
         }
@@ -221,8 +221,8 @@ impl Confirmed {
     }
 
     /// Returns the last entry that the follower may consider committed.
-    pub(crate) fn committed(&self) -> i64 {
-        self.commit.min(self.accepted(self.term))
+    pub(crate) fn commit_index_max(&self) -> i64 {
+        self.commit.min(self.accepted_index_max(self.term))
     }
 }
 
@@ -238,18 +238,18 @@ impl Server {
             contested: 0,
             refusals: Vec::new(),
             asks_itself: false,
-            log: Log::default(),
+            log: KnownLog::default(),
             conflicting_snapshot: None,
             stale: None,
             end_max: None,
             appends: 0,
             campaign: Campaign::new(0, servers),
-            confirmed: Confirmed::default(),
+            confirmed: FollowerProgress::default(),
             commit_max: i64::MIN,
             last_timer_reset: None,
             other_request: Duration::ZERO,
             outdated: None,
-            applied: Applied::default(),
+            applied: ApplyProgress::default(),
             leads: None,
             sent: None,
             answered_term: 0,
@@ -269,7 +269,7 @@ impl Server {
     /// may carry a snapshot.
     pub(crate) fn record_unknown_request(&mut self, may_be_leaders: bool, at: Duration) {
         (self.other_request, self.end_max) = (at, None);
-        self.log.forget();
+        self.log.forget_entries();
         if may_be_leaders {
             self.record_unreadable_request();
         }
@@ -279,7 +279,7 @@ impl Server {
     /// breaks if it has forgotten that term: `StoredTerm` if it has crashed since, or `RisingTerm`
     /// if the term in its reply is lower. Returns `None` if nothing suggests that it has forgotten
     /// the term.
-    pub(crate) fn may_have_lost(
+    pub(crate) fn rule_broken_if_term_was_lost(
         &self,
         known: TermObservation,
         replied: Option<u64>,
@@ -305,31 +305,31 @@ impl Server {
         let campaign = std::mem::replace(&mut self.campaign, Campaign::new(0, servers));
         if campaign.leads {
             let majority = servers / 2 + 1;
-            self.commit_max = self.commit_max.max(campaign.accepted_by(majority));
+            self.commit_max = self.commit_max.max(campaign.highest_index_accepted_by(majority));
         }
     }
 
     /// Returns a copy of what is currently known about the server.
-    pub(crate) fn before(&self) -> StateBeforeRequest {
+    pub(crate) fn state_before_request(&self) -> StateBeforeRequest {
         let Server { incarnation, term, appends, .. } = *self;
         StateBeforeRequest {
             incarnation,
             term,
-            last: self.log.last(),
+            last: self.log.last_known_entry(),
             cuts: self.log.cuts,
             appends,
         }
     }
 
     /// Records a crash. The server keeps only what it has stored, which before Lab 2C is nothing.
-    pub(crate) fn crashed(&mut self, is_stored: bool) {
+    pub(crate) fn record_crash(&mut self, is_stored: bool) {
         self.incarnation += 1;
         (self.last_timer_reset, self.outdated, self.applied, self.leads) =
-            (None, None, Applied::default(), None);
+            (None, None, ApplyProgress::default(), None);
         self.conflicting_snapshot = None;
         self.end_campaign();
         if is_stored {
-            self.log.crashed();
+            self.log.drop_unacknowledged_entries();
         } else {
             let (name, incarnation, appends) =
                 (std::mem::take(&mut self.name), self.incarnation, self.appends);

@@ -36,14 +36,14 @@ impl Referee {
     /// readable reply.
     pub fn replication(&self, call: u64) -> Option<Replication> {
         let call = self.calls.get(&call)?;
-        let (append, reply) = (call.append()?, call.reply?);
+        let (append, reply) = (call.append_entries_fields()?, call.reply?);
         let term = reply.term.filter(|term| *term == append.term)?;
         let is_accepted = reply.success.or(reply.is_free_of_conflict.then_some(true))?;
         Some(Replication {
             follower: call.to,
             term,
             prev: append.prev?.index,
-            last: append.last()?,
+            last: append.last_index()?,
             is_accepted,
         })
     }
@@ -61,15 +61,15 @@ impl Referee {
     /// the service's, which starts at 1.
     pub fn committed(&self, server: usize) -> Option<u64> {
         let before_first =
-            self.group.log_index(0).filter(|_| self.group.indices.commit_indices_agree())?;
-        let committed = self.group.servers[server].applied.committed()?;
+            self.group.to_log_index(0).filter(|_| self.group.indices.commit_indices_agree())?;
+        let committed = self.group.servers[server].applied.commit_index()?;
         u64::try_from(committed - before_first).ok()
     }
 
     /// Returns how far this leader has replicated the entry that services know as `index`. Returns
     /// `None` if no message shows how entries are numbered.
     pub fn spread(&self, leader: usize, index: u64) -> Option<Spread> {
-        let entry = self.group.log_index(index)?;
+        let entry = self.group.to_log_index(index)?;
         let server = &self.group.servers[leader];
         let has = |(other, last): (usize, &i64)| other == leader || *last >= entry;
         Some(Spread {

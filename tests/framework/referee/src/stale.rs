@@ -21,11 +21,12 @@ pub(crate) struct StaleRequest {
 }
 
 impl StaleRequest {
-    /// Describes the request, for example "a snapshot up to 39 that server 1 sent in term 12".
+    /// Describes the request, for example "a snapshot up to index 39 that server 1 sent in term
+    /// 12".
     pub(crate) fn describe(&self, group: &Group) -> String {
         let what = if self.rule == Rule::OldSnapshot { "a snapshot" } else { "entries" };
         format!(
-            "{what} up to {} that server {} sent in term {}",
+            "{what} up to index {} that server {} sent in term {}",
             self.last,
             group.name(self.leader),
             self.term
@@ -34,13 +35,13 @@ impl StaleRequest {
 }
 
 /// Adds the server's last stale request, if any, to a finding about its log.
-pub(crate) fn mention(group: &Group, server: usize, broken: Violation) -> Violation {
+pub(crate) fn mention_stale_request(group: &Group, server: usize, broken: Violation) -> Violation {
     let Some(request) = group.servers[server].stale else { return broken };
     let why = format!(
-        "{}; at {:.3} s it had received {}, which it had to ignore",
+        "{}; at {:.3} s this server had received {}, and had to ignore that request because its term was outdated",
         broken.why,
         request.at.as_secs_f64(),
         request.describe(group)
     );
-    Violation { why, ..broken }.or(Some(request.rule))
+    Violation { why, ..broken }.with_alternative_rule(Some(request.rule))
 }

@@ -7,11 +7,11 @@ use std::{cmp::Reverse, time::Duration};
 use crate::Rule;
 
 /// A suspicion counts only if it was last observed at most this long before the failure.
-const RECENT: Duration = Duration::from_secs(5);
+const SUSPICION_AGE_MAX: Duration = Duration::from_secs(5);
 
 /// The rules that a suspicion can concern, starting with the one that best explains a failure. Each
 /// comes with the number of times that the behaviour must be observed before it is reported.
-const RANKS: [(Rule, usize); 12] = [
+const RANKED_RULES_WITH_MIN_OCCURRENCES: [(Rule, usize); 12] = [
     (Rule::EntryBefore, 1),
     (Rule::DiscardLog, 1),
     (Rule::FreeVote, 2),
@@ -59,10 +59,14 @@ impl Suspicions {
     }
 
     /// Returns the suspicion that best explains a failure at time `at`.
-    pub(crate) fn best(&self, at: Duration) -> Option<&Suspicion> {
+    pub(crate) fn most_likely_cause(&self, at: Duration) -> Option<&Suspicion> {
         let rank = |known: &&Suspicion| {
-            let place = RANKS.iter().position(|(rule, _)| *rule == known.rule)?;
-            (known.times >= RANKS[place].1 && known.last + RECENT >= at).then_some(place)
+            let place = RANKED_RULES_WITH_MIN_OCCURRENCES
+                .iter()
+                .position(|(rule, _)| *rule == known.rule)?;
+            (known.times >= RANKED_RULES_WITH_MIN_OCCURRENCES[place].1
+                && known.last + SUSPICION_AGE_MAX >= at)
+                .then_some(place)
         };
         let all = self.0.iter().filter_map(|known| Some((rank(&known)?, known)));
         all.min_by_key(|(rank, known)| (*rank, Reverse(known.times))).map(|(_, known)| known)

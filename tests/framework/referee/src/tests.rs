@@ -11,7 +11,7 @@ mod twice;
 use serde::Serialize;
 
 use super::*;
-use other_names::Hidden;
+use other_names::MessageWithRenamedFields;
 
 /// A RequestVote request.
 #[derive(Serialize)]
@@ -39,33 +39,33 @@ struct RefereedGroup {
 
 impl RefereedGroup {
     fn new() -> Self {
-        RefereedGroup::of(3)
+        RefereedGroup::with_servers(3)
     }
 
     /// Creates a group with this number of servers.
-    fn of(servers: usize) -> Self {
+    fn with_servers(servers: usize) -> Self {
         let referee = Referee::new((0..servers).map(|server| server.to_string()));
         RefereedGroup { referee, calls: 0, found: Vec::new(), hidden: None }
     }
 
     /// Passes an event to the referee, and keeps the finding if there is one.
-    fn see(&mut self, seen: Seen<'_>) {
+    fn observe(&mut self, seen: Seen<'_>) {
         self.found.extend(self.referee.observe(Duration::from_millis(self.calls), seen));
     }
 
     /// Sends a request and delivers it, without a reply. Returns the call's ID.
-    fn ask(&mut self, from: usize, to: usize, request: &impl Serialize) -> u64 {
+    fn deliver_request(&mut self, from: usize, to: usize, request: &impl Serialize) -> u64 {
         self.calls += 1;
         let call = self.calls;
         let incarnation = self.referee.incarnation(from);
-        self.see(Seen::Asks {
+        self.observe(Seen::Asks {
             call,
             from,
             to,
             incarnation,
-            request: &Hidden(request, self.hidden),
+            request: &MessageWithRenamedFields(request, self.hidden),
         });
-        self.see(Seen::Arrives { call, to });
+        self.observe(Seen::Arrives { call, to });
         call
     }
 
@@ -77,19 +77,19 @@ impl RefereedGroup {
         request: &impl Serialize,
         reply: &impl Serialize,
     ) {
-        let call = self.ask(from, to, request);
-        self.see(Seen::Answers { call, reply: &Hidden(reply, self.hidden) });
-        self.see(Seen::Returns { call });
+        let call = self.deliver_request(from, to, request);
+        self.observe(Seen::Answers { call, reply: &MessageWithRenamedFields(reply, self.hidden) });
+        self.observe(Seen::Returns { call });
     }
 
     /// Lets `from`, with an empty log, request the vote of `to`, which replies with `vote_granted`.
-    fn vote(&mut self, from: usize, to: usize, term: u64, vote_granted: bool) {
+    fn exchange_vote(&mut self, from: usize, to: usize, term: u64, vote_granted: bool) {
         let request = Vote { term, last_log_index: 0, last_log_term: 0 };
         self.exchange(from, to, &request, &Voted { term, vote_granted });
     }
 
     /// Returns the rules that the referee has found broken, in order.
-    fn rules(&self) -> Vec<Rule> {
+    fn broken_rules(&self) -> Vec<Rule> {
         self.found.iter().map(|finding| finding.rule).collect()
     }
 }
@@ -101,26 +101,26 @@ impl RefereedGroup {
 #[test]
 fn a_server_votes_once_a_term() {
     let mut watched = RefereedGroup::new();
-    watched.vote(0, 2, 3, true);
-    watched.vote(0, 2, 3, true);
-    watched.vote(1, 2, 3, false);
-    watched.vote(1, 2, 4, true);
+    watched.exchange_vote(0, 2, 3, true);
+    watched.exchange_vote(0, 2, 3, true);
+    watched.exchange_vote(1, 2, 3, false);
+    watched.exchange_vote(1, 2, 4, true);
     assert_eq!(watched.found, []);
-    watched.see(Seen::Crashes { server: 2, is_stored: true });
-    watched.vote(0, 2, 4, true);
+    watched.observe(Seen::Crashes { server: 2, is_stored: true });
+    watched.exchange_vote(0, 2, 4, true);
     let message = watched.found[0].to_string();
     assert_eq!(
         message,
         "server 2 gave its vote to 1 in term 4 at 0.004 s, and to 0 in the same term, after a crash at 0.004 s (Figure 2, RequestVote 2; §5.2, or Figure 2, Persistent state; §5.1), at 0.005 s"
     );
     let mut watched = RefereedGroup::new();
-    watched.vote(0, 1, 3, false);
-    watched.vote(1, 0, 3, true);
-    assert_eq!(watched.rules(), [Rule::VoteOnce], "a candidate has voted for itself");
+    watched.exchange_vote(0, 1, 3, false);
+    watched.exchange_vote(1, 0, 3, true);
+    assert_eq!(watched.broken_rules(), [Rule::VoteOnce], "a candidate has voted for itself");
     let mut watched = RefereedGroup::new();
-    watched.vote(0, 2, 3, true);
-    watched.see(Seen::Crashes { server: 2, is_stored: false });
-    watched.vote(1, 2, 3, true);
+    watched.exchange_vote(0, 2, 3, true);
+    watched.observe(Seen::Crashes { server: 2, is_stored: false });
+    watched.exchange_vote(1, 2, 3, true);
     assert_eq!(watched.found, [], "before Lab 2C nothing is stored");
 }
 
@@ -163,7 +163,7 @@ struct Appended {
 }
 
 /// Builds a request with entries of these terms, following the entry with the given index and term.
-fn append(
+fn append_request(
     term: u64,
     (prev_log_index, prev_log_term): (u64, u64),
     terms: &[u64],
@@ -182,16 +182,16 @@ impl RefereedGroup {
         self.exchange(leader, 1 - leader, &request, &Voted { term, vote_granted: false });
     }
 
-    fn send(&mut self, from: usize, to: usize, request: &Append, success: bool) {
+    fn exchange_append_entries(&mut self, from: usize, to: usize, request: &Append, success: bool) {
         self.exchange(from, to, request, &Appended { term: request.term, success });
     }
 
     fn apply(&mut self, server: usize, index: u64, command: u8) {
-        self.see(Seen::Applies { server, index, command: &[command] });
+        self.observe(Seen::Applies { server, index, command: &[command] });
     }
 
     fn crash(&mut self, server: usize) {
-        self.see(Seen::Crashes { server, is_stored: true });
+        self.observe(Seen::Crashes { server, is_stored: true });
     }
 }
 
@@ -200,8 +200,8 @@ impl RefereedGroup {
 /// The referee knows only the last entries of server 1's log. A later leader sends entries with
 /// lower indexes than those, and the reply to that request is lost.
 #[test]
-fn a_conflict_may_precede_the_known_entries() {
-    let mut run = RefereedGroup::of(5);
+fn no_violation_is_reported_if_a_later_leader_may_have_removed_the_known_entries() {
+    let mut run = RefereedGroup::with_servers(5);
     // The crash makes the referee treat the earlier contents of server 1's log as unknown.
     run.crash(1);
     let vote = |term, (last_log_index, last_log_term)| Vote { term, last_log_index, last_log_term };
@@ -211,11 +211,11 @@ fn a_conflict_may_precede_the_known_entries() {
         }
     };
     elect(&mut run, 0, 1, (0, 0));
-    run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);
     elect(&mut run, 0, 2, (9, 1));
-    run.send(0, 1, &append(2, (9, 1), &[2, 2], 0), true);
+    run.exchange_append_entries(0, 1, &append_request(2, (9, 1), &[2, 2], 0), true);
     elect(&mut run, 4, 3, (9, 1));
-    run.ask(4, 1, &append(3, (2, 1), &[1, 1], 0));
+    run.deliver_request(4, 1, &append_request(3, (2, 1), &[1, 1], 0));
     run.exchange(1, 2, &vote(4, (4, 1)), &Voted { term: 4, vote_granted: false });
     assert_eq!(run.found, []);
 }
@@ -224,11 +224,12 @@ fn a_conflict_may_precede_the_known_entries() {
 fn a_last_term_of_0_does_not_imply_an_empty_log() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
-    run.send(0, 1, &append(1, (0, 0), &[1, 1], 0), true);
-    run.ask(1, 2, &Vote { term: 2, last_log_index: 2, last_log_term: 0 });
+    run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[1, 1], 0), true);
+    run.deliver_request(1, 2, &Vote { term: 2, last_log_index: 2, last_log_term: 0 });
     assert!(run.found[0].why.contains("with last index 2 and last term 0"), "{:?}", run.found);
 }
 
+/// A pre-vote request: the fields of RequestVote, and a flag that marks it as a pre-vote.
 #[derive(Serialize)]
 struct PreVote {
     term: u64,
@@ -245,14 +246,14 @@ fn a_pre_vote_may_be_answered_late() {
     let mut run = RefereedGroup::new();
     let question = PreVote { term: 1, last_log_index: 0, last_log_term: 0, pre_vote: true };
     let granted = Voted { term: 0, vote_granted: true };
-    let late = run.ask(0, 2, &question);
+    let late = run.deliver_request(0, 2, &question);
     run.exchange(0, 1, &question, &granted);
-    let vote = run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
-    run.see(Seen::Answers { call: late, reply: &&granted });
-    run.see(Seen::Returns { call: late });
-    run.see(Seen::Answers { call: vote, reply: &&Voted { term: 1, vote_granted: true } });
-    run.see(Seen::Returns { call: vote });
-    run.send(0, 1, &append(1, (0, 0), &[1], 0), true);
+    let vote = run.deliver_request(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+    run.observe(Seen::Answers { call: late, reply: &&granted });
+    run.observe(Seen::Returns { call: late });
+    run.observe(Seen::Answers { call: vote, reply: &&Voted { term: 1, vote_granted: true } });
+    run.observe(Seen::Returns { call: vote });
+    run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[1], 0), true);
     run.apply(0, 1, 0);
     assert_eq!(run.found, []);
 }
@@ -265,13 +266,13 @@ fn a_pre_vote_may_be_answered_late() {
 fn a_request_may_arrive_after_its_reply() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
-    run.send(0, 1, &append(1, (0, 0), &[], 0), true);
+    run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[], 0), true);
     let call = run.calls;
-    run.see(Seen::Arrives { call, to: 1 });
+    run.observe(Seen::Arrives { call, to: 1 });
     run.elect(1, 2, (0, 0));
-    run.send(1, 0, &append(2, (0, 0), &[2, 2], 0), true);
+    run.exchange_append_entries(1, 0, &append_request(2, (0, 0), &[2, 2], 0), true);
     run.elect(0, 3, (2, 2));
-    run.send(0, 1, &append(3, (2, 2), &[3], 0), true);
+    run.exchange_append_entries(0, 1, &append_request(3, (2, 2), &[3], 0), true);
     assert_eq!(run.found, []);
 }
 
@@ -282,12 +283,13 @@ fn a_request_may_arrive_after_its_reply() {
 #[test]
 fn a_reply_to_an_evicted_request_may_have_arrived() {
     let mut run = RefereedGroup::new();
-    let flood =
-        |run: &mut RefereedGroup| (0..CALLS_MAX).for_each(|_| _ = run.ask(1, 2, &"something else"));
-    run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+    let flood = |run: &mut RefereedGroup| {
+        (0..REMEMBERED_CALLS_MAX).for_each(|_| _ = run.deliver_request(1, 2, &"something else"))
+    };
+    run.deliver_request(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
     flood(&mut run);
-    run.ask(0, 1, &append(1, (0, 0), &[1], 0));
+    run.deliver_request(0, 1, &append_request(1, (0, 0), &[1], 0));
     flood(&mut run);
-    run.ask(0, 1, &append(1, (1, 1), &[], 1));
+    run.deliver_request(0, 1, &append_request(1, (1, 1), &[], 1));
     assert_eq!(run.found, []);
 }

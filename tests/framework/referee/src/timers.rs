@@ -43,10 +43,10 @@ pub(crate) fn record_timer_reset(
     let server = &mut group.servers[server];
     let before = server.last_timer_reset.replace((reason, at));
     if let TimerReset::Leader(_) = reason {
-        group.obeyed.note(Rule::PutOff);
+        group.obeyed.increment(Rule::PutOff);
         let was_leader = matches!(before, Some((TimerReset::Itself, _))) && server.campaign.leads;
         if was_leader && server.outdated.is_some() {
-            group.obeyed.note(Rule::StepDown);
+            group.obeyed.increment(Rule::StepDown);
         }
         group.elections.clear();
     }
@@ -70,14 +70,14 @@ pub(crate) fn check_election_timing(
         return;
     }
     if campaign.asked.iter().filter(|&&asked| asked).count() + 1 == campaign.asked.len() {
-        group.obeyed.note(Rule::AskAll);
+        group.obeyed.increment(Rule::AskAll);
     }
     match campaign.began {
         Some(began) if began + SIMULTANEOUS_WITHIN < at => {
             let later = (at - began).as_secs_f64();
             let why = || {
                 format!(
-                    "server {name} asks server {asked} for its vote in term {term} {later:.3} s after it asked the first server"
+                    "server {name} asks server {asked} for its vote in term {term}, but only {later:.3} s after its first vote request of that term, instead of asking all servers in parallel"
                 )
             };
             group.suspicions.note(candidate, at, Rule::AskAll, why);
@@ -85,17 +85,17 @@ pub(crate) fn check_election_timing(
         Some(_) => {}
         None => {
             campaign.began = Some(at);
-            group.obeyed.note(Rule::Timeout);
+            group.obeyed.increment(Rule::Timeout);
             let before = server.last_timer_reset.replace((TimerReset::Itself, at));
             group.elections.push(Candidacy { term, candidate, at });
-            too_soon(group, candidate, before, at);
+            note_premature_election(group, candidate, before, at);
         }
     }
 }
 
 /// Notes a suspicion if a candidate starts an election less than `ELECTION_TIMEOUT_MIN` after it
 /// heard from its leader or granted a vote. `before` is its previous timer reset.
-fn too_soon(
+fn note_premature_election(
     group: &mut Group,
     candidate: usize,
     before: Option<(TimerReset, Duration)>,
@@ -112,7 +112,11 @@ fn too_soon(
         TimerReset::Started | TimerReset::Itself => return,
     };
     let (name, ms) = (group.name(candidate).to_owned(), (at - when).as_millis());
-    let why = || format!("server {name} stands for election {ms} ms after {since}");
+    let why = || {
+        format!(
+            "server {name} stands for election only {ms} ms after {since}, although that should have reset its election timer"
+        )
+    };
     group.suspicions.note(candidate, at, Rule::PutOff, why);
 }
 
@@ -164,7 +168,7 @@ fn find_split_votes(group: &mut Group, at: Duration) {
     for term in terms {
         let why = || {
             format!(
-                "several servers stand for election at the same time, in term {term} and repeatedly after it: are their timeouts random?"
+                "several servers stand for election at the same time, in term {term} and again in later terms. Check that their election timeouts are random"
             )
         };
         group.suspicions.note(last.candidate, at, Rule::Random, why);

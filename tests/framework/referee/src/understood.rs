@@ -7,29 +7,29 @@ use labgob::fields::Contents;
 
 use crate::{
     messages::{self, Reply, Request},
-    names::Names,
+    names::FieldNameCache,
 };
 
 /// The phrase by which a report says that some or all of a solution's messages were unreadable.
 pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
 
 /// The advice for a solution whose requests or fields have unrecognized names.
-const RENAME: &str = "Name the fields of requests, replies and entries as the figure does, or rename them with #[serde(rename = \"prev_log_index\")]";
+const RENAME_FIELDS_ADVICE: &str = "Name the fields of requests, replies and entries as Figure 2 does, or rename them with an attribute such as #[serde(rename = \"prev_log_index\")]";
 
 /// The advice for a solution that seems to send its replies as separate requests.
-const ONE_WAY: &str = "The checks need each answer to be the return value of its RPC, not a separate request, and to have the fields of the figure";
+const ONE_WAY_REPLIES_ADVICE: &str = "The checks need each answer to be the return value of its RPC, not a separate request, and to have the fields that Figure 2 lists";
 
 /// Returns the note for a solution whose log has entries without a command.
-pub(crate) fn entries_without_commands() -> String {
+pub(crate) fn note_on_entries_without_commands() -> String {
     format!(
         "the rules {NOT_CHECKED} where they concern applied entries, because a leader has sent an entry without a command. \
-         In this lab a leader appends no entry of its own"
+         In this lab a leader appends no entry of its own, such as a no-op"
     )
 }
 
 /// Whether the replies to one kind of request can be read.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-enum Replies {
+enum ReplyReadability {
     #[default]
     NoneYet,
     /// No reply so far has had a field of Figure 2. The solution probably sends its real answers as
@@ -51,8 +51,8 @@ pub(crate) struct MessageCoverage {
     /// Whether an unknown request looks like a reply. If so, the referee misses votes or
     /// acknowledgements.
     has_one_way_replies: bool,
-    vote_replies: Replies,
-    append_replies: Replies,
+    vote_replies: ReplyReadability,
+    append_replies: ReplyReadability,
     /// The fields of the paper that this solution seems to send under other names. Each pair is the
     /// name of a message and the names of the fields that were not found in it.
     unread: BTreeSet<(&'static str, &'static str)>,
@@ -64,7 +64,7 @@ impl MessageCoverage {
         &mut self,
         (read, may_lead): (Option<&Request>, bool),
         contents: &dyn Contents,
-        names: &mut Names,
+        names: &mut FieldNameCache,
     ) {
         self.has_votes |= matches!(read, Some(Request::Vote { .. }));
         self.has_appends |= matches!(read, Some(Request::Append { .. }));
@@ -104,7 +104,7 @@ impl MessageCoverage {
         &mut self,
         (request, reply): (&Request, Reply),
         contents: &dyn Contents,
-        names: &mut Names,
+        names: &mut FieldNameCache,
     ) {
         let replies = match request {
             Request::Vote { .. } => &mut self.vote_replies,
@@ -114,7 +114,11 @@ impl MessageCoverage {
         // A reply without any recognized field is taken to be an error value, for example from a
         // killed server, as long as other replies are readable.
         let is_blank = reply == Reply::default();
-        *replies = (*replies).max(if is_blank { Replies::Blank } else { Replies::Readable });
+        *replies = (*replies).max(if is_blank {
+            ReplyReadability::Blank
+        } else {
+            ReplyReadability::Readable
+        });
         let (method, absent) = match request {
             _ if is_blank => return,
             Request::Vote { .. } if reply.term.is_none() => ("the reply to RequestVote", "term"),
@@ -143,17 +147,18 @@ impl MessageCoverage {
     /// in a form that the referee does not recognize. Once both requests have been recognized, an
     /// unknown request is assumed to be an additional kind.
     pub(crate) fn may_miss_requests(&self) -> bool {
-        self.misses_replies() || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
+        self.may_miss_replies()
+            || !(self.unknown.is_empty() || (self.has_votes && self.has_appends))
     }
 
     /// Returns whether the solution seems to send its replies as separate requests.
-    fn misses_replies(&self) -> bool {
+    fn may_miss_replies(&self) -> bool {
         self.has_one_way_replies
-            || [self.vote_replies, self.append_replies].contains(&Replies::Blank)
+            || [self.vote_replies, self.append_replies].contains(&ReplyReadability::Blank)
     }
 
     /// Returns whether Figure 2's two requests and their replies are fully readable.
-    pub(crate) fn is_complete(&self) -> bool {
+    pub(crate) fn is_fully_readable(&self) -> bool {
         !self.may_miss_requests() && self.unread.is_empty()
     }
 
@@ -164,10 +169,11 @@ impl MessageCoverage {
             self.unknown.iter().filter(|_| matters).map(|method| format!("the request {method}"));
         let unread = self.unread.iter().map(|(message, fields)| format!("{fields} in {message}"));
         let replies = [(self.vote_replies, "RequestVote"), (self.append_replies, "AppendEntries")];
-        let blank = replies.iter().filter(|(replies, _)| *replies == Replies::Blank);
+        let blank = replies.iter().filter(|(replies, _)| *replies == ReplyReadability::Blank);
         let blank = blank.map(|(_, request)| format!("the reply to {request}"));
         let all = unknown.chain(blank).chain(unread).collect::<Vec<_>>().join("; ");
-        let remedy = if self.misses_replies() { ONE_WAY } else { RENAME };
+        let remedy =
+            if self.may_miss_replies() { ONE_WAY_REPLIES_ADVICE } else { RENAME_FIELDS_ADVICE };
         let rules = if self.may_miss_requests() { "the rules" } else { "some rules" };
         (!all.is_empty()).then(|| format!("{rules} {NOT_CHECKED}. Not recognised: {all}. {remedy}"))
     }

@@ -68,7 +68,7 @@ impl<'a> Messages<'a> {
                     sent: at,
                     ..Message::default()
                 });
-            } else if let Some(place) = messages.place(event) {
+            } else if let Some(place) = messages.index_of_message(event) {
                 let message = &mut messages.list[place];
                 match what {
                     What::Delivers { .. } => {
@@ -86,11 +86,11 @@ impl<'a> Messages<'a> {
 
     /// Returns the message to which an event belongs.
     pub fn of(&self, event: &Event) -> Option<&Message<'a>> {
-        Some(&self.list[self.place(event)?])
+        Some(&self.list[self.index_of_message(event)?])
     }
 
     /// Returns the index in `list` of the message to which an event belongs.
-    fn place(&self, event: &Event) -> Option<usize> {
+    fn index_of_message(&self, event: &Event) -> Option<usize> {
         self.places.get(&event.number(Name::Call).filter(|_| event.topic() == "NET")?).copied()
     }
 }

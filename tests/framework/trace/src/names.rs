@@ -16,11 +16,11 @@ macro_rules! names {
 
             /// A compile-time [`Name::of`], so that a table row with an unlisted field does not
             /// compile.
-            pub(crate) const fn called(text: &str) -> Name {
+            pub(crate) const fn from_text_at_compile_time(text: &str) -> Name {
                 $(if text.as_bytes().eq_ignore_ascii_case($text.as_bytes()) {
                     return Name::$name;
                 })*
-                panic!("add this field to names.rs")
+                panic!("a row in table.rs uses an unknown event field; add the field to names.rs")
             }
 
             /// Returns the field's name in a trace.

@@ -17,7 +17,7 @@ pub const TOPIC: &str = "DATA";
 
 /// The size, in bytes, of the blocks that the encoder compares to find text that also occurs in the
 /// previous payload.
-const BLOCK: usize = 16;
+const MATCH_BLOCK_BYTES: usize = 16;
 
 /// The maximum length of a decoded payload. It stops a damaged trace from using up the memory.
 const DECODED_BYTES_MAX: usize = 64 << 20;
@@ -33,16 +33,18 @@ pub struct Payload {
 
 /// Encodes `bytes` as their difference from `previous`.
 pub fn encode(previous: &[u8], bytes: &[u8]) -> String {
-    let offsets = (0..).step_by(BLOCK);
-    let blocks: FxHashMap<&[u8], usize> = previous.chunks_exact(BLOCK).zip(offsets).collect();
+    let offsets = (0..).step_by(MATCH_BLOCK_BYTES);
+    let blocks: FxHashMap<&[u8], usize> =
+        previous.chunks_exact(MATCH_BLOCK_BYTES).zip(offsets).collect();
     let (mut text, mut literal, mut at) = (String::new(), 0, 0);
-    while let Some(block) = bytes.get(at..at + BLOCK) {
+    while let Some(block) = bytes.get(at..at + MATCH_BLOCK_BYTES) {
         let Some(&offset) = blocks.get(block) else {
             at += 1;
             continue;
         };
-        let before = common(previous[..offset].iter().rev(), bytes[literal..at].iter().rev());
-        let after = common(previous[offset..].iter(), bytes[at..].iter());
+        let before =
+            common_prefix_length(previous[..offset].iter().rev(), bytes[literal..at].iter().rev());
+        let after = common_prefix_length(previous[offset..].iter(), bytes[at..].iter());
         escape(&bytes[literal..at - before], &mut text);
         write!(text, "%({},{})", offset - before, before + after).expect("a String never fails");
         at += after;
@@ -53,7 +55,10 @@ pub fn encode(previous: &[u8], bytes: &[u8]) -> String {
 }
 
 /// Returns the length of the common prefix of two byte sequences.
-fn common<'a>(one: impl Iterator<Item = &'a u8>, other: impl Iterator<Item = &'a u8>) -> usize {
+fn common_prefix_length<'a>(
+    one: impl Iterator<Item = &'a u8>,
+    other: impl Iterator<Item = &'a u8>,
+) -> usize {
     one.zip(other).take_while(|(one, other)| one == other).count()
 }
 

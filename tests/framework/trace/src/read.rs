@@ -16,7 +16,7 @@ use super::{
 
 /// The size limit for a trace, in bytes. It is ten times what the longest official test writes. A
 /// trace takes eleven times its size in memory.
-const BYTES_MAX: u64 = 256_000_000;
+const TRACE_BYTES_MAX: u64 = 256_000_000;
 
 /// A trace in memory.
 #[derive(Debug)]
@@ -56,11 +56,11 @@ impl fmt::Display for Refusal {
         match self {
             Refusal::Io(error) => write!(f, "{error}"),
             Refusal::NoTrace => f.write_str(
-                "not a trace: the first line is not a header; `lab test --trace FILE` writes one",
+                "not a trace: the first line is not a header; `lab test --trace FILE` writes a trace",
             ),
             Refusal::OtherVersion(version) => write!(
                 f,
-                "a trace of version {version}, but this lab command reads version {VERSION}: record it again from its seed"
+                "this is a trace of version {version}, but this lab command reads version {VERSION}; run the test again with the same seed to record a new trace"
             ),
         }
     }
@@ -81,7 +81,7 @@ impl Trace {
     /// Fails if the file cannot be read or does not begin with a header of this version. An
     /// unreadable line is not an error, and is recorded in [`Trace::broken`].
     pub fn read(path: &Path) -> Result<Trace, Refusal> {
-        Trace::hear(&*plain_text::read_damaged(path, BYTES_MAX)?)
+        Trace::hear(&*plain_text::read_damaged(path, TRACE_BYTES_MAX)?)
     }
 
     /// Reads a trace line by line, possibly while it is still being written.
@@ -101,7 +101,7 @@ impl Trace {
                 continue;
             }
             if first.is_none() {
-                first = Some(header(line)?);
+                first = Some(parse_header(line)?);
                 continue;
             }
             match serde_json::from_slice(line).map(|fields| Event { line: number, fields }) {
@@ -123,20 +123,20 @@ impl Trace {
                 servers.push(name.to_owned());
             }
         }
-        servers.sort_by_key(|name| sort_key(name));
+        servers.sort_by_key(|name| natural_sort_key(name));
         servers
     }
 }
 
 /// Returns a sort key that orders the numbers in a name numerically.
-fn sort_key(name: &str) -> (String, Vec<u64>) {
+fn natural_sort_key(name: &str) -> (String, Vec<u64>) {
     let letters = name.chars().filter(|c| !c.is_ascii_digit()).collect();
     let numbers =
         name.split(|c: char| !c.is_ascii_digit()).filter_map(|digits| digits.parse().ok());
     (letters, numbers.collect())
 }
 
-fn header(line: &[u8]) -> Result<Header, Refusal> {
+fn parse_header(line: &[u8]) -> Result<Header, Refusal> {
     let value: Value = serde_json::from_slice(line).map_err(|_| Refusal::NoTrace)?;
     let version = value.get("trace").and_then(Value::as_u64).ok_or(Refusal::NoTrace)?;
     if version != u64::from(VERSION) {

@@ -18,38 +18,38 @@ pub trait Fields {
 }
 
 /// How an event is shown.
-pub(crate) struct Row {
+pub(crate) struct EventPresentation {
     pub(crate) lane: Lane,
-    pub(crate) effect: Effect,
+    pub(crate) effect: FoldingEffect,
     /// The wording in `lab logs` and failure reports. If it is empty, the name and all fields are
     /// shown.
-    pub(crate) line: Text,
+    pub(crate) line: Wording,
     /// The wording in the diagram of `lab view` and `lab play`.
-    pub(crate) label: Text,
+    pub(crate) label: Wording,
     /// The wording in the event summary of `lab shrink` and `lab explore`. If it is empty, the
     /// summary omits the event.
-    pub(crate) sentence: Text,
+    pub(crate) sentence: Wording,
     /// The plural form of `sentence`, without its subject. A summary puts it after the names of
     /// several servers that have this event at the same time.
-    pub(crate) plural: Text,
+    pub(crate) plural: Wording,
     pub(crate) weight: Weight,
     /// Whether a server has this event for one log entry after another, so that a summary needs
     /// only the last event of the series.
     pub(crate) is_series: bool,
-    pub(crate) tally: Tally,
+    pub(crate) tally: FoldSummarizer,
 }
 
-impl Row {
-    pub(crate) const DEFAULT: Row = Row {
+impl EventPresentation {
+    pub(crate) const DEFAULT: EventPresentation = EventPresentation {
         lane: Lane::Server,
-        effect: Effect::Routine,
-        line: Text::Template(""),
-        label: Text::Template("{event}"),
-        sentence: Text::Template(""),
-        plural: Text::Template(""),
+        effect: FoldingEffect::Routine,
+        line: Wording::Template(""),
+        label: Wording::Template("{event}"),
+        sentence: Wording::Template(""),
+        plural: Wording::Template(""),
         weight: Weight::Detail,
         is_series: false,
-        tally: Tally(|_| Vec::new()),
+        tally: FoldSummarizer(|_| Vec::new()),
     };
 }
 
@@ -69,7 +69,7 @@ pub(crate) enum Lane {
 
 /// How an event affects the folding of repeated events.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub(crate) enum FoldingEffect {
     /// The event is part of the servers' start if nothing else has happened yet, and counts as
     /// progress otherwise.
     Start,
@@ -101,20 +101,20 @@ pub enum Weight {
 
 /// One wording of an event.
 #[derive(Clone, Copy)]
-pub(crate) enum Text {
+pub(crate) enum Wording {
     Template(&'static str),
     /// A function, for wording that a template cannot express.
     By(fn(&Event) -> Option<String>),
 }
 
-impl From<&'static str> for Text {
+impl From<&'static str> for Wording {
     fn from(template: &'static str) -> Self {
-        Text::Template(template)
+        Wording::Template(template)
     }
 }
 
 /// A function that summarizes folded events that belong to the same row of the table.
-pub(crate) struct Tally(pub(crate) fn(&[&Event]) -> Vec<String>);
+pub(crate) struct FoldSummarizer(pub(crate) fn(&[&Event]) -> Vec<String>);
 
 /// A type that a field in the table can have.
 pub(crate) trait Field<'a>: Sized {
@@ -176,7 +176,7 @@ macro_rules! events {
             pub fn of(event: &'a dyn Fields) -> What<'a> {
                 let known = || Some(match (event.text(Name::Topic)?, event.text(Name::Event)?) {
                     $($(($topic, $($name)|+) => What::$variant $({$(
-                        $field: Field::read(event, const { Name::called(stringify!($field)) })$(.or(Some($default)))??
+                        $field: Field::read(event, const { Name::from_text_at_compile_time(stringify!($field)) })$(.or(Some($default)))??
                     ),*})?,)*)*
                     _ => return None,
                 });
@@ -187,22 +187,22 @@ macro_rules! events {
         impl Event {
             /// Returns the row of the table that describes how this event is shown.
             #[allow(clippy::needless_update, clippy::match_single_binding, reason = "rows may be empty")]
-            pub(crate) fn row(&self) -> Row {
+            pub(crate) fn row(&self) -> EventPresentation {
                 match self.topic() {
                     $($topic => {
-                        let row = Row { $($topic_column: $topic_value.into(),)* ..Row::DEFAULT };
+                        let row = EventPresentation { $($topic_column: $topic_value.into(),)* ..EventPresentation::DEFAULT };
                         match self.name() {
                             $($($name)|+ => {
-                                let row = Row { $($column: $value.into(),)* ..row };
+                                let row = EventPresentation { $($column: $value.into(),)* ..row };
                                 $(if $condition(self) {
-                                    return Row { $($case_column: $case_value.into(),)* ..row };
+                                    return EventPresentation { $($case_column: $case_value.into(),)* ..row };
                                 })?
                                 row
                             })*
                             _ => row,
                         }
                     })*
-                    _ => Row::DEFAULT,
+                    _ => EventPresentation::DEFAULT,
                 }
             }
         }

@@ -1,16 +1,19 @@
 //! The table of events, with each event's fields, lane and wordings. To add an event, add one row.
 //!
 //! A row has the form `Variant { fields } = "name in the trace", column: value, …;`, with the
-//! columns of [`Row`]. An omitted column takes its topic's value, as do events that a solution
-//! adds. Columns after `if` override the others when the condition holds. In a text, `{field}` is
-//! replaced by the field's value, and `[…]` is omitted unless the event has all the fields inside
-//! it.
+//! columns of [`EventPresentation`]. An omitted column takes its topic's value, as do events that a
+//! solution adds. Columns after `if` override the others when the condition holds. In a text,
+//! `{field}` is replaced by the field's value, and `[…]` is omitted unless the event has all the
+//! fields inside it.
 
 use std::collections::BTreeMap;
 
 use crate::{
     Event, Name,
-    row::{Effect::*, Field, Fields, Lane::*, Row, Tally, Text::By, Weight::*, events},
+    row::{
+        EventPresentation, Field, Fields, FoldSummarizer, FoldingEffect::*, Lane::*, Weight::*,
+        Wording::By, events,
+    },
 };
 
 events! {
@@ -20,16 +23,16 @@ events! {
     }
     "VOTE" => {
         /// A server begins an election.
-        StandsForElection = "candidate", label: "candidate of term {term}", tally: Tally(elections),
+        StandsForElection = "candidate", label: "candidate of term {term}", tally: FoldSummarizer(summarize_failed_elections),
             weight: Major, sentence: "{server} stands for election in term {term}";
         /// A server has been asked for its vote. `last_index` and `last_term` describe the end of
         /// the voter's log.
         Votes {
             candidate: u64, candidate_term: u64, candidate_last_index: u64, candidate_last_term: u64,
             last_index: u64, last_term: u64, vote_granted: bool, why: Option<&'a str>
-        } = "asked for a vote", line: By(vote), label: "votes for {candidate}",
+        } = "asked for a vote", line: By(describe_vote), label: "votes for {candidate}",
             weight: Major, sentence: "{server} votes for {candidate} in term {term}", plural: "vote for {candidate} in term {term}"
-            => if is_refusal, label: "no vote for {candidate}[: {why}]",
+            => if is_refused_vote, label: "no vote for {candidate}[: {why}]",
                 weight: Minor, sentence: "{server} does not vote for {candidate}[: {why}]", plural: "";
         /// A server's `status()` shows that it has voted.
         HasVoted = "has voted", line: "has voted for {voted_for}", label: "has voted for {voted_for}";
@@ -50,12 +53,12 @@ events! {
     }
     "LOG" => {
         /// A leader has appended a command.
-        Appends { index: u64 } = "appended as leader", label: "appends {index}", tally: Tally(uncommitted),
+        Appends { index: u64 } = "appended as leader", label: "appends {index}", tally: FoldSummarizer(summarize_uncommitted_appends),
             weight: Minor, sentence: "{server} takes a command as entry {index} of term {term}", is_series: true;
         /// A follower's log has changed, starting at index `from`.
         Stores { from: u64, last_log_index: u64 } = "stored", effect: Step, label: "stores {last_log_index}",
             sentence: "{server} stores entry {last_log_index}"
-            => if is_range, label: "stores {from}–{last_log_index}", sentence: "{server} stores entries {from} to {last_log_index}";
+            => if covers_several_entries, label: "stores {from}–{last_log_index}", sentence: "{server} stores entries {from} to {last_log_index}";
         /// A follower rejects new entries, because its log does not match the leader's at index
         /// `prev`. The logs may still agree at index `at`.
         RefusesEntries { prev: u64, at: u64 } = "append refused", label: "lacks entry {prev}";
@@ -73,7 +76,7 @@ events! {
     }
     "APPLY", effect: Step => {
         /// A server delivers the entries `from` to `to` to its service.
-        Applies { from: u64, to: u64 } = "commands", label: "applies {to}" => if is_range, label: "applies {from}–{to}";
+        Applies { from: u64, to: u64 } = "commands", label: "applies {to}" => if covers_several_entries, label: "applies {from}–{to}";
         /// A server delivers the leader's snapshot to its service.
         AppliesSnapshot { index: u64 } = "snapshot", label: "takes over snapshot {index}";
         /// A server's `status()` shows that its service has received everything up to `index`.
@@ -95,7 +98,7 @@ events! {
     "NET", weight: Fault => {
         /// A request is sent. All further events of this message have the same number in `call`.
         Sends { call: u64, from: &'a str, to: &'a str, method: &'a str, bytes: u64 } = "send",
-            lane: Sender, line: "#{call} → {to} {method}[: {says}]", tally: Tally(requests);
+            lane: Sender, line: "#{call} → {to} {method}[: {says}]", tally: FoldSummarizer(summarize_repeated_requests);
         /// The request's handler starts. The delivery is late if no caller is waiting for the
         /// reply.
         Delivers { call: u64 } = "deliver" | "deliver late", lane: Receiver, line: "#{call} {event} ← {from}";
@@ -132,16 +135,16 @@ events! {
     "CLIENT", lane: Clients, effect: Step, label: "{op} [{key}]" => {
         /// An operation begins.
         Calls { client: &'a str, op: &'a str, key: &'a str, value: &'a str = "" } = "call",
-            line: By(client), weight: Minor, sentence: By(client);
+            line: By(describe_client_event), weight: Minor, sentence: By(describe_client_event);
         /// An operation returns.
         IsAnswered { client: &'a str, op: &'a str, key: &'a str, output: &'a str = "" } = "return",
-            line: By(client), weight: Major, sentence: By(client);
+            line: By(describe_client_event), weight: Major, sentence: By(describe_client_event);
     }
     "SHARD", lane: Shards, effect: Step, label: "shard {shard} {event}", sentence: "{server}: {event}" => {
         /// The controller has created this configuration, or the leader of group `gid` appends it
         /// to its log. `shards` holds each shard's owner.
         Configuration { num: u64, gid: Option<u64>, shards: Vec<u64> } = "configuration", label: "configuration {num}"
-            => if is_of_no_group, weight: Major, sentence: "there is configuration {num}";
+            => if has_no_gid, weight: Major, sentence: "there is configuration {num}";
         /// A server of a group has heard of this configuration.
         Hears { num: u64 } = "hears", label: "hears of configuration {num}", sentence: "{server} hears of configuration {num}";
         /// A message from this server has delivered to `to` the data that clients wrote to `keys`,
@@ -163,28 +166,28 @@ events! {
             label: "not linearizable: client {client}, {op}";
         /// The run has failed.
         Fails { why: &'a str, file: &'a str = "", line: u64 = 0 } = "failure", label: "FAILURE: {why}",
-            line: "failure: {why}[, at {file}:{line}]", weight: Failure, sentence: By(failure);
+            line: "failure: {why}[, at {file}:{line}]", weight: Failure, sentence: By(describe_failure);
     }
     "NOTE" => {}
 }
 
-fn is_refusal(event: &Event) -> bool {
+fn is_refused_vote(event: &Event) -> bool {
     event.flag(Name::VoteGranted) != Some(true)
 }
 
 /// Returns whether the event covers more than one log entry.
-fn is_range(event: &Event) -> bool {
+fn covers_several_entries(event: &Event) -> bool {
     let last = event.number(Name::To).or_else(|| event.number(Name::LastLogIndex));
     event.number(Name::From).is_some_and(|first| Some(first) < last)
 }
 
 /// Returns whether the event names no group. A configuration event then comes from the controller.
-fn is_of_no_group(event: &Event) -> bool {
+fn has_no_gid(event: &Event) -> bool {
     event.number(Name::Gid).is_none()
 }
 
 /// Describes a vote: the candidate, and either the reason for a refusal or where both logs end.
-fn vote(event: &Event) -> Option<String> {
+fn describe_vote(event: &Event) -> Option<String> {
     let end = |index, term| match event.number(index)? {
         0 => Some("none".to_owned()),
         index => Some(format!("{index} of term {}", event.number(term)?)),
@@ -196,7 +199,7 @@ fn vote(event: &Event) -> Option<String> {
     let why = event
         .text(Name::Why)
         .map_or_else(|| format!("its last entry {theirs}, mine {ours}"), str::to_owned);
-    let answer = if is_refusal(event) { "refuses" } else { "grants" };
+    let answer = if is_refused_vote(event) { "refuses" } else { "grants" };
     Some(format!(
         "{answer} {} (T{}): {why}",
         event.number(Name::Candidate)?,
@@ -205,7 +208,7 @@ fn vote(event: &Event) -> Option<String> {
 }
 
 /// Describes a client's call or its result.
-fn client(event: &Event) -> Option<String> {
+fn describe_client_event(event: &Event) -> Option<String> {
     match event.what() {
         What::Calls { client, op, key, value } => {
             Some(format!("{client} calls {}", operation(op, key, value)))
@@ -222,7 +225,7 @@ fn client(event: &Event) -> Option<String> {
 pub const VALUE_CHARACTERS: usize = 40;
 
 /// Returns a client's value, with an ellipsis if the trace may have only its end.
-fn marked(value: &str) -> String {
+fn with_ellipsis_if_truncated(value: &str) -> String {
     format!("{}{value}", if value.chars().count() == VALUE_CHARACTERS { "…" } else { "" })
 }
 
@@ -231,7 +234,9 @@ fn marked(value: &str) -> String {
 pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}')"),
-        op @ ("put" | "append") => format!("{op}('{key}', '{}')", marked(value)),
+        op @ ("put" | "append") => {
+            format!("{op}('{key}', '{}')", with_ellipsis_if_truncated(value))
+        }
         _ => op.to_owned(),
     }
 }
@@ -239,15 +244,15 @@ pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
 /// Formats a call with its result, such as `get('k') -> 'v'`.
 pub(crate) fn result(op: &str, key: &str, output: &str) -> String {
     match op.to_lowercase().as_str() {
-        "get" => format!("get('{key}') -> '{}'", marked(output)),
+        "get" => format!("get('{key}') -> '{}'", with_ellipsis_if_truncated(output)),
         op @ ("put" | "append") => format!("{op}('{key}')"),
-        _ => format!("{op} -> {}", marked(output)),
+        _ => format!("{op} -> {}", with_ellipsis_if_truncated(output)),
     }
 }
 
 /// Returns the first line of the failure message, without a final phrase that only introduces the
 /// next line.
-fn failure(event: &Event) -> Option<String> {
+fn describe_failure(event: &Event) -> Option<String> {
     let line = event.text(Name::Why)?.lines().next()?;
     let whole = line
         .strip_suffix(':')
@@ -257,12 +262,12 @@ fn failure(event: &Event) -> Option<String> {
 }
 
 /// Summarizes repeated elections, none of which had a winner.
-fn elections(events: &[&Event]) -> Vec<String> {
+fn summarize_failed_elections(events: &[&Event]) -> Vec<String> {
     let terms = || events.iter().map(|event| event.number(Name::Term).unwrap_or(0));
     let (first, last) = (terms().min().unwrap_or(0), terms().max().unwrap_or(0));
     let terms =
         if first == last { format!("term {first}") } else { format!("terms {first} to {last}") };
-    let names: Vec<&str> = grouped(events, Event::server).into_keys().collect();
+    let names: Vec<&str> = group_events_by(events, Event::server).into_keys().collect();
     let (count, s) = (events.len(), |count| if count == 1 { "" } else { "s" });
     vec![format!(
         "{count} election{} without a winner (candidate{} {}; {terms})",
@@ -274,8 +279,8 @@ fn elections(events: &[&Event]) -> Vec<String> {
 
 /// Summarizes repeated appends. None was committed, because a commit would have ended the
 /// repetition.
-fn uncommitted(events: &[&Event]) -> Vec<String> {
-    let by_server = grouped(events, Event::server).into_iter().map(|(server, events)| {
+fn summarize_uncommitted_appends(events: &[&Event]) -> Vec<String> {
+    let by_server = group_events_by(events, Event::server).into_iter().map(|(server, events)| {
         let entries = if events.len() == 1 { "entry" } else { "entries" };
         format!("{} {entries} appended by {server}, none committed", events.len())
     });
@@ -283,17 +288,19 @@ fn uncommitted(events: &[&Event]) -> Vec<String> {
 }
 
 /// Summarizes repeated requests, with one phrase for each method.
-fn requests(events: &[&Event]) -> Vec<String> {
-    let by_method = grouped(events, Event::method).into_iter().map(|(method, events)| {
+fn summarize_repeated_requests(events: &[&Event]) -> Vec<String> {
+    let by_method = group_events_by(events, Event::method).into_iter().map(|(method, events)| {
         let senders: Vec<&str> =
-            grouped(&events, |event| event.text(Name::From).unwrap_or("?")).into_keys().collect();
+            group_events_by(&events, |event| event.text(Name::From).unwrap_or("?"))
+                .into_keys()
+                .collect();
         format!("{} × {method} from {}", events.len(), senders.join(", "))
     });
     by_method.collect()
 }
 
 /// Groups events by the text that `key` returns for each.
-pub(crate) fn grouped<'a>(
+pub(crate) fn group_events_by<'a>(
     events: &[&'a Event],
     key: fn(&Event) -> &str,
 ) -> BTreeMap<&'a str, Vec<&'a Event>> {

@@ -4,12 +4,12 @@ use serde_json::Value;
 
 use crate::{
     Event, Message, Name, Weight, What,
-    row::{Lane, Text},
+    row::{Lane, Wording},
 };
 
 /// The fields that an event's details omit, because they are already shown as its position, lane or
 /// colour, or as the server's state.
-const COMMON: [&str; 11] = [
+const FIELDS_SHOWN_ELSEWHERE: [&str; 11] = [
     "t",
     "target",
     "topic",
@@ -24,9 +24,9 @@ const COMMON: [&str; 11] = [
 ];
 
 /// The maximum number of characters in a label.
-const LABEL_MAX: usize = 120;
+const LABEL_CHARACTERS_MAX: usize = 120;
 /// The maximum number of characters in a value on a page, which should not hold whole databases.
-pub(crate) const VALUE_MAX: usize = 300;
+pub(crate) const DISPLAYED_VALUE_CHARACTERS_MAX: usize = 300;
 
 /// An event's wording in a summary.
 pub struct Sentence {
@@ -48,9 +48,12 @@ impl Event {
         let row = self.row();
         let has_line =
             self.what() != What::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
-        let line = has_line.then(|| self.fill(row.line, &|field| self.value(field))).flatten();
+        let line = has_line
+            .then(|| self.fill_template(row.line, &|field| self.field_as_text(field)))
+            .flatten();
         let line = line.unwrap_or_else(|| {
-            let fields = self.own_fields().map(|(field, value)| format!(" {field}={value}"));
+            let fields =
+                self.event_specific_fields().map(|(field, value)| format!(" {field}={value}"));
             self.name().to_owned() + &fields.collect::<String>()
         });
         let term = self.number(Name::Term).map_or_else(String::new, |term| format!(" T{term}"));
@@ -61,10 +64,10 @@ impl Event {
     /// the event happens, and the event's log line.
     pub fn message_line<'a>(&self, message: &Message<'a>) -> Option<(&'a str, String)> {
         let (row, Message { from, to, .. }) = (self.row(), *message);
-        let line = self.fill(row.line, &|field| match field {
+        let line = self.fill_template(row.line, &|field| match field {
             "from" => Some(from.to_owned()),
             "to" => Some(to.to_owned()),
-            _ => self.value(field),
+            _ => self.field_as_text(field),
         });
         Some((if row.lane == Lane::Sender { from } else { to }, line.filter(|_| !from.is_empty())?))
     }
@@ -72,16 +75,18 @@ impl Event {
     /// Returns the event's short label in a diagram.
     pub(crate) fn label(&self) -> String {
         let label = self
-            .fill(self.row().label, &|field| self.value(field))
+            .fill_template(self.row().label, &|field| self.field_as_text(field))
             .unwrap_or_else(|| self.name().to_owned());
-        cut(label.lines().next().unwrap_or_default(), LABEL_MAX)
+        cut(label.lines().next().unwrap_or_default(), LABEL_CHARACTERS_MAX)
     }
 
     /// Returns the details that a click in a diagram shows: every field that is not shown
     /// elsewhere, one per line.
     pub(crate) fn detail(&self) -> String {
-        self.own_fields()
-            .map(|(field, value)| format!("{field}: {}\n", cut(&value, VALUE_MAX)))
+        self.event_specific_fields()
+            .map(|(field, value)| {
+                format!("{field}: {}\n", cut(&value, DISPLAYED_VALUE_CHARACTERS_MAX))
+            })
             .collect()
     }
 
@@ -89,20 +94,25 @@ impl Event {
     pub fn sentence(&self) -> Option<Sentence> {
         let row = self.row();
         let value = |field: &str| match field {
-            "server" | "candidate" => self.value(field).map(|name| paper_name(&name)),
-            _ => self.value(field),
+            "server" | "candidate" => self.field_as_text(field).map(|name| paper_name(&name)),
+            _ => self.field_as_text(field),
         };
-        let (text, plural) = (self.fill(row.sentence, &value)?, self.fill(row.plural, &value));
+        let (text, plural) =
+            (self.fill_template(row.sentence, &value)?, self.fill_template(row.plural, &value));
         Some(Sentence { text, plural, weight: row.weight, is_series: row.is_series })
     }
 
     /// Fills in a template. Returns `None` if the template is empty or needs a field that this
     /// event lacks.
-    fn fill(&self, text: Text, value: &dyn Fn(&str) -> Option<String>) -> Option<String> {
+    fn fill_template(
+        &self,
+        text: Wording,
+        value: &dyn Fn(&str) -> Option<String>,
+    ) -> Option<String> {
         let mut rest = match text {
-            Text::By(function) => return function(self),
-            Text::Template("") => return None,
-            Text::Template(template) => template,
+            Wording::By(function) => return function(self),
+            Wording::Template("") => return None,
+            Wording::Template(template) => template,
         };
         let mut filled = String::new();
         while let Some(at) = rest.find(['{', '[']) {
@@ -112,25 +122,29 @@ impl Event {
             filled += &if is_field {
                 value(inner)?
             } else {
-                self.fill(inner.into(), value).unwrap_or_default()
+                self.fill_template(inner.into(), value).unwrap_or_default()
             };
             rest = after;
         }
         Some(filled + rest)
     }
 
-    fn value(&self, field: &str) -> Option<String> {
-        self.fields.get(field).map(plain).filter(|value| !value.is_empty())
+    fn field_as_text(&self, field: &str) -> Option<String> {
+        self.fields.get(field).map(json_value_as_text).filter(|value| !value.is_empty())
     }
 
-    /// Returns the names and values of the event's fields, except those in `COMMON`.
-    fn own_fields(&self) -> impl Iterator<Item = (&str, String)> {
-        self.fields.without(&COMMON).into_iter().map(|(field, value)| (field, plain(value)))
+    /// Returns the names and values of the event's fields, except those in
+    /// `FIELDS_SHOWN_ELSEWHERE`.
+    fn event_specific_fields(&self) -> impl Iterator<Item = (&str, String)> {
+        self.fields
+            .without(&FIELDS_SHOWN_ELSEWHERE)
+            .into_iter()
+            .map(|(field, value)| (field, json_value_as_text(value)))
     }
 }
 
 /// Formats a JSON value as text, without the quotes around a string.
-fn plain(value: &Value) -> String {
+fn json_value_as_text(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 

@@ -42,7 +42,7 @@ pub enum Verb {
 
 /// Every verb and its spelling in a file. A trailing space means that a duration follows, or, after
 /// `calls`, the text of the call.
-const SPELLINGS: [(Verb, &str); 15] = [
+const VERB_SPELLINGS: [(Verb, &str); 15] = [
     (Verb::Lost, "lost"),
     (Verb::Takes, "takes "),
     (Verb::Waits, "waits "),
@@ -62,13 +62,13 @@ const SPELLINGS: [(Verb, &str); 15] = [
 
 impl Verb {
     /// Returns the verb's spelling in a file.
-    fn words(self) -> &'static str {
-        SPELLINGS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
+    fn spelling(self) -> &'static str {
+        VERB_SPELLINGS.iter().find(|(verb, _)| *verb == self).map_or("", |(_, words)| words)
     }
 
     /// Returns whether a duration follows this verb in a schedule file.
-    fn has_time(self) -> bool {
-        self.words().ends_with(' ') && self != Verb::Calls
+    fn takes_duration(self) -> bool {
+        self.spelling().ends_with(' ') && self != Verb::Calls
     }
 }
 
@@ -95,7 +95,7 @@ impl Decision {
     /// `0 at 1200 ms`.
     pub fn moment(&self) -> Option<(&str, Duration)> {
         let (subject, moment) = self.about.rsplit_once(" at ")?;
-        Some((subject.trim(), time(moment).ok()?))
+        Some((subject.trim(), parse_duration(moment).ok()?))
     }
 
     /// Parses a line.
@@ -116,13 +116,17 @@ impl Decision {
         if about.is_empty() {
             return Err(DecisionError::NoSubject);
         }
-        let known = SPELLINGS.iter().find(|(verb, words)| {
-            if verb.has_time() { what.starts_with(words) } else { what == **words }
+        let known = VERB_SPELLINGS.iter().find(|(verb, words)| {
+            if verb.takes_duration() { what.starts_with(words) } else { what == **words }
         });
         let Some((verb, words)) = known else {
             return Err(DecisionError::UnknownVerb(what));
         };
-        let time = if verb.has_time() { time(&what[words.len()..])? } else { Duration::ZERO };
+        let time = if verb.takes_duration() {
+            parse_duration(&what[words.len()..])?
+        } else {
+            Duration::ZERO
+        };
         Ok(Decision::new(about, *verb, time))
     }
 }
@@ -145,7 +149,8 @@ impl fmt::Display for DecisionError {
                 f.write_str("expected a subject and an action, such as `0 at 900 ms: crash`")
             }
             Self::UnknownVerb(verb) => {
-                let all: Vec<String> = SPELLINGS.iter().map(|(verb, _)| example(*verb)).collect();
+                let all: Vec<String> =
+                    VERB_SPELLINGS.iter().map(|(verb, _)| example_of_verb(*verb)).collect();
                 write!(f, "unknown action `{verb}`; the actions are {}", all.join(", "))
             }
             Self::InvalidTime(text) => {
@@ -158,18 +163,18 @@ impl fmt::Display for DecisionError {
 impl Error for DecisionError {}
 
 /// Returns an example of the verb's syntax, for an error message.
-fn example(verb: Verb) -> String {
+fn example_of_verb(verb: Verb) -> String {
     if verb == Verb::Calls {
         "`calls put x 1`".to_owned()
-    } else if verb.has_time() {
-        format!("`{}40 ms`", verb.words())
+    } else if verb.takes_duration() {
+        format!("`{}40 ms`", verb.spelling())
     } else {
-        format!("`{}`", verb.words())
+        format!("`{}`", verb.spelling())
     }
 }
 
 /// Parses a duration such as `40 ms` or `1.5 s`.
-fn time(text: &str) -> Result<Duration, DecisionError> {
+fn parse_duration(text: &str) -> Result<Duration, DecisionError> {
     let wrong = || DecisionError::InvalidTime(text.to_owned());
     let text = text.trim();
     let milliseconds = text.strip_suffix("ms").map(|number| (number, 1e3));
@@ -186,8 +191,8 @@ fn time(text: &str) -> Result<Duration, DecisionError> {
 
 impl fmt::Display for Decision {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}", self.about, self.verb.words())?;
-        if self.verb.has_time() {
+        write!(f, "{}: {}", self.about, self.verb.spelling())?;
+        if self.verb.takes_duration() {
             write!(f, "{} ms", self.time.as_micros() as f64 / 1e3)?;
         }
         f.write_str(&self.text)
@@ -200,8 +205,9 @@ mod tests {
 
     #[test]
     fn every_verb_round_trips() {
-        for (verb, _) in SPELLINGS {
-            let time = if verb.has_time() { Duration::from_micros(40_003) } else { Duration::ZERO };
+        for (verb, _) in VERB_SPELLINGS {
+            let time =
+                if verb.takes_duration() { Duration::from_micros(40_003) } else { Duration::ZERO };
             let text = if verb == Verb::Calls { "put x a: b" } else { "" }.to_owned();
             let decision = Decision {
                 text,

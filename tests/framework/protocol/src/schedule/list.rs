@@ -6,9 +6,9 @@ use crate::schedule::{Decision, Verb};
 
 /// If a schedule contains this line, the crashes and partitions that the test itself injects happen
 /// only if the schedule lists them.
-const ONLY_LISTED: &str = "accidents: as listed";
+const ONLY_LISTED_FAULTS_LINE: &str = "accidents: as listed";
 /// The prefix of the line that sets the number of servers, for a test that does not fix it.
-const SERVERS: &str = "servers: ";
+const SERVER_COUNT_PREFIX: &str = "servers: ";
 /// The maximum number of servers in a schedule. More would not fit in a diagram, and real groups
 /// are not that large.
 const SERVERS_MAX: usize = 15;
@@ -88,11 +88,11 @@ impl Schedule {
             match line.trim() {
                 "" => {}
                 comment if comment.starts_with('#') => {}
-                line if line.eq_ignore_ascii_case(ONLY_LISTED) => {
+                line if line.eq_ignore_ascii_case(ONLY_LISTED_FAULTS_LINE) => {
                     schedule.only_listed_faults = true;
                 }
-                line if line.to_ascii_lowercase().starts_with(SERVERS) => {
-                    let servers = line[SERVERS.len()..].trim().parse().ok();
+                line if line.to_ascii_lowercase().starts_with(SERVER_COUNT_PREFIX) => {
+                    let servers = line[SERVER_COUNT_PREFIX.len()..].trim().parse().ok();
                     let servers = servers.filter(|servers| (1..=SERVERS_MAX).contains(servers));
                     let why = || format!("a group has 1 to {SERVERS_MAX} servers");
                     schedule.servers =
@@ -154,10 +154,10 @@ impl fmt::Display for Schedule {
     /// Writes the schedule in the file format.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.only_listed_faults {
-            writeln!(f, "{ONLY_LISTED}")?;
+            writeln!(f, "{ONLY_LISTED_FAULTS_LINE}")?;
         }
         if let Some(servers) = self.servers {
-            writeln!(f, "{SERVERS}{servers}")?;
+            writeln!(f, "{SERVER_COUNT_PREFIX}{servers}")?;
         }
         self.decisions.iter().try_for_each(|decision| writeln!(f, "{decision}"))
     }

@@ -36,11 +36,11 @@ impl<T: Clone> Shrinking<T> {
     /// can be removed.
     pub fn candidates(&self, at_most: usize) -> Vec<Vec<T>> {
         let starts = (self.at..self.kept.len()).step_by(self.size).take(at_most);
-        starts.map(|start| self.without(start)).collect()
+        starts.map(|start| self.without_chunk_at(start)).collect()
     }
 
     /// Returns a copy of the list without the chunk that begins at `start`.
-    fn without(&self, start: usize) -> Vec<T> {
+    fn without_chunk_at(&self, start: usize) -> Vec<T> {
         let end = (start + self.size).min(self.kept.len());
         [&self.kept[..start], &self.kept[end..]].concat()
     }
@@ -51,19 +51,19 @@ impl<T: Clone> Shrinking<T> {
         match first {
             Some(candidate) => {
                 self.at += candidate * self.size;
-                self.kept = self.without(self.at);
+                self.kept = self.without_chunk_at(self.at);
                 self.has_gone = true;
             }
             None => self.at += tried * self.size,
         }
         if self.at >= self.kept.len() {
-            self.next_round();
+            self.start_next_pass();
         }
     }
 
     /// Starts another pass over the list with smaller chunks, unless the last pass tried single
     /// items and removed none.
-    fn next_round(&mut self) {
+    fn start_next_pass(&mut self) {
         let is_over = self.size == 1 && !self.has_gone;
         if is_over {
             return;

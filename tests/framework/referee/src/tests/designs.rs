@@ -4,7 +4,7 @@
 use super::*;
 
 /// Builds a message from its method and its text as a trace records them.
-fn said<'a>(method: &'a str, text: &'a str) -> Said<'a> {
+fn recorded_message<'a>(method: &'a str, text: &'a str) -> Said<'a> {
     Said { method, text }
 }
 
@@ -16,17 +16,17 @@ fn a_vote_may_be_sent_as_a_separate_request() {
         ("voted", "term=1 yes=1"),
     ] {
         let mut run = RefereedGroup::new();
-        run.ask(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+        run.deliver_request(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
         // The handler of the first request is still waiting for this call.
-        run.see(Seen::Asks {
+        run.observe(Seen::Asks {
             call: 99,
             from: 1,
             to: 0,
             incarnation: 0,
-            request: &said(method, text),
+            request: &recorded_message(method, text),
         });
-        run.ask(0, 1, &append(1, (0, 0), &[], 0));
-        run.see(Seen::Answers { call: 1, reply: &&() });
+        run.deliver_request(0, 1, &append_request(1, (0, 0), &[], 0));
+        run.observe(Seen::Answers { call: 1, reply: &&() });
         assert_eq!(run.found, [], "{method}");
         let note = run.referee.not_understood().expect("the skipped checks are reported");
         assert!(
@@ -40,8 +40,8 @@ fn a_vote_may_be_sent_as_a_separate_request() {
 fn an_error_among_readable_replies_skips_no_checks() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
-    run.exchange(0, 1, &append(1, (0, 0), &[], 0), &None::<Appended>);
-    run.send(0, 2, &append(1, (0, 0), &[], 0), true);
+    run.exchange(0, 1, &append_request(1, (0, 0), &[], 0), &None::<Appended>);
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[], 0), true);
     assert_eq!(run.referee.not_understood(), None);
 }
 
@@ -49,34 +49,34 @@ fn an_error_among_readable_replies_skips_no_checks() {
 fn a_second_vote_may_go_to_the_winner_of_the_term() {
     for (has_won, rules) in [(true, vec![]), (false, vec![Rule::VoteOnce])] {
         let mut run = RefereedGroup::new();
-        run.vote(1, 0, 1, false);
-        run.vote(0, 2, 1, true);
+        run.exchange_vote(1, 0, 1, false);
+        run.exchange_vote(0, 2, 1, true);
         if has_won {
-            run.send(0, 1, &append(1, (0, 0), &[], 0), true);
+            run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[], 0), true);
         }
-        run.vote(0, 1, 1, true);
-        assert_eq!(run.rules(), rules);
+        run.exchange_vote(0, 1, 1, true);
+        assert_eq!(run.broken_rules(), rules);
     }
 }
 
 #[test]
-fn only_a_snapshot_before_the_applied_index_sets_the_service_back() {
+fn delivering_a_snapshot_is_a_violation_only_below_the_applied_index() {
     for (index, rules) in [(2, vec![]), (1, vec![Rule::Ahead])] {
         let mut run = RefereedGroup::new();
         run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
-        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+        run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
+        run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
         run.apply(2, 2, 0);
-        run.see(Seen::Resets { server: 2, index });
-        assert_eq!(run.rules(), rules);
+        run.observe(Seen::Resets { server: 2, index });
+        assert_eq!(run.broken_rules(), rules);
     }
 }
 
 /// Server 2 has an empty log and is in term 2 when the leader of term 1 sends it a snapshot.
-fn snapshot_of_an_old_leader() -> RefereedGroup {
+fn group_after_snapshot_from_old_leader() -> RefereedGroup {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
-    run.send(0, 2, &append(1, (0, 0), &[], 0), true);
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[], 0), true);
     run.elect(1, 2, (9, 1));
     run.exchange(
         0,
@@ -90,18 +90,21 @@ fn snapshot_of_an_old_leader() -> RefereedGroup {
 
 #[test]
 fn installing_the_snapshot_of_an_old_leader_breaks_figure_13() {
-    let mut run = snapshot_of_an_old_leader();
-    run.see(Seen::Resets { server: 2, index: 9 });
-    assert_eq!(run.rules(), [Rule::OldSnapshot]);
+    let mut run = group_after_snapshot_from_old_leader();
+    run.observe(Seen::Resets { server: 2, index: 9 });
+    assert_eq!(run.broken_rules(), [Rule::OldSnapshot]);
 }
 
 #[test]
 fn a_finding_names_both_rules_if_a_stale_request_may_explain_the_log() {
-    let mut run = snapshot_of_an_old_leader();
-    run.send(1, 2, &append(2, (9, 1), &[2], 0), true);
+    let mut run = group_after_snapshot_from_old_leader();
+    run.exchange_append_entries(1, 2, &append_request(2, (9, 1), &[2], 0), true);
     let finding = &run.found[0];
     assert_eq!((finding.rule, finding.alternative), (Rule::EntryBefore, Some(Rule::OldSnapshot)));
-    assert!(finding.why.contains("a snapshot up to 9 that server 0 sent in term 1"), "{finding}");
+    assert!(
+        finding.why.contains("a snapshot up to index 9 that server 0 sent in term 1"),
+        "{finding}"
+    );
 }
 
 /// The service counts only entries with commands. After one entry without a command, it is at index
@@ -111,17 +114,17 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     let entries = "term=1 prev_log_index=0 prev_log_term=0 entries[(term=1 command=-) (term=1 command=7)] leader_commit=0";
-    run.see(Seen::Asks {
+    run.observe(Seen::Asks {
         call: 99,
         from: 0,
         to: 2,
         incarnation: 0,
-        request: &said("append_entries", entries),
+        request: &recorded_message("append_entries", entries),
     });
-    run.see(Seen::Arrives { call: 99, to: 2 });
-    run.see(Seen::Answers { call: 99, reply: &&Appended { term: 1, success: true } });
-    run.see(Seen::Returns { call: 99 });
-    run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+    run.observe(Seen::Arrives { call: 99, to: 2 });
+    run.observe(Seen::Answers { call: 99, reply: &&Appended { term: 1, success: true } });
+    run.observe(Seen::Returns { call: 99 });
+    run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
     run.apply(2, 1, 7);
     assert_eq!((run.referee.explain(Duration::from_millis(1200)), &run.found), (None, &vec![]));
     assert!(
@@ -137,8 +140,8 @@ fn an_unchecked_heartbeat_says_nothing_about_the_log() {
     let mut run = RefereedGroup::new();
     run.crash(1);
     run.elect(0, 2, (5, 1));
-    run.send(0, 1, &append(2, (5, 1), &[], 0), true);
-    run.ask(1, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
+    run.exchange_append_entries(0, 1, &append_request(2, (5, 1), &[], 0), true);
+    run.deliver_request(1, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
     assert_eq!(run.found, []);
 }
 
@@ -148,7 +151,12 @@ fn one_reply_with_the_previous_term_is_not_suspicious() {
         let mut run = RefereedGroup::new();
         run.elect(0, 2, (0, 0));
         for _ in 0..replies {
-            run.exchange(0, 1, &append(2, (0, 0), &[], 0), &Appended { term: 1, success: true });
+            run.exchange(
+                0,
+                1,
+                &append_request(2, (0, 0), &[], 0),
+                &Appended { term: 1, success: true },
+            );
         }
         assert_eq!(
             run.referee.explain(Duration::from_millis(100)).map(|finding| finding.rule),
@@ -162,8 +170,8 @@ fn one_reply_with_the_previous_term_is_not_suspicious() {
 fn a_commit_index_with_different_numbering_is_not_compared() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
-    run.send(0, 2, &append(1, (0, 0), &[1], 1), true);
-    run.send(0, 2, &append(1, (1, 1), &[], 2), true);
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 1), true);
+    run.exchange_append_entries(0, 2, &append_request(1, (1, 1), &[], 2), true);
     run.apply(2, 1, 0);
     assert_eq!(run.referee.explain(Duration::from_millis(1200)), None);
 }
@@ -172,9 +180,9 @@ fn a_commit_index_with_different_numbering_is_not_compared() {
 fn a_finding_quotes_the_wrong_previous_term_that_was_sent() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
-    run.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+    run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);
     run.elect(0, 2, (1, 1));
-    run.ask(0, 1, &append(2, (1, 2), &[], 0));
+    run.deliver_request(0, 1, &append_request(2, (1, 2), &[], 0));
     assert!(
         run.found[0].why.ends_with("prev_log_index 1 with prev_log_term 2"),
         "{}",
@@ -193,7 +201,12 @@ fn obeying_an_old_leader_may_mean_that_the_term_was_lost() {
         if crashes {
             run.crash(2);
         }
-        run.exchange(0, 2, &append(1, (0, 0), &[1], 0), &Appended { term: replied, success: true });
+        run.exchange(
+            0,
+            2,
+            &append_request(1, (0, 0), &[1], 0),
+            &Appended { term: replied, success: true },
+        );
         assert_eq!((run.found[0].rule, run.found[0].alternative), (Rule::OldLeader, alternative));
     }
 }

@@ -7,20 +7,20 @@ use labgob::fields::{Reader, Value};
 use super::*;
 
 /// A message in which a fifth of the fields, chosen by a seed, have unrecognizable names.
-pub(super) struct Hidden<'a, T>(pub(super) &'a T, pub(super) Option<u64>);
+pub(super) struct MessageWithRenamedFields<'a, T>(pub(super) &'a T, pub(super) Option<u64>);
 
 /// A reader that passes a message on to `reader`, but renames some of its fields.
-struct Hiding<'a> {
+struct FieldRenamingReader<'a> {
     reader: &'a mut dyn Reader,
     choice: (u64, &'static str),
     depth: usize,
 }
 
-impl<T: Serialize> Contents for Hidden<'_, T> {
+impl<T: Serialize> Contents for MessageWithRenamedFields<'_, T> {
     fn read(&self, reader: &mut dyn Reader) {
         match self.1 {
             Some(seed) => {
-                self.0.read(&mut Hiding {
+                self.0.read(&mut FieldRenamingReader {
                     reader,
                     choice: (seed, std::any::type_name::<T>()),
                     depth: 0,
@@ -31,22 +31,22 @@ impl<T: Serialize> Contents for Hidden<'_, T> {
     }
 }
 
-impl Hiding<'_> {
+impl FieldRenamingReader<'_> {
     /// Returns an unrecognizable name for a fifth of the fields, and `name` for the others.
-    fn name(&self, name: &'static str) -> &'static str {
+    fn possibly_renamed(&self, name: &'static str) -> &'static str {
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
         let is_hidden = hasher.hash_one((self.choice, self.depth, name)).is_multiple_of(5);
         if is_hidden && !name.is_empty() { "own" } else { name }
     }
 }
 
-impl Reader for Hiding<'_> {
+impl Reader for FieldRenamingReader<'_> {
     fn value(&mut self, name: &'static str, value: Value<'_>) {
-        self.reader.value(self.name(name), value);
+        self.reader.value(self.possibly_renamed(name), value);
     }
 
     fn begin(&mut self, name: &'static str, is_list: bool) {
-        self.reader.begin(self.name(name), is_list);
+        self.reader.begin(self.possibly_renamed(name), is_list);
         self.depth += 1;
     }
 
@@ -76,12 +76,12 @@ struct Renamed {
 }
 
 /// A time at which any election timeout that began at the start of the run has expired.
-const LATER: Duration = Duration::from_secs(5);
+const AFTER_ALL_ELECTION_TIMEOUTS: Duration = Duration::from_secs(5);
 
 /// Returns a group in which all three servers have started.
-fn started() -> RefereedGroup {
+fn group_of_started_servers() -> RefereedGroup {
     let mut watched = RefereedGroup::new();
-    (0..3).for_each(|server| watched.see(Seen::Starts { server }));
+    (0..3).for_each(|server| watched.observe(Seen::Starts { server }));
     watched
 }
 
@@ -90,25 +90,29 @@ fn started() -> RefereedGroup {
 ///
 /// The test runs a correct election and commit, with one or both requests renamed.
 #[test]
-fn a_solution_that_is_not_understood_is_not_accused() {
+fn unrecognized_requests_produce_advice_but_no_finding() {
     for (are_votes_known, are_appends_known, unknown) in [
         (false, false, "Canvass; the request Push. "),
         (true, false, ": the request Push. "),
         (false, true, ": the request Canvass. "),
     ] {
-        let mut watched = started();
+        let mut watched = group_of_started_servers();
         if are_votes_known {
             watched.elect(0, 1, (0, 0));
         } else {
             watched.exchange(0, 2, &Own::Canvass { term: 1, tip: 0 }, &Installed { term: 1 });
         }
         if are_appends_known {
-            watched.send(0, 2, &append(1, (0, 0), &[1], 0), true);
+            watched.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 0), true);
         } else {
             watched.exchange(0, 2, &Own::Push { term: 1, anchor: 0 }, &Installed { term: 1 });
         }
         watched.apply(0, 1, 0);
-        assert_eq!((watched.referee.explain(LATER), watched.found), (None, vec![]), "{unknown}");
+        assert_eq!(
+            (watched.referee.explain(AFTER_ALL_ELECTION_TIMEOUTS), watched.found),
+            (None, vec![]),
+            "{unknown}"
+        );
         assert_eq!(watched.referee.broken(), None);
         let advice = watched.referee.not_understood().expect("it says so");
         assert!(advice.contains(unknown), "{advice}");
@@ -121,7 +125,7 @@ fn a_solution_that_is_not_understood_is_not_accused() {
 #[test]
 fn renamed_fields_never_cause_a_false_accusation() {
     for (number, (_, run)) in
-        runs::all().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none())
+        runs::all_runs().into_iter().enumerate().filter(|(_, (rule, _))| rule.is_none())
     {
         for seed in 0..2000 {
             let mut watched = RefereedGroup { hidden: Some(seed), ..RefereedGroup::new() };
@@ -143,18 +147,43 @@ fn renamed_fields_never_cause_a_false_accusation() {
 #[test]
 fn a_field_under_another_name_is_reported() {
     /// The fields of a complete AppendEntries request, as a trace records them.
-    const PUSH: &str =
+    const APPEND_ENTRIES_TEXT: &str =
         "term=1 leader_id=0 prev_log_index=0 prev_log_term=0 entries[(term=1)] leader_commit=0";
     let (yes, entry) = ("term=1 success=true", "entries[(term=1)]");
     for (method, request, reply, unread) in [
-        ("push", PUSH, yes, None),
-        ("push", PUSH, "term=1 conflict=- hint=0", None),
+        ("push", APPEND_ENTRIES_TEXT, yes, None),
+        ("push", APPEND_ENTRIES_TEXT, "term=1 conflict=- hint=0", None),
         ("append_entries", "term=1 boss=0", "term=1", None),
-        ("push", PUSH, "term=1 fine=true", Some("success in the reply to AppendEntries")),
-        ("push", PUSH, "epoch=1 success=true", Some("term in the reply to AppendEntries")),
-        ("push", &PUSH.replace(entry, "entries[(born=1)]"), yes, Some("term of an entry in push")),
-        ("push", &PUSH.replace(entry, "items[(term=1)]"), yes, Some("entries in push")),
-        ("push", &PUSH.replace("leader_commit", "safe"), yes, Some("leader_commit in push")),
+        (
+            "push",
+            APPEND_ENTRIES_TEXT,
+            "term=1 fine=true",
+            Some("success in the reply to AppendEntries"),
+        ),
+        (
+            "push",
+            APPEND_ENTRIES_TEXT,
+            "epoch=1 success=true",
+            Some("term in the reply to AppendEntries"),
+        ),
+        (
+            "push",
+            &APPEND_ENTRIES_TEXT.replace(entry, "entries[(born=1)]"),
+            yes,
+            Some("term of an entry in push"),
+        ),
+        (
+            "push",
+            &APPEND_ENTRIES_TEXT.replace(entry, "items[(term=1)]"),
+            yes,
+            Some("entries in push"),
+        ),
+        (
+            "push",
+            &APPEND_ENTRIES_TEXT.replace("leader_commit", "safe"),
+            yes,
+            Some("leader_commit in push"),
+        ),
         ("heartbeat", "term=1 boss=0", "term=1 id=2", None),
         (
             "append",
@@ -193,24 +222,28 @@ fn a_field_under_another_name_is_reported() {
             Some("last_log_index, last_log_term in vote"),
         ),
     ] {
-        let mut watched = started();
+        let mut watched = group_of_started_servers();
         watched.elect(0, 1, (0, 0));
         let (call, request) = (99, &Said { method, text: request });
-        watched.see(Seen::Asks { call, from: 0, to: 1, incarnation: 0, request });
-        watched.see(Seen::Arrives { call, to: 1 });
-        watched.see(Seen::Answers { call, reply: &Said { method: "", text: reply } });
+        watched.observe(Seen::Asks { call, from: 0, to: 1, incarnation: 0, request });
+        watched.observe(Seen::Arrives { call, to: 1 });
+        watched.observe(Seen::Answers { call, reply: &Said { method: "", text: reply } });
         let advice = watched.referee.not_understood();
         let named = advice
             .as_deref()
             .and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
         assert_eq!(named, unread, "{request:?}");
-        assert_eq!(watched.referee.explain(LATER).is_none(), unread.is_some(), "{request:?}");
+        assert_eq!(
+            watched.referee.explain(AFTER_ALL_ELECTION_TIMEOUTS).is_none(),
+            unread.is_some(),
+            "{request:?}"
+        );
     }
 }
 
 #[test]
 fn a_field_renamed_with_serde_is_recognized() {
-    let mut watched = started();
+    let mut watched = group_of_started_servers();
     watched.elect(0, 1, (0, 0));
     let request = Renamed { term: 1, anchor: 0, anchor_term: 0 };
     watched.exchange(0, 2, &request, &Appended { term: 1, success: true });
@@ -222,20 +255,26 @@ fn a_field_renamed_with_serde_is_recognized() {
 ///
 /// The servers send no recognized request for several seconds.
 #[test]
-fn a_server_is_not_silent_while_it_exchanges_other_requests() {
+fn no_missed_election_is_suspected_while_a_server_exchanges_unknown_requests() {
     for request in [Own::Transplant { term: 1, floor: 9 }, Own::PreVote { term: 2 }] {
-        let mut watched = started();
+        let mut watched = group_of_started_servers();
         watched.elect(0, 1, (0, 0));
-        watched.send(0, 2, &append(1, (0, 0), &[], 0), true);
+        watched.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[], 0), true);
         watched.calls = 4900;
         for (from, to) in [(0, 1), (1, 2), (2, 0)] {
             watched.exchange(from, to, &request, &Installed { term: 1 });
         }
         assert_eq!(
-            (watched.referee.explain(LATER), watched.referee.reads_figure_2()),
+            (
+                watched.referee.explain(AFTER_ALL_ELECTION_TIMEOUTS),
+                watched.referee.reads_figure_2()
+            ),
             (None, true)
         );
-        assert_eq!(watched.referee.explain(2 * LATER).map(|found| found.rule), Some(Rule::Timeout));
+        assert_eq!(
+            watched.referee.explain(2 * AFTER_ALL_ELECTION_TIMEOUTS).map(|found| found.rule),
+            Some(Rule::Timeout)
+        );
     }
 }
 
@@ -244,13 +283,16 @@ fn a_server_is_not_silent_while_it_exchanges_other_requests() {
 ///
 /// A server that has just started sends one, and then a leader commits without a majority.
 #[test]
-fn a_greeting_is_not_mistaken_for_a_snapshot() {
-    let mut watched = started();
+fn an_unknown_request_at_startup_is_not_mistaken_for_a_snapshot() {
+    let mut watched = group_of_started_servers();
     watched.exchange(1, 0, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
     watched.elect(0, 1, (0, 0));
-    watched.ask(0, 1, &append(1, (0, 0), &[1], 0));
-    watched.ask(0, 1, &append(1, (0, 0), &[1], 1));
-    assert_eq!((watched.rules(), watched.referee.not_understood()), (vec![Rule::Replicated], None));
+    watched.deliver_request(0, 1, &append_request(1, (0, 0), &[1], 0));
+    watched.deliver_request(0, 1, &append_request(1, (0, 0), &[1], 1));
+    assert_eq!(
+        (watched.broken_rules(), watched.referee.not_understood()),
+        (vec![Rule::Replicated], None)
+    );
 }
 
 /// Checks that a leader's log may grow, whatever other requests it has received.
@@ -259,13 +301,13 @@ fn a_greeting_is_not_mistaken_for_a_snapshot() {
 /// leader.
 #[test]
 fn a_leaders_log_may_grow_after_an_unknown_request() {
-    let mut watched = started();
+    let mut watched = group_of_started_servers();
     watched.exchange(0, 1, &Own::Transplant { term: 0, floor: 0 }, &Installed { term: 0 });
     watched.elect(0, 1, (0, 0));
-    watched.send(0, 1, &append(1, (0, 0), &[1], 0), true);
+    watched.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[1], 0), true);
     watched.elect(1, 2, (1, 1));
-    watched.send(1, 0, &append(2, (1, 1), &[2], 0), true);
+    watched.exchange_append_entries(1, 0, &append_request(2, (1, 1), &[2], 0), true);
     watched.elect(0, 3, (2, 2));
-    watched.send(0, 1, &append(3, (2, 2), &[3], 0), true);
+    watched.exchange_append_entries(0, 1, &append_request(3, (2, 2), &[3], 0), true);
     assert_eq!(watched.found, []);
 }

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::{messages::*, names::Names};
+use crate::{messages::*, names::FieldNameCache};
 
 /// A log entry.
 #[derive(Serialize)]
@@ -21,11 +21,13 @@ struct Args {
     leader_commit: i64,
 }
 
+/// The hint in a rejection, whose `term` is not the term of the reply.
 #[derive(Serialize)]
 struct Hint {
     term: u64,
 }
 
+/// A reply to AppendEntries that signals success by having no `conflict`.
 #[derive(Serialize)]
 struct Answer {
     conflict: Option<Hint>,
@@ -49,7 +51,7 @@ enum Call {
 fn requests_are_recognized_by_their_fields() {
     let entries = vec![Item { term: 2, command: vec![1] }, Item { term: 3, command: vec![1] }];
     let args = Args { term: 3, prev_log_index: -1, prev_log_term: 0, entries, leader_commit: -1 };
-    let read = request(&Call::AppendEntries { args }, &mut Names::default());
+    let read = read_request(&Call::AppendEntries { args }, &mut FieldNameCache::default());
     let Some(Request::Append {
         term: 3,
         prev,
@@ -68,21 +70,34 @@ fn requests_are_recognized_by_their_fields() {
     );
     let heartbeat =
         Request::Append { term: 4, prev: None, entries: None, count: None, commit: None };
-    assert_eq!(request(&Call::Heartbeat { term: 4 }, &mut Names::default()), Some(heartbeat));
-    assert_eq!(request(&Call::Hello { to: 1 }, &mut Names::default()), None);
+    assert_eq!(
+        read_request(&Call::Heartbeat { term: 4 }, &mut FieldNameCache::default()),
+        Some(heartbeat)
+    );
+    assert_eq!(read_request(&Call::Hello { to: 1 }, &mut FieldNameCache::default()), None);
 }
 
 #[test]
 fn a_pre_vote_is_not_read_as_a_vote() {
-    let vote =
-        |trial| request(&Call::RequestVote { term: 4, candidate: 1, trial }, &mut Names::default());
+    let vote = |trial| {
+        read_request(
+            &Call::RequestVote { term: 4, candidate: 1, trial },
+            &mut FieldNameCache::default(),
+        )
+    };
     assert_eq!(vote(false), Some(Request::Vote { term: 4, last: None }));
     assert_eq!(vote(true), Some(Request::Question), "a mark that nobody knows");
 }
 
 #[test]
 fn the_term_in_a_conflict_hint_is_not_read_as_the_term_of_the_reply() {
-    let read = reply(&Answer { conflict: Some(Hint { term: 1 }), term: 7 }, &mut Names::default());
+    let read = read_reply(
+        &Answer { conflict: Some(Hint { term: 1 }), term: 7 },
+        &mut FieldNameCache::default(),
+    );
     assert_eq!((read.term, read.is_free_of_conflict), (Some(7), false));
-    assert!(reply(&Answer { conflict: None, term: 7 }, &mut Names::default()).is_free_of_conflict);
+    assert!(
+        read_reply(&Answer { conflict: None, term: 7 }, &mut FieldNameCache::default())
+            .is_free_of_conflict
+    );
 }

@@ -4,31 +4,33 @@ use super::*;
 
 /// A leader sends the same snapshot repeatedly. If `is_refused`, the entries after it are rejected
 /// each time.
-fn snapshots(run: &mut RefereedGroup, is_refused: bool) {
+fn resend_the_same_snapshot(run: &mut RefereedGroup, is_refused: bool) {
     run.elect(0, 1, (0, 0));
     for _ in 0..3 {
         let snapshot = Install { term: 1, last_included_index: 5, last_included_term: 1 };
         run.exchange(0, 2, &snapshot, &Installed { term: 1 });
         if is_refused {
-            run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+            run.exchange_append_entries(0, 2, &append_request(1, (5, 1), &[], 0), false);
         }
         run.calls += 100;
     }
 }
 
 /// A follower rejects thirty requests, each of which starts `step` entries before the previous one.
-fn refusals(run: &mut RefereedGroup, step: u64) {
+fn reject_thirty_append_requests(run: &mut RefereedGroup, step: u64) {
     run.elect(0, 2, (99, 1));
-    (0..30).for_each(|count| run.send(0, 2, &append(2, (99 - count * step, 1), &[], 0), false));
+    (0..30).for_each(|count| {
+        run.exchange_append_entries(0, 2, &append_request(2, (99 - count * step, 1), &[], 0), false)
+    });
 }
 
 /// Server 0 has three entries of term 1 and receives a snapshot up to entry 2 from the leader of
 /// term 2. That entry has term 2 in the leader's log, but the snapshot claims `term`.
-fn conflicting_snapshot(run: &mut RefereedGroup, term: u64) {
+fn deliver_conflicting_snapshot(run: &mut RefereedGroup, term: u64) {
     run.elect(0, 1, (0, 0));
-    run.ask(0, 1, &append(1, (0, 0), &[1, 1, 1], 0));
+    run.deliver_request(0, 1, &append_request(1, (0, 0), &[1, 1, 1], 0));
     run.elect(1, 2, (0, 0));
-    run.send(1, 2, &append(2, (0, 0), &[2, 2], 0), true);
+    run.exchange_append_entries(1, 2, &append_request(2, (0, 0), &[2, 2], 0), true);
     let snapshot = Install { term: 2, last_included_index: 2, last_included_term: term };
     run.exchange(1, 0, &snapshot, &Installed { term: 2 });
 }
@@ -37,110 +39,110 @@ fn conflicting_snapshot(run: &mut RefereedGroup, term: u64) {
 fn request_votes(run: &mut RefereedGroup, (last_log_index, last_log_term): (u64, u64)) {
     run.calls += 200;
     for to in [1, 2] {
-        run.ask(0, to, &Vote { term: 3, last_log_index, last_log_term });
+        run.deliver_request(0, to, &Vote { term: 3, last_log_index, last_log_term });
     }
 }
 
 /// A test case with three parts: the rule that should explain the failure, the time of the failure
 /// in milliseconds, and the function that sends the messages.
-type Failed = (Option<Rule>, u64, fn(&mut RefereedGroup));
+type RunWithExpectedSuspicion = (Option<Rule>, u64, fn(&mut RefereedGroup));
 
-const RUNS: &[Failed] = &[
+const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
     (None, 500, |run| run.elect(0, 1, (0, 0))),
-    (Some(Rule::BackUp), 500, |run| refusals(run, 1)),
-    (None, 500, |run| refusals(run, 2)),
-    (Some(Rule::EntryBefore), 500, |run| conflicting_snapshot(run, 7)),
+    (Some(Rule::BackUp), 500, |run| reject_thirty_append_requests(run, 1)),
+    (None, 500, |run| reject_thirty_append_requests(run, 2)),
+    (Some(Rule::EntryBefore), 500, |run| deliver_conflicting_snapshot(run, 7)),
     (Some(Rule::DiscardLog), 500, |run| {
-        conflicting_snapshot(run, 2);
+        deliver_conflicting_snapshot(run, 2);
         request_votes(run, (3, 1));
     }),
     (None, 500, |run| {
-        conflicting_snapshot(run, 2);
+        deliver_conflicting_snapshot(run, 2);
         request_votes(run, (2, 2));
     }),
     (Some(Rule::FreeVote), 500, |run| {
-        run.vote(0, 2, 3, false);
-        run.vote(0, 2, 4, false);
+        run.exchange_vote(0, 2, 3, false);
+        run.exchange_vote(0, 2, 4, false);
     }),
     // The voter is a candidate itself, and sends its own requests for votes a moment later.
     (None, 500, |run| {
         for term in [3, 4] {
-            run.vote(0, 2, term, false);
-            run.vote(0, 1, term, true);
-            run.vote(2, 0, term, false);
-            run.vote(2, 1, term, false);
+            run.exchange_vote(0, 2, term, false);
+            run.exchange_vote(0, 1, term, true);
+            run.exchange_vote(2, 0, term, false);
+            run.exchange_vote(2, 1, term, false);
         }
     }),
     // The voter may have crashed as a candidate.
     (None, 500, |run| {
         for term in [3, 4] {
             run.crash(2);
-            run.vote(0, 1, term, true);
-            run.vote(0, 2, term, false);
+            run.exchange_vote(0, 1, term, true);
+            run.exchange_vote(0, 2, term, false);
         }
     }),
     // The voter has voted for a rival, but the reply was never sent.
     (None, 500, |run| {
         for term in [3, 4] {
             for to in [0, 2] {
-                run.ask(1, to, &Vote { term, last_log_index: 0, last_log_term: 0 });
+                run.deliver_request(1, to, &Vote { term, last_log_index: 0, last_log_term: 0 });
             }
-            run.vote(0, 1, term, false);
-            run.vote(0, 2, term, false);
+            run.exchange_vote(0, 1, term, false);
+            run.exchange_vote(0, 2, term, false);
         }
     }),
     // A leader may have saved entries that it has not sent before its crash.
     (None, 500, |run| {
         run.elect(1, 1, (0, 0));
-        run.send(1, 2, &append(1, (0, 0), &[], 0), true);
+        run.exchange_append_entries(1, 2, &append_request(1, (0, 0), &[], 0), true);
         run.crash(1);
-        run.vote(0, 1, 3, false);
-        run.vote(0, 1, 4, false);
-        run.vote(0, 2, 4, false);
+        run.exchange_vote(0, 1, 3, false);
+        run.exchange_vote(0, 1, 4, false);
+        run.exchange_vote(0, 2, 4, false);
     }),
     // A follower's log is fully known, so its refusals are suspicious.
     (Some(Rule::FreeVote), 500, |run| {
         run.elect(1, 1, (0, 0));
-        run.send(1, 2, &append(1, (0, 0), &[], 0), true);
-        run.vote(0, 2, 3, false);
-        run.vote(0, 2, 4, false);
+        run.exchange_append_entries(1, 2, &append_request(1, (0, 0), &[], 0), true);
+        run.exchange_vote(0, 2, 3, false);
+        run.exchange_vote(0, 2, 4, false);
     }),
     (Some(Rule::PutOff), 500, |run| {
         run.elect(0, 1, (0, 0));
-        run.send(0, 1, &append(1, (0, 0), &[], 0), true);
+        run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[], 0), true);
         run.elect(1, 2, (0, 0));
     }),
     (Some(Rule::BackUp), 500, |run| {
         run.elect(0, 1, (0, 0));
         for _ in 0..3 {
-            run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+            run.exchange_append_entries(0, 2, &append_request(1, (5, 1), &[], 0), false);
             run.calls += 100;
         }
     }),
     // The refusal may be a late reply to a request that was sent before the leader backed up.
     (None, 500, |run| {
         run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (5, 1), &[], 0), false);
+        run.exchange_append_entries(0, 2, &append_request(1, (5, 1), &[], 0), false);
         for _ in 0..3 {
             run.calls += 100;
-            run.ask(0, 2, &append(1, (5, 1), &[], 0));
+            run.deliver_request(0, 2, &append_request(1, (5, 1), &[], 0));
         }
     }),
-    (Some(Rule::BackUp), 500, |run| snapshots(run, false)),
-    (None, 500, |run| snapshots(run, true)),
+    (Some(Rule::BackUp), 500, |run| resend_the_same_snapshot(run, false)),
+    (None, 500, |run| resend_the_same_snapshot(run, true)),
     (Some(Rule::StepDown), 1500, |run| {
         run.elect(0, 1, (0, 0));
-        let request = append(1, (0, 0), &[], 0);
+        let request = append_request(1, (0, 0), &[], 0);
         run.exchange(0, 1, &request, &Appended { term: 2, success: false });
         run.calls += 1000;
         run.exchange(0, 1, &request, &Appended { term: 2, success: false });
     }),
-    (Some(Rule::AskAll), 500, |run| run.vote(0, 2, 1, false)),
-    (Some(Rule::Timeout), 5000, |run| run.see(Seen::Starts { server: 1 })),
+    (Some(Rule::AskAll), 500, |run| run.exchange_vote(0, 2, 1, false)),
+    (Some(Rule::Timeout), 5000, |run| run.observe(Seen::Starts { server: 1 })),
     (Some(Rule::Apply), 5000, |run| {
         run.elect(0, 1, (0, 0));
-        run.send(0, 2, &append(1, (0, 0), &[1, 1], 0), true);
-        run.send(0, 2, &append(1, (2, 1), &[], 2), true);
+        run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
+        run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
         run.apply(2, 1, 0);
     }),
 ];
@@ -150,7 +152,7 @@ const RUNS: &[Failed] = &[
 /// The test uses runs that end in a failure.
 #[test]
 fn a_failure_is_explained() {
-    for (number, (rule, at, run)) in RUNS.iter().enumerate() {
+    for (number, (rule, at, run)) in FAILING_RUNS.iter().enumerate() {
         let mut watched = RefereedGroup::new();
         run(&mut watched);
         let found = watched.referee.explain(Duration::from_millis(*at));

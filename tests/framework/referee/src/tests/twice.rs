@@ -6,13 +6,13 @@ use super::*;
 ///
 /// A voter grants the vote and then refuses the duplicate request.
 #[test]
-fn either_answer_may_reach_the_candidate() {
+fn a_vote_counts_even_if_its_duplicated_request_is_refused() {
     let mut run = RefereedGroup::new();
-    let call = run.ask(0, 2, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
-    run.see(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: true } });
-    run.see(Seen::Arrives { call, to: 2 });
-    run.see(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: false } });
-    run.see(Seen::Returns { call });
-    run.see(Seen::Leads { server: 0, term: 1 });
+    let call = run.deliver_request(0, 2, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
+    run.observe(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: true } });
+    run.observe(Seen::Arrives { call, to: 2 });
+    run.observe(Seen::Answers { call, reply: &Voted { term: 1, vote_granted: false } });
+    run.observe(Seen::Returns { call });
+    run.observe(Seen::Leads { server: 0, term: 1 });
     assert_eq!(run.found, []);
 }

@@ -46,16 +46,16 @@ function drawMessage(pen, m, alpha) {
   const colour = messageColour(m), chosen = view.selectedMessage === m;
   // Requests to a server that is down or cut off are drawn faintly, because they are repeated so
   // often.
-  const isVain = strings[messages.why[m]] === "undeliverable";
-  pen.globalAlpha = chosen ? 1 : alpha * (isVain ? 0.4 : 1);
-  const draws = (style, x0, y0, x1, y1, isLost) => arrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });
+  const isUndeliverable = strings[messages.why[m]] === "undeliverable";
+  pen.globalAlpha = chosen ? 1 : alpha * (isUndeliverable ? 0.4 : 1);
+  const drawSegment = (style, x0, y0, x1, y1, isLost) => arrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });
   const sent = x(place(messages.send[m]));
-  if (deliver >= 0) draws(colour, sent, from, x(place(deliver)), to, false);
-  else if (lost >= 0) drawLostRequest(draws, colour, m, sent, from, to);
-  if (reply >= 0 && back >= 0) draws(replyColour(m), x(place(reply)), to, x(place(back)), from, false);
+  if (deliver >= 0) drawSegment(colour, sent, from, x(place(deliver)), to, false);
+  else if (lost >= 0) drawLostRequest(drawSegment, colour, m, sent, from, to);
+  if (reply >= 0 && back >= 0) drawSegment(replyColour(m), x(place(reply)), to, x(place(back)), from, false);
   else if (lost >= 0 && deliver >= 0) {
     const left = x(place(reply >= 0 ? reply : lost));
-    draws(replyColour(m), left, to, Math.max(left + 5, Math.min(x(place(lost)), left + 40)), to + (from - to) * 0.4, true);
+    drawSegment(replyColour(m), left, to, Math.max(left + 5, Math.min(x(place(lost)), left + 40)), to + (from - to) * 0.4, true);
   }
   pen.globalAlpha = 1;
 }
@@ -64,10 +64,10 @@ const replyColour = (m) => (strings[messages.method[m]].includes("vote") ? colou
 
 // An undeliverable message is drawn as lost immediately, even if its sender learns that seconds
 // later.
-function drawLostRequest(draws, colour, m, sent, from, to) {
+function drawLostRequest(drawSegment, colour, m, sent, from, to) {
   const undeliverable = strings[messages.why[m]] === "undeliverable";
-  const gone = undeliverable ? sent + 14 : Math.max(sent + 5, x(place(messages.lost[m])));
-  draws(colour, sent, from, gone, from + (to - from) * (undeliverable ? 0.35 : 0.55), true);
+  const lossX = undeliverable ? sent + 14 : Math.max(sent + 5, x(place(messages.lost[m])));
+  drawSegment(colour, sent, from, lossX, from + (to - from) * (undeliverable ? 0.35 : 0.55), true);
 }
 
 // Draws one arrow, and records it for hit testing. A lost message is dashed and ends in a cross.
@@ -82,12 +82,12 @@ function arrow(pen, line) {
   pen.lineTo(x1, y1);
   pen.stroke();
   pen.setLineDash([]);
-  if (line.isLost) cross(pen, x1, y1); else head(pen, line);
+  if (line.isLost) drawLossCross(pen, x1, y1); else drawArrowhead(pen, line);
   pen.lineWidth = 1;
 }
 
 // Draws an arrowhead at (x1, y1).
-function head(pen, { x0, y0, x1, y1, style }) {
+function drawArrowhead(pen, { x0, y0, x1, y1, style }) {
   const angle = Math.atan2(y1 - y0, x1 - x0);
   pen.fillStyle = style;
   pen.beginPath();
@@ -97,7 +97,7 @@ function head(pen, { x0, y0, x1, y1, style }) {
 }
 
 // Draws the cross that marks where a message was lost.
-function cross(pen, at, y) {
+function drawLossCross(pen, at, y) {
   pen.strokeStyle = colours.lost;
   pen.lineWidth = 1.8;
   pen.beginPath();

@@ -11,16 +11,16 @@ function clamp() {
 
 function zoom(factor, at = GUTTER + (view.width - GUTTER) / 2) {
   const position = view.left + (at - GUTTER) / view.scale;
-  const least = ((view.width - GUTTER) / last()) * 0.88;
+  const scaleMin = ((view.width - GUTTER) / last()) * 0.88;
   // Limit the zoom to ten pixels per microsecond.
-  view.scale = Math.min(10, Math.max(least, view.scale * factor));
+  view.scale = Math.min(10, Math.max(scaleMin, view.scale * factor));
   view.left = position - (at - GUTTER) / view.scale;
   clamp();
   redraw();
 }
 
 // Zoom around the selected moment if it is visible.
-function zoomHere(factor) {
+function zoomAroundCursor(factor) {
   const at = view.cursor === null ? -1 : x(view.cursor);
   if (at > GUTTER && at < view.width) zoom(factor, at); else zoom(factor);
 }
@@ -60,7 +60,7 @@ function setFold(fold) {
 // --- Pointing and clicking ---
 
 // Returns the distance from the point (px, py) to a line segment.
-function distance({ x0, y0, x1, y1 }, px, py) {
+function distanceToSegment({ x0, y0, x1, y1 }, px, py) {
   const [dx, dy] = [x1 - x0, y1 - y0];
   const share = Math.max(0, Math.min(1, ((px - x0) * dx + (py - y0) * dy) / (dx * dx + dy * dy || 1)));
   return Math.hypot(px - x0 - share * dx, py - y0 - share * dy);
@@ -75,14 +75,14 @@ canvas.addEventListener("pointerdown", (event) => { reach = event.pointerType ==
 
 // Returns the shape under the pointer, or null. Marks are preferred to bars and bars to arrows, so
 // that small shapes can still be selected.
-function under(px, py) {
+function shapeAtPoint(px, py) {
   const mark = nearest(marksDrawn, (one) => Math.hypot(one.x - px, one.y - py));
   if (mark) return { at: mark.at };
   const bar = barsDrawn.find(({ left, top, width }) => px >= left - 1 && px <= left + width + 1 && py >= top && py <= top + 10);
   if (bar) return { operation: bar.operation };
   const folded = foldsDrawn.find(({ left, right }) => px >= left && px <= right && py >= AXIS);
   if (folded) return { fold: folded.fold };
-  const arrowHit = nearest(arrowsDrawn, (one) => distance(one, px, py));
+  const arrowHit = nearest(arrowsDrawn, (one) => distanceToSegment(one, px, py));
   return arrowHit ? { m: arrowHit.m } : null;
 }
 
@@ -90,7 +90,7 @@ function under(px, py) {
 const within = (event) => { const box = canvas.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
 
 function click(event) {
-  const [px, py] = within(event), hit = under(px, py);
+  const [px, py] = within(event), hit = shapeAtPoint(px, py);
   if (px < GUTTER) return;
   if (hit?.at !== undefined) select(hit.at);
   else {
@@ -101,8 +101,8 @@ function click(event) {
   redraw();
 }
 
-function hover(event) {
-  const [px, py] = within(event), hit = under(px, py);
+function showTooltip(event) {
+  const [px, py] = within(event), hit = shapeAtPoint(px, py);
   tip.hidden = !hit;
   if (!hit) return;
   const lines = hit.at !== undefined ? eventLines(hit.at) : hit.m !== undefined ? messageLines(hit.m)
@@ -116,12 +116,12 @@ function hover(event) {
 const grips = new Map();
 let isMoved = false;
 
-function drag(event) {
-  const before = gripOf(...grips.values()), [px, py] = within(event), [x0, y0] = grips.get(event.pointerId);
+function dragDiagram(event) {
+  const before = midpointAndDistanceOf(...grips.values()), [px, py] = within(event), [x0, y0] = grips.get(event.pointerId);
   isMoved ||= grips.size > 1 || Math.hypot(px - x0, py - y0) > 3;
   if (!isMoved) return;
   grips.set(event.pointerId, [px, py]);
-  const now = gripOf(...grips.values());
+  const now = midpointAndDistanceOf(...grips.values());
   tip.hidden = true;
   view.left -= (now.middle - before.middle) / view.scale;
   zoom(now.width / before.width, now.middle);
@@ -129,14 +129,14 @@ function drag(event) {
 
 // Returns the horizontal midpoint of one or two pointers and the distance between them. The
 // distance is at least 20 pixels, because two fingers at the same point would zoom infinitely.
-const gripOf = (one = [0, 0], other = one) => ({ middle: (one[0] + other[0]) / 2, width: Math.max(20, Math.hypot(one[0] - other[0], one[1] - other[1])) });
+const midpointAndDistanceOf = (one = [0, 0], other = one) => ({ middle: (one[0] + other[0]) / 2, width: Math.max(20, Math.hypot(one[0] - other[0], one[1] - other[1])) });
 
 canvas.addEventListener("pointerdown", (event) => {
   isMoved = grips.size > 0;
   if (grips.size < 2) grips.set(event.pointerId, within(event));
   canvas.setPointerCapture(event.pointerId);
 });
-canvas.addEventListener("pointermove", (event) => (grips.has(event.pointerId) ? drag(event) : hover(event)));
+canvas.addEventListener("pointermove", (event) => (grips.has(event.pointerId) ? dragDiagram(event) : showTooltip(event)));
 canvas.addEventListener("pointerup", (event) => { if (grips.delete(event.pointerId) && !isMoved) click(event); });
 canvas.addEventListener("pointercancel", (event) => grips.delete(event.pointerId));
 canvas.addEventListener("pointerleave", () => { tip.hidden = true; });
@@ -147,34 +147,34 @@ canvas.addEventListener("wheel", (event) => {
 }, { passive: false });
 
 // Centers the view on the point of the overview at which the user is pressing or dragging.
-function scrub(event) {
+function centerViewOnOverviewPointer(event) {
   if (!event.buttons) return;
   const share = (event.clientX - overview.getBoundingClientRect().left - GUTTER) / (view.width - GUTTER);
   view.left = share * last() - (view.width - GUTTER) / view.scale / 2;
   clamp();
   redraw();
 }
-for (const name of ["pointerdown", "pointermove"]) overview.addEventListener(name, scrub);
+for (const name of ["pointerdown", "pointermove"]) overview.addEventListener(name, centerViewOnOverviewPointer);
 
 // The action of each keyboard shortcut.
 const KEYS = {
-  "+": () => zoomHere(1.5), "=": () => zoomHere(1.5), "-": () => zoomHere(1 / 1.5), 0: fit, n: () => step(1), p: () => step(-1), e: nextElection,
+  "+": () => zoomAroundCursor(1.5), "=": () => zoomAroundCursor(1.5), "-": () => zoomAroundCursor(1 / 1.5), 0: fit, n: () => step(1), p: () => step(-1), e: nextElection,
   f: showFailure, s: () => nextSuspect(1), S: () => nextSuspect(-1), j: () => nextServer(1), k: () => nextServer(-1),
-  "/": () => element("search").focus(), Escape: forget, q: () => setFold(!view.fold), ArrowLeft: () => pan(-0.1), ArrowRight: () => pan(0.1),
+  "/": () => element("search").focus(), Escape: clearSelection, q: () => setFold(!view.fold), ArrowLeft: () => scrollViewBy(-0.1), ArrowRight: () => scrollViewBy(0.1),
 };
 // Scrolls the view by this fraction of its width.
-function pan(share) {
+function scrollViewBy(share) {
   view.left += (share * (view.width - GUTTER)) / view.scale;
   clamp();
   redraw();
 }
 // The keys that a focused control needs for itself, and that therefore are not shortcuts: Space for
 // a checkbox, arrows for a slider, and every key for a text field.
-const NEEDS = { checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/, text: /./, search: /./ };
+const KEYS_USED_BY_CONTROLS = { checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/, text: /./, search: /./ };
 // Returns whether the focused control needs this key.
-const isTaken = ({ target, key }) => NEEDS[target.type ?? target.tagName]?.test(key);
+const isKeyUsedByFocusedControl = ({ target, key }) => KEYS_USED_BY_CONTROLS[target.type ?? target.tagName]?.test(key);
 window.addEventListener("keydown", (event) => {
-  if (isTaken(event) || event.ctrlKey || event.metaKey || event.altKey || !(event.key in KEYS)) return;
+  if (isKeyUsedByFocusedControl(event) || event.ctrlKey || event.metaKey || event.altKey || !(event.key in KEYS)) return;
   event.preventDefault();
   KEYS[event.key]();
 });
@@ -182,7 +182,7 @@ window.addEventListener("keydown", (event) => {
 // --- Filters ---
 
 // Adds a checkbox to `parent` that shows or hides one topic or lane by setting `flags[index]`.
-function filter(parent, text, colour, flags, index) {
+function addFilterCheckbox(parent, text, colour, flags, index) {
   const label = document.createElement("label"), box = document.createElement("input");
   Object.assign(box, { type: "checkbox", checked: flags[index] });
   box.addEventListener("change", () => { flags[index] = box.checked; layLanes(); redraw(); });
@@ -198,9 +198,9 @@ function makeFilters() {
   if (key === filtered) return;
   filtered = key;
   for (const name of ["topics", "servers"]) element(name).replaceChildren();
-  data.topics.forEach((topic, index) => { if (used.has(index)) filter(element("topics"), topic, hue(topic), topicShown, index); });
+  data.topics.forEach((topic, index) => { if (used.has(index)) addFilterCheckbox(element("topics"), topic, topicColour(topic), topicShown, index); });
   data.lanes.forEach((lane, index) => {
-    filter(element("servers"), nameOf(lane), "transparent", laneShown, index);
+    addFilterCheckbox(element("servers"), nameOf(lane), "transparent", laneShown, index);
   });
 }
 
@@ -212,7 +212,7 @@ function makeTitle() {
 }
 
 function makeHeader() {
-  const broken = data.broken.length ? ` · ${data.broken.length} broken lines left out, the first is line ${data.broken[0]}` : "";
+  const broken = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
   element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${seconds(end.plain)}${broken}`;
   element("jump").hidden = data.failure === null;
   element("suspect").hidden = element("failure").hidden = !data.suspects.length;
@@ -231,69 +231,69 @@ function linkHistory(time) {
 // Applies a link to a moment, such as #t=0.522&span=0.01&event=LEADER&fold. Returns whether the
 // address contains such a link.
 function followLink() {
-  const wish = new URLSearchParams(location.hash.slice(1));
-  if (wish.has("fold")) setFold(true);
-  if (!wish.has("t")) return wish.has("fold");
-  const [time, span] = [Number(wish.get("t")) * 1e6, Number(wish.get("span") ?? 0.1) * 1e6];
-  const middleOf = placeOfTime(time);
-  Object.assign(view, { selected: null, selectedMessage: null, cursor: middleOf });
-  showRange(middleOf - span / 2, middleOf + span / 2);
-  const first = lower(positions(), view.left), topic = wish.get("event");
+  const linkParameters = new URLSearchParams(location.hash.slice(1));
+  if (linkParameters.has("fold")) setFold(true);
+  if (!linkParameters.has("t")) return linkParameters.has("fold");
+  const [time, span] = [Number(linkParameters.get("t")) * 1e6, Number(linkParameters.get("span") ?? 0.1) * 1e6];
+  const centrePosition = placeOfTime(time);
+  Object.assign(view, { selected: null, selectedMessage: null, cursor: centrePosition });
+  showRange(centrePosition - span / 2, centrePosition + span / 2);
+  const first = lowerBound(positions(), view.left), topic = linkParameters.get("event");
   for (let at = first; topic && at < COUNT; at++) if (topicOf(at) === topic) { select(at); break; }
   return true;
 }
 
 // Updates the view's width from the size of the chart.
-function measure() {
+function updateViewWidth() {
   view.width = Math.max(300, chart.clientWidth);
 }
 
 // Print in light colours even if the system uses dark mode. The style sheet scales the canvas to
 // the paper.
-const onPaper = (isPaper) => () => {
+const printModeListener = (isPaper) => () => {
   document.documentElement.classList.toggle("paper", isPaper);
   readColours();
   showState();
   draw();
 };
-window.addEventListener("beforeprint", onPaper(true));
-window.addEventListener("afterprint", onPaper(false));
+window.addEventListener("beforeprint", printModeListener(true));
+window.addEventListener("afterprint", printModeListener(false));
 
 // How many events the initial view shows before the first wrong event.
-const LAST_WORDS = 150;
+const EVENTS_SHOWN_BEFORE_WRONG_EVENT = 150;
 
 // Shows the first wrong event and the events just before it. The test may have failed much later.
-function showWrong() {
+function showFirstWrongEvent() {
   // If most of the run only repeats itself, start with the repetitions folded.
   const repeated = data.folds.reduce((sum, fold) => sum + plain[fold.to] - plain[fold.from], 0);
   if (repeated > end.plain / 2) setFold(true);
   const wrong = data.suspects.length ? data.suspects[0].at : data.failure;
   let first = wrong;
-  for (let words = 0; first > 0 && words < LAST_WORDS; first--) if (!isFolded(first)) words++;
+  for (let words = 0; first > 0 && words < EVENTS_SHOWN_BEFORE_WRONG_EVENT; first--) if (!isFolded(first)) words++;
   const from = place(first), to = place(wrong);
   showRange(from - (to - from) * 0.03, to + (to - from) * 0.06 + TICK);
   select(wrong);
 }
 
 // Loads the run from the page, and sets up the initial view.
-function begin() {
+function initializePage() {
   take(JSON.parse(element("data").textContent));
   readColours();
   makeTitle();
   makeHeader();
   makeFilters();
   layLanes();
-  measure();
+  updateViewWidth();
   fit();
-  if (!followLink() && data.failure !== null) showWrong();
+  if (!followLink() && data.failure !== null) showFirstWrongEvent();
   showState();
   // A page that sets the diagram's size draws it after its own layout is done.
   if (document.body.dataset.room === undefined) draw();
   document.body.dataset.state = "ready";
 }
 
-element("zoom-in").addEventListener("click", () => zoomHere(1.5));
-element("zoom-out").addEventListener("click", () => zoomHere(1 / 1.5));
+element("zoom-in").addEventListener("click", () => zoomAroundCursor(1.5));
+element("zoom-out").addEventListener("click", () => zoomAroundCursor(1 / 1.5));
 element("fit").addEventListener("click", fit);
 element("next").addEventListener("click", () => step(1));
 element("previous").addEventListener("click", () => step(-1));
@@ -302,7 +302,7 @@ element("suspect").addEventListener("click", () => nextSuspect(1));
 element("server").addEventListener("click", () => nextServer(1));
 element("jump").addEventListener("click", showFailure);
 element("fold").addEventListener("change", () => setFold(element("fold").checked));
-window.addEventListener("resize", () => { measure(); zoom(1); });
+window.addEventListener("resize", () => { updateViewWidth(); zoom(1); });
 window.addEventListener("hashchange", () => { followLink(); showState(); redraw(); });
 window.matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => { readColours(); redraw(); });
-begin();
+initializePage();

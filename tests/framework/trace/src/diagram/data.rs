@@ -95,9 +95,12 @@ impl Page {
         // run them in parallel.
         let page = thread::scope(|scope| {
             let judged = scope.spawn(|| {
-                (with_analysis(trace, &order), spans::spans(order.iter().copied(), &lanes))
+                (
+                    find_suspects_and_folds(trace, &order),
+                    spans::find_spans(order.iter().copied(), &lanes),
+                )
             });
-            let page = Page::of_events(trace, &order, &lanes, said);
+            let page = Page::without_analysis(trace, &order, &lanes, said);
             let ((suspects, folds), spans) = judged.join().expect("the analysis accepts any event");
             Page { suspects, folds, spans, history, ..page }
         });
@@ -105,8 +108,8 @@ impl Page {
     }
 
     /// Builds the page from the raw events, without the analysis.
-    fn of_events(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
-        let (topics, topic) = topics(order);
+    fn without_analysis(trace: &Trace, order: &[&Event], lanes: &Lanes, said: &mut Said) -> Page {
+        let (topics, topic) = intern_topics(order);
         Page {
             part: trace.header.part.clone(),
             test: trace.header.test.clone(),
@@ -115,32 +118,33 @@ impl Page {
             broken: trace.broken.iter().map(|(line, _)| *line).collect(),
             messages: Messages::new(order, lanes, &mut said.strings),
             spans: Vec::new(),
-            operations: spans::operations(order.iter().copied(), &mut said.strings),
-            failure: suspects::failed(order),
+            operations: spans::find_client_operations(order.iter().copied(), &mut said.strings),
+            failure: suspects::index_of_failure_event(order),
             suspects: Vec::new(),
             folds: Vec::new(),
             history: None,
             lanes: Vec::new(),
             topics,
-            events: columns(order, &topic, lanes, said),
+            events: event_columns(order, &topic, lanes, said),
         }
     }
 }
 
 /// Finds the suspect events and the ranges of repeated events.
-fn with_analysis(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
-    let suspects = suspects::suspects(trace, order);
-    let folds = folds(order, &suspects.iter().map(|suspect| suspect.at).collect::<Vec<_>>());
+fn find_suspects_and_folds(trace: &Trace, order: &[&Event]) -> (Vec<Suspect>, Vec<Fold>) {
+    let suspects = suspects::find_suspect_events(trace, order);
+    let folds =
+        foldable_ranges(order, &suspects.iter().map(|suspect| suspect.at).collect::<Vec<_>>());
     (suspects, folds)
 }
 
 /// Ranges of repeated events that last fewer microseconds than this are not folded. For example,
 /// the start of the servers is usually that short.
-const FOLD_MIN: u64 = 20_000;
+const FOLD_MICROS_MIN: u64 = 20_000;
 
 /// Returns the ranges of repeated events that the page can fold. Events whose indexes are in `keys`
 /// are never folded.
-fn folds(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
+fn foldable_ranges(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
     let folded = fold::rows(order, keys, |_| true).into_iter().filter_map(|row| match row {
         fold::Row::Folded(folded) => Some(folded),
         fold::Row::Event(_) => None,
@@ -149,54 +153,57 @@ fn folds(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
         let (from, to) = (*folded.events.first()?, *folded.events.last()?);
         Some(Fold { from, to, text: folded.text })
     });
-    folds.filter(|fold| order[fold.to].micros() - order[fold.from].micros() >= FOLD_MIN).collect()
+    folds
+        .filter(|fold| order[fold.to].micros() - order[fold.from].micros() >= FOLD_MICROS_MIN)
+        .collect()
 }
 
 /// Returns all topics, with the known ones before a student's own, and the topic index of each
 /// event.
-fn topics(events: &[&Event]) -> (Vec<String>, Vec<usize>) {
+fn intern_topics(events: &[&Event]) -> (Vec<String>, Vec<usize>) {
     let mut topics = Strings::default();
     for topic in TOPICS {
-        topics.of(topic);
+        topics.intern(topic);
     }
-    let of_events = events.iter().map(|event| topics.of(event.topic())).collect();
+    let of_events = events.iter().map(|event| topics.intern(event.topic())).collect();
     (topics.list, of_events)
 }
 
 /// Builds the event columns. `topics` holds the topic index of each event.
-fn columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) -> Events {
+fn event_columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut Said) -> Events {
     let (mut columns, Said { strings, rows, states }) = (Events::default(), said);
-    let (mut t, mut line, nothing) = (0, 0, strings.of(""));
+    let (mut t, mut line, nothing) = (0, 0, strings.intern(""));
     for (event, &topic) in events.iter().zip(topics) {
         columns.t.push(event.micros() - t);
-        columns.line.push(signed(event.line) - line);
-        (t, line) = (event.micros(), signed(event.line));
-        let name = strings.of(event.name());
+        columns.line.push(index_to_i64(event.line) - line);
+        (t, line) = (event.micros(), index_to_i64(event.line));
+        let name = strings.intern(event.name());
         // A message's details are stored with the message.
         let is_message = event.is_of_message();
         let (label, detail) = if is_message {
             (name, nothing)
         } else {
-            (strings.of(&*event.label()), strings.of(&*event.detail()))
+            (strings.intern(&*event.label()), strings.intern(&*event.detail()))
         };
-        let state = state(event, strings).map_or(-1, |state| signed(states.of(&state)));
-        let lane = lanes.of(event).map_or(-1, signed);
-        columns.row.push(rows.of(&Row { topic, lane, state, name, label, detail }));
+        let state = reported_raft_state(event, strings)
+            .map_or(-1, |state| index_to_i64(states.intern(&state)));
+        let lane = lanes.lane_of_event(event).map_or(-1, index_to_i64);
+        columns.row.push(rows.intern(&Row { topic, lane, state, name, label, detail }));
     }
     columns
 }
 
 /// Returns the Raft state that an event reports, or `None` if it has no term or no role.
-fn state(event: &Event, strings: &mut Strings) -> Option<State> {
+fn reported_raft_state(event: &Event, strings: &mut Strings) -> Option<State> {
     let (term, role) = (event.number(Name::Term)?, event.text(Name::Role)?);
     let (commit, log) = (event.number(Name::Commit), event.text(Name::Log));
     // An event without a `voted_for` field means "has not voted" only if it reports the whole
     // state, including the log. Otherwise the vote is unknown.
     let vote =
         event.number(Name::VotedFor).and_then(|vote| i64::try_from(vote).ok()).or(log.map(|_| -1));
-    Some(State(term, strings.of(role), vote, commit, log.map(|log| strings.of(log))))
+    Some(State(term, strings.intern(role), vote, commit, log.map(|log| strings.intern(log))))
 }
 
-fn signed(number: usize) -> i64 {
+fn index_to_i64(number: usize) -> i64 {
     i64::try_from(number).expect("an index fits in an i64")
 }

@@ -2,24 +2,24 @@ const [chart, canvas, overview] = ["chart", "lanes", "overview"].map(element);
 // Sizes in CSS pixels. The gutter holds the names of the lanes, the axis is above them.
 const GUTTER = window.innerWidth < 700 ? 62 : 130, AXIS = 40, MARK = 7, OVERVIEW = 46, BAR = 13;
 // Above about ARROWS_MAX visible arrows, they cannot be told apart, so only a sample is drawn.
-// Above CROWD arrows, they are drawn faintly.
-const ARROWS_MAX = 1500, CROWD = 500;
+// Above FAINT_ARROWS_THRESHOLD arrows, they are drawn faintly.
+const ARROWS_MAX = 1500, FAINT_ARROWS_THRESHOLD = 500;
 // If a lane has more marks than this, they are drawn as dots without labels.
 const CAPTIONS_MAX = 120;
 // The priority of topics when marks overlap, from lowest to highest.
-const RANKS = ["PERSIST", "APPLY", "NET", "LOG", "TERM", "COMMIT", "TIMER", "VOTE", "SNAP", "CLIENT", "SHARD", "CRASH", "LEADER", "TEST"];
+const TOPICS_BY_PRIORITY = ["PERSIST", "APPLY", "NET", "LOG", "TERM", "COMMIT", "TIMER", "VOTE", "SNAP", "CLIENT", "SHARD", "CRASH", "LEADER", "TEST"];
 /** @type {any} The colours that the style sheet defines. */
 let colours = {};
 // The colour of each topic in light mode.
-const HUES = { TIMER: "#8a6d00", VOTE: "#8e44c9", LEADER: "#d2342b", TERM: "#a0718f", LOG: "#2d7dd2", COMMIT: "#1f8a4c", APPLY: "#63a583",
+const TOPIC_COLOURS_LIGHT = { TIMER: "#8a6d00", VOTE: "#8e44c9", LEADER: "#d2342b", TERM: "#a0718f", LOG: "#2d7dd2", COMMIT: "#1f8a4c", APPLY: "#63a583",
   PERSIST: "#9aa3ad", SNAP: "#0b8f8f", NET: "#5b6470", CRASH: "#23272d", CLIENT: "#c26a00", SHARD: "#0b8f8f", TEST: "#b0007a" };
 const [FONT, FONT_SMALL, FONT_TINY] = [12, 11, 9].map((size) => `${size}px system-ui, "Segoe UI", "Liberation Sans", "DejaVu Sans", sans-serif`);
 // In a crowded view, marks of topics that rank below this are not drawn.
-const MINOR = RANKS.indexOf("TIMER");
+const CROWDED_VIEW_PRIORITY_MIN = TOPICS_BY_PRIORITY.indexOf("TIMER");
 // The colours for dark mode.
-const HUES_DARK = { TIMER: "#d8b83c", VOTE: "#c99af2", LEADER: "#ff8a80", TERM: "#d3a5c2", LOG: "#7fb4ee", COMMIT: "#5fce8e", APPLY: "#8fd0ad",
+const TOPIC_COLOURS_DARK = { TIMER: "#d8b83c", VOTE: "#c99af2", LEADER: "#ff8a80", TERM: "#d3a5c2", LOG: "#7fb4ee", COMMIT: "#5fce8e", APPLY: "#8fd0ad",
   PERSIST: "#9aa3ad", SNAP: "#4cc9c9", NET: "#aab4c0", CRASH: "#e6e9ed", CLIENT: "#f0a04b", SHARD: "#4cc9c9", TEST: "#f08ad0" };
-const hue = (topic) => (colours.dark ? HUES_DARK : HUES)[topic] ?? colours.soft;
+const topicColour = (topic) => (colours.dark ? TOPIC_COLOURS_DARK : TOPIC_COLOURS_LIGHT)[topic] ?? colours.soft;
 // The error message of each wrong event, the rank of each topic, and the events that concern all
 // lanes (the test's own events and partitions).
 /** @type {Map<number, string>} */
@@ -28,7 +28,7 @@ let suspectAt;
 let rank, whole;
 function prepareDrawing() {
   suspectAt = new Map(data.suspects.map((suspect) => [suspect.at, suspect.why]));
-  rank = data.topics.map((topic) => RANKS.indexOf(topic));
+  rank = data.topics.map((topic) => TOPICS_BY_PRIORITY.indexOf(topic));
   whole = Array.from({ length: COUNT }, (_, at) => at).filter((at) => ev.lane[at] < 0 && !isHop[at]);
 }
 // The clickable shapes of the last drawing.
@@ -47,13 +47,13 @@ function layLanes() {
   const count = laneShown.filter(Boolean).length || 1;
   // A page that embeds the diagram sets the height that is available for all lanes.
   const room = Number(document.body.dataset.room ?? 580);
-  const tall = Math.max(room < 580 ? 18 : 30, Math.min(120, Math.floor(room / count)));
+  const pixelHeight = Math.max(room < 580 ? 18 : 30, Math.min(120, Math.floor(room / count)));
   let top = AXIS, group = null;
   data.lanes.forEach((lane, at) => {
     if (laneShown[at] && group !== null && lane.group !== group) top += 12;
     if (laneShown[at]) group = lane.group;
     laneTop[at] = top;
-    laneHeight[at] = !laneShown[at] ? 0 : lane.kind === "clients" ? Math.max(34, rows * 11 + 14) : lane.kind === "shards" ? 26 : tall;
+    laneHeight[at] = !laneShown[at] ? 0 : lane.kind === "clients" ? Math.max(34, rows * 11 + 14) : lane.kind === "shards" ? 26 : pixelHeight;
     top += laneHeight[at];
   });
   view.height = top + 8;
@@ -63,19 +63,19 @@ function readColours() {
   const style = getComputedStyle(document.documentElement);
   const names = ["panel", "ink", "soft", "line", "stripe", "request", "reply", "vote", "snapshot", "lost", "down", "client"];
   colours = Object.fromEntries(names.map((name) => [name, style.getPropertyValue(`--${name}`).trim()]));
-  colours.dark = window.matchMedia("(prefers-color-scheme: dark)").matches && !isPaper();
+  colours.dark = window.matchMedia("(prefers-color-scheme: dark)").matches && !isBeingPrinted();
 }
 
 // Returns whether the page is being printed.
-const isPaper = () => document.documentElement.classList.contains("paper");
+const isBeingPrinted = () => document.documentElement.classList.contains("paper");
 
 // Resizes a canvas for the screen's pixel ratio, and returns its drawing context.
-function sized(target, width, tall) {
+function resizeCanvasAndGetContext(target, width, pixelHeight) {
   const ratio = window.devicePixelRatio || 1;
   target.width = Math.round(width * ratio);
-  target.height = Math.round(tall * ratio);
+  target.height = Math.round(pixelHeight * ratio);
   target.style.width = `${width}px`;
-  target.style.height = `${tall}px`;
+  target.style.height = `${pixelHeight}px`;
   const pen = target.getContext("2d");
   pen.setTransform(ratio, 0, 0, ratio, 0, 0);
   pen.font = FONT;
@@ -92,7 +92,7 @@ function redraw() {
 
 function draw() {
   const begin = performance.now();
-  const pen = sized(canvas, view.width, view.height);
+  const pen = resizeCanvasAndGetContext(canvas, view.width, view.height);
   const range = { from: view.left, to: view.left + (view.width - GUTTER) / view.scale };
   pen.save();
   pen.beginPath();
@@ -101,7 +101,7 @@ function draw() {
   terms = [];
   drawLanes(pen);
   drawAxis(pen, range);
-  const list = visibleMessages(range), isCrowded = list.length > CROWD;
+  const list = visibleMessages(range), isCrowded = list.length > FAINT_ARROWS_THRESHOLD;
   // When the view is crowded, leaders' bars matter more than the ends of arrows.
   if (!isCrowded) drawSpans(pen, range);
   const arrows = drawMessages(pen, list, isCrowded ? 0.28 : 1);
@@ -110,22 +110,22 @@ function draw() {
   drawFolds(pen, range);
   const marks = drawMarks(pen, range);
   drawTerms(pen);
-  drawWhole(pen, range);
-  drawParting(pen);
+  drawEventsAcrossAllLanes(pen, range);
+  drawDivergenceMarker(pen);
   drawCursor(pen);
   pen.restore();
   drawGutter(pen);
   drawOverview(range);
-  report(arrows, marks, performance.now() - begin);
+  updateStatusLine(arrows, marks, performance.now() - begin);
   document.dispatchEvent(new Event("drawn"));
 }
 
 // Updates the status line with how many of the visible messages and events were drawn. The browser
 // test reads the same numbers.
-function report(arrows, marks, milliseconds) {
-  const said = (what, { drawn, visible }) => `${drawn} of ${visible} ${what}`;
-  const thin = arrows.drawn < arrows.visible || marks.drawn < marks.visible ? " · zoom in for the rest" : "";
-  element("status").textContent = `${said("messages", arrows)} and ${said("events", marks)} drawn in ${milliseconds.toFixed(1)} ms${thin}`;
+function updateStatusLine(arrows, marks, milliseconds) {
+  const formatDrawnCount = (what, { drawn, visible }) => `${drawn} of ${visible} ${what}`;
+  const zoomHint = arrows.drawn < arrows.visible || marks.drawn < marks.visible ? " · zoom in for the rest" : "";
+  element("status").textContent = `${formatDrawnCount("messages", arrows)} and ${formatDrawnCount("events", marks)} drawn in ${milliseconds.toFixed(1)} ms${zoomHint}`;
   Object.assign(document.body.dataset, { messages: arrows.drawn, messagesVisible: arrows.visible, marks: marks.drawn,
     marksVisible: marks.visible, ms: milliseconds.toFixed(1) });
 }
@@ -186,7 +186,7 @@ const drawSpan = {
   down(pen, span, left, width) {
     pen.fillStyle = colours.down;
     pen.fillRect(left, laneTop[span.lane] + 4, width, laneHeight[span.lane] - 8);
-    if (width > 70) inside(pen, "crashed", left, width, middle(span.lane));
+    if (width > 70) drawTextInsideBar(pen, "crashed", left, width, middle(span.lane));
   },
   cut(pen, span, left, width) {
     pen.strokeStyle = colours.lost;
@@ -211,7 +211,7 @@ function drawOperations(pen, range) {
     busy[rowOf[at]] = left + width + 0.5;
     pen.fillStyle = colours.client;
     pen.fillRect(left, top, width - 0.7, 9);
-    if (width > 60) { pen.font = FONT_TINY; inside(pen, strings[operation.text], left, width, top + 4.5); }
+    if (width > 60) { pen.font = FONT_TINY; drawTextInsideBar(pen, strings[operation.text], left, width, top + 4.5); }
     barsDrawn.push({ left, top, width, operation: at });
   });
   pen.font = FONT;
@@ -234,7 +234,7 @@ function drawMarks(pen, range) {
 }
 
 // Returns an event's priority when marks overlap. Wrong events have the highest priority.
-const weight = (at) => (suspectAt.has(at) ? RANKS.length : rank[ev.topic[at]]);
+const markPriority = (at) => (suspectAt.has(at) ? TOPICS_BY_PRIORITY.length : rank[ev.topic[at]]);
 
 // Adds the events of a lane that get a mark to `chosen`. Returns the number of the lane's events in
 // view.
@@ -248,10 +248,10 @@ function chooseMarks(lane, range, chosen) {
     const event = list[at];
     if (!topicShown[ev.topic[event]] || isFolded(event)) continue;
     visible++;
-    if (isCrowded && weight(event) < MINOR) continue;
+    if (isCrowded && markPriority(event) < CROWDED_VIEW_PRIORITY_MIN) continue;
     const here = Math.floor(x(column[event]) / MARK);
     if (here !== cell) { chosen.push(event); cell = here; }
-    else if (weight(event) >= weight(chosen[chosen.length - 1])) chosen[chosen.length - 1] = event;
+    else if (markPriority(event) >= markPriority(chosen[chosen.length - 1])) chosen[chosen.length - 1] = event;
   }
   return visible;
 }
@@ -260,18 +260,18 @@ function drawMark(pen, at) {
   const left = x(place(at)), lane = ev.lane[at], y = middle(lane), topic = topicOf(at);
   const isClients = data.lanes[lane].kind === "clients";
   if (!isClients) {
-    pen.fillStyle = hue(topic);
+    pen.fillStyle = topicColour(topic);
     pen.beginPath();
-    if (isElection(at)) star(pen, left, y, 8); else pen.arc(left, y, topic === "PERSIST" || topic === "APPLY" ? 2.2 : 3.6, 0, 7);
+    if (isElection(at)) addStarToPath(pen, left, y, 8); else pen.arc(left, y, topic === "PERSIST" || topic === "APPLY" ? 2.2 : 3.6, 0, 7);
     pen.fill();
     marksDrawn.push({ x: left, y, at });
   }
-  if (suspectAt.has(at)) ring(pen, left, y, colours.lost);
-  if (at === view.selected) ring(pen, left, y, colours.ink);
+  if (suspectAt.has(at)) drawRingAroundMark(pen, left, y, colours.lost);
+  if (at === view.selected) drawRingAroundMark(pen, left, y, colours.ink);
 }
 
 // Adds the outline of a five-pointed star to the current path.
-function star(pen, at, y, radius) {
+function addStarToPath(pen, at, y, radius) {
   for (let point = 0; point < 10; point++) {
     const angle = (point * Math.PI) / 5 - Math.PI / 2, reach = point % 2 ? radius * 0.45 : radius;
     pen.lineTo(at + reach * Math.cos(angle), y + reach * Math.sin(angle));
@@ -279,7 +279,7 @@ function star(pen, at, y, radius) {
 }
 
 // Draws a ring around a mark.
-function ring(pen, at, y, colour) {
+function drawRingAroundMark(pen, at, y, colour) {
   pen.strokeStyle = colour;
   pen.lineWidth = 2;
   pen.beginPath();
@@ -289,7 +289,7 @@ function ring(pen, at, y, colour) {
 }
 
 // Draws the events that concern all lanes, each as a labelled vertical line.
-function drawWhole(pen, range) {
+function drawEventsAcrossAllLanes(pen, range) {
   let [free, latest] = [-Infinity, -Infinity];
   for (const at of whole) {
     const position = place(at);
@@ -297,28 +297,28 @@ function drawWhole(pen, range) {
     const failed = at === data.failure, left = x(position);
     if (!failed && left < latest + 2) continue;
     latest = left;
-    pen.fillStyle = failed ? colours.lost : hue(topicOf(at));
+    pen.fillStyle = failed ? colours.lost : topicColour(topicOf(at));
     pen.fillRect(left - (failed ? 1.5 : 0.5), 20, failed ? 3 : 1, view.height);
     marksDrawn.push({ x: left, y: 28, at });
-    const text = strings[ev.label[at]], wide = pen.measureText(text).width, from = Math.min(left + 5, view.width - wide - 6);
+    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width, from = Math.min(left + 5, view.width - pixelWidth - 6);
     if (from < free && !failed) continue;
     pen.textAlign = "left";
     pen.fillText(text, from, 28);
-    free = from + wide + 12;
+    free = from + pixelWidth + 12;
   }
 }
 
 // Mark the point at which this run starts to differ from the one shown before.
-function drawParting(pen) {
+function drawDivergenceMarker(pen) {
   if (view.parted === null) return;
   const left = Math.round(x(placeOfTime(view.parted)));
   pen.fillStyle = colours.request;
   pen.fillRect(left, 0, 2, view.height);
-  const text = "different from here on", wide = pen.measureText(text).width;
-  if (left + wide < GUTTER) return;
+  const text = "different from here on", pixelWidth = pen.measureText(text).width;
+  if (left + pixelWidth < GUTTER) return;
   const from = Math.max(left, GUTTER);
   pen.fillStyle = colours.panel;
-  pen.fillRect(from + 2, 1, wide + 12, 17);
+  pen.fillRect(from + 2, 1, pixelWidth + 12, 17);
   pen.textAlign = "left";
   pen.fillStyle = colours.request;
   pen.fillText(text, from + 7, 9);
@@ -356,15 +356,15 @@ function drawGutter(pen) {
 
 // Draws the overview of the whole run: the leaders, the events, and the visible range.
 function drawOverview(range) {
-  const pen = sized(overview, view.width, OVERVIEW), wide = view.width - GUTTER, all = last();
-  const at = (position) => GUTTER + (position / all) * wide;
+  const pen = resizeCanvasAndGetContext(overview, view.width, OVERVIEW), pixelWidth = view.width - GUTTER, all = last();
+  const at = (position) => GUTTER + (position / all) * pixelWidth;
   const servers = data.lanes.map((lane, index) => index).filter((index) => data.lanes[index].kind === "server");
-  const tall = (OVERVIEW - 8) / Math.max(1, servers.length);
+  const pixelHeight = (OVERVIEW - 8) / Math.max(1, servers.length);
   for (const span of spans) {
     if (span.kind === "candidate" || span.kind === "cut") continue;
     const [from, to] = [place(span.from), span.to === null ? all : place(span.to)];
     pen.fillStyle = span.kind === "leader" ? termColour(span.term) : colours.down;
-    pen.fillRect(at(from), 4 + servers.indexOf(span.lane) * tall, Math.max(1, at(to) - at(from)), Math.max(1, tall - 1));
+    pen.fillRect(at(from), 4 + servers.indexOf(span.lane) * pixelHeight, Math.max(1, at(to) - at(from)), Math.max(1, pixelHeight - 1));
   }
   pen.fillStyle = colours.lost;
   for (const suspect of data.suspects) pen.fillRect(at(place(suspect.at)) - 1.5, 0, 3, OVERVIEW);

@@ -4,20 +4,20 @@
 const isOnLane = (at) => view.lane === null || ev.lane[at] === view.lane;
 // Returns whether the servers emit no events with their logs. If so, navigation steps through their
 // messages instead.
-const isSilent = () => data.states.every((state) => state[4] === null);
+const serversReportNoLogs = () => data.states.every((state) => state[4] === null);
 // Returns whether "next event" and "previous event" stop at this event.
-const isWanted = (at) => (!isHop[at] || isSilent()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
+const isNavigationStop = (at) => (!isHop[at] || serversReportNoLogs()) && !isFolded(at) && topicShown[ev.topic[at]] && (ev.lane[at] < 0 || laneShown[ev.lane[at]]) && isOnLane(at);
 
 // Selects the next event in `direction` (1 or -1) that satisfies `isGoal`. Returns whether there is
 // such an event.
-function step(direction, isGoal = isWanted) {
-  let at = view.selected ?? (view.cursor === null ? -1 : lower(positions(), view.cursor) - (direction > 0 ? 1 : 0));
+function step(direction, isGoal = isNavigationStop) {
+  let at = view.selected ?? (view.cursor === null ? -1 : lowerBound(positions(), view.cursor) - (direction > 0 ? 1 : 0));
   for (at += direction; at >= 0 && at < COUNT; at += direction) if (isGoal(at)) { goTo(at); return true; }
   return false;
 }
 
 // Like `step`, but continues from the other end of the run if it finds no event.
-function stepAround(direction, isGoal) {
+function stepWithWraparound(direction, isGoal) {
   if (step(direction, isGoal)) return true;
   const here = { selected: view.selected, cursor: view.cursor };
   Object.assign(view, { selected: direction > 0 ? -1 : COUNT, cursor: null });
@@ -27,7 +27,7 @@ function stepAround(direction, isGoal) {
 }
 
 const nextElection = () => step(1, isElection);
-const nextSuspect = (direction) => stepAround(direction, (at) => suspectAt.has(at));
+const nextSuspect = (direction) => stepWithWraparound(direction, (at) => suspectAt.has(at));
 const showFailure = () => { if (data.failure !== null) goTo(data.failure); };
 
 // Restricts navigation to the next server in `direction`. After the last server, navigation covers
@@ -40,7 +40,7 @@ function nextServer(direction) {
   redraw();
 }
 
-const textsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(at), strings[ev.name[at]], strings[ev.label[at]], strings[ev.detail[at]]];
+const searchableTextsOf = (at) => [data.lanes[ev.lane[at]]?.name ?? "", topicOf(at), strings[ev.name[at]], strings[ev.label[at]], strings[ev.detail[at]]];
 
 // Selects the next event that contains the text of the search box. `line 123` selects that line of
 // the trace.
@@ -48,13 +48,13 @@ function search(direction) {
   const wanted = element("search").value.trim().toLowerCase(), line = /^line (\d+)$/.exec(wanted);
   if (!wanted) return;
   const isFound = line ? (at) => ev.line[at] === Number(line[1])
-    : (at) => !isHop[at] && textsOf(at).some((text) => text.toLowerCase().includes(wanted));
-  const found = stepAround(direction, isFound);
+    : (at) => !isHop[at] && searchableTextsOf(at).some((text) => text.toLowerCase().includes(wanted));
+  const found = stepWithWraparound(direction, isFound);
   element("search").classList.toggle("missing", !found);
 }
 
 // Clear the selection.
-function forget() {
+function clearSelection() {
   Object.assign(view, { lane: null, selected: null, selectedMessage: null, cursor: null });
   element("search").value = "";
   element("search").classList.remove("missing");
@@ -65,5 +65,5 @@ function forget() {
 
 element("search").addEventListener("keydown", (event) => {
   if (event.key === "Enter") search(event.shiftKey ? -1 : 1);
-  if (event.key === "Escape") forget();
+  if (event.key === "Escape") clearSelection();
 });

@@ -29,39 +29,39 @@ pub(super) struct Lanes {
 
 impl Lanes {
     pub(super) fn new(trace: &Trace) -> Lanes {
-        let servers = servers(trace);
+        let servers = all_server_names(trace);
         let mut lanes = Lanes {
             list: Vec::new(),
             servers: HashMap::new(),
             shards: HashMap::new(),
             clients: None,
         };
-        if trace.events.iter().any(|event| is_of_clients(event, &servers)) {
-            lanes.clients = Some(lanes.push("clients", "", "clients"));
+        if trace.events.iter().any(|event| needs_clients_lane(event, &servers)) {
+            lanes.clients = Some(lanes.add_lane("clients", "", "clients"));
         }
-        let gids = gids(trace);
+        let gids = gids_in_shard_events(trace);
         for server in servers {
-            let group = group(&server);
-            if let Some(gid) =
-                gid(&group).filter(|gid| gids.contains(gid) && !lanes.shards.contains_key(gid))
+            let group = group_name_of_server(&server);
+            if let Some(gid) = gid_in_group_name(&group)
+                .filter(|gid| gids.contains(gid) && !lanes.shards.contains_key(gid))
             {
-                let lane = lanes.push("shards", &group, "shards");
+                let lane = lanes.add_lane("shards", &group, "shards");
                 lanes.shards.insert(gid, lane);
             }
-            let lane = lanes.push(&server, &group, "server");
+            let lane = lanes.add_lane(&server, &group, "server");
             lanes.servers.insert(server, lane);
         }
         lanes
     }
 
-    fn push(&mut self, name: &str, group: &str, kind: &'static str) -> usize {
+    fn add_lane(&mut self, name: &str, group: &str, kind: &'static str) -> usize {
         self.list.push(Lane { name: name.to_owned(), group: group.to_owned(), kind });
         self.list.len() - 1
     }
 
     /// Returns an event's lane. Returns `None` if the event concerns all lanes, or belongs to a
     /// message, which has two lanes.
-    pub(super) fn of(&self, event: &Event) -> Option<usize> {
+    pub(super) fn lane_of_event(&self, event: &Event) -> Option<usize> {
         if let Some(server) = event.text(Name::Server) {
             return self.servers.get(server).copied();
         }
@@ -74,13 +74,13 @@ impl Lanes {
 
     /// Returns the lane of a message's sender or receiver. Any name that is not a server's belongs
     /// to a client, and an empty name has no lane.
-    pub(super) fn end(&self, name: &str) -> Option<usize> {
+    pub(super) fn lane_of_endpoint(&self, name: &str) -> Option<usize> {
         self.servers.get(name).copied().or(self.clients).filter(|_| !name.is_empty())
     }
 }
 
 /// Returns the servers that events name, followed by those that only receive messages.
-fn servers(trace: &Trace) -> Vec<String> {
+fn all_server_names(trace: &Trace) -> Vec<String> {
     let mut servers = trace.servers();
     for name in trace.events.iter().filter_map(|event| event.text(Name::To)) {
         if !servers.iter().any(|known| known == name) {
@@ -92,7 +92,7 @@ fn servers(trace: &Trace) -> Vec<String> {
 
 /// Returns whether an event needs the clients' lane: it is a client's event, or a request whose
 /// sender is not a server.
-fn is_of_clients(event: &Event, servers: &[String]) -> bool {
+fn needs_clients_lane(event: &Event, servers: &[String]) -> bool {
     let sent_by_client = || {
         event.name() == "send"
             && event
@@ -103,7 +103,7 @@ fn is_of_clients(event: &Event, servers: &[String]) -> bool {
 }
 
 /// Returns the sorted IDs of the groups that shard events mention.
-fn gids(trace: &Trace) -> Vec<u64> {
+fn gids_in_shard_events(trace: &Trace) -> Vec<u64> {
     let mut gids: Vec<u64> = trace
         .events
         .iter()
@@ -117,7 +117,7 @@ fn gids(trace: &Trace) -> Vec<u64> {
 
 /// Returns a server's group: `group 100` for `server-100-1`, `controller` for `ctrler0`, and an
 /// empty string for `0`.
-fn group(server: &str) -> String {
+fn group_name_of_server(server: &str) -> String {
     match server.trim_end_matches(|c: char| c.is_ascii_digit()) {
         "" => String::new(),
         "ctrler" => "controller".to_owned(),
@@ -129,6 +129,6 @@ fn group(server: &str) -> String {
 }
 
 /// Returns the ID in a group's name, such as 100 for `group 100`.
-fn gid(group: &str) -> Option<u64> {
+fn gid_in_group_name(group: &str) -> Option<u64> {
     group.strip_prefix("group ")?.parse().ok()
 }

@@ -6,7 +6,7 @@ use super::{lanes::Lanes, once::Strings};
 use crate::{Event, Message, Name};
 
 /// Marks a sender or receiver that has no lane.
-const NONE: i64 = -1;
+const NO_LANE: i64 = -1;
 
 /// The messages of a run as columns, each with one element per message. Events are identified by
 /// their index in time order. `send` is the offset from the previous message's `send`. `deliver`,
@@ -40,7 +40,12 @@ impl Messages {
         for message in crate::Messages::new(events.iter().copied()).list {
             let Message { from, to, sent, .. } = message;
             let later = |at: Option<usize>| at.map_or(0, |at| at - sent);
-            let lane = |name| lanes.end(name).and_then(|lane| lane.try_into().ok()).unwrap_or(NONE);
+            let lane = |name| {
+                lanes
+                    .lane_of_endpoint(name)
+                    .and_then(|lane| lane.try_into().ok())
+                    .unwrap_or(NO_LANE)
+            };
             let text =
                 |at: Option<usize>, field| at.and_then(|at| events[at].text(field)).unwrap_or("");
             columns.send.push(sent - std::mem::replace(&mut last, sent));
@@ -50,13 +55,13 @@ impl Messages {
             columns.lost.push(later(message.dropped));
             columns.from.push(lane(from));
             columns.to.push(lane(to));
-            columns.method.push(strings.of(text(Some(sent), Name::Method)));
-            columns.way.push(strings.of(&*format!("from {from} to {to}")));
+            columns.method.push(strings.intern(text(Some(sent), Name::Method)));
+            columns.way.push(strings.intern(&*format!("from {from} to {to}")));
             columns.number.push(message.number);
             columns.bytes.push(events[sent].number(Name::Bytes).unwrap_or(0));
-            columns.says.push(strings.of(text(Some(sent), Name::Says)));
-            columns.answer.push(strings.of(text(message.replied, Name::Says)));
-            columns.why.push(strings.of(text(message.dropped, Name::Why)));
+            columns.says.push(strings.intern(text(Some(sent), Name::Says)));
+            columns.answer.push(strings.intern(text(message.replied, Name::Says)));
+            columns.why.push(strings.intern(text(message.dropped, Name::Why)));
         }
         columns
     }

@@ -90,8 +90,9 @@ pub fn one_of_several(trace: &Trace, said: &mut Said) -> serde_json::Result<Valu
 pub fn assemble(template: &str, parts: &[(&str, &str)]) -> String {
     let (mut page, mut rest) = (String::new(), template);
     for (mark, part) in parts {
-        let (head, tail) =
-            rest.split_once(mark).unwrap_or_else(|| panic!("the template has no {mark}"));
+        let (head, tail) = rest
+            .split_once(mark)
+            .unwrap_or_else(|| panic!("the page template lacks the marker {mark}"));
         page.push_str(head);
         page.push_str(part);
         rest = tail;

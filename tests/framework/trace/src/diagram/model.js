@@ -58,10 +58,10 @@ let rows;
 /** @type {{ plain: number, folded: number }} */
 let end;
 // When quiet time is folded, longer pauses are drawn with this length (in microseconds).
-const FOLD = 5000;
+const FOLDED_PAUSE_MICROS = 5000;
 // A period of repeated events is always drawn with this length when it is folded, which leaves room
 // for its label.
-const FOLD_REPEATED = 60000;
+const FOLDED_REPETITION_MICROS = 60000;
 // The virtual clock ticks in milliseconds, so the events of one tick are spread evenly over it.
 const TICK = 1000;
 
@@ -69,21 +69,21 @@ const TICK = 1000;
 function take(page) {
   data = page;
   ({ strings, spans, operations } = data);
-  messages = placed(data.messages);
+  messages = withAbsoluteEventIndexes(data.messages);
   COUNT = data.events.t.length;
-  const said = (column) => data.events.row.map((row) => data.rows[row][column]);
+  const eventColumn = (column) => data.events.row.map((row) => data.rows[row][column]);
   ev = {
-    t: sums(data.events.t), line: sums(data.events.line),
-    topic: Uint16Array.from(said("topic")), lane: Int16Array.from(said("lane")),
-    state: Int32Array.from(said("state")), name: said("name"), label: said("label"), detail: said("detail"),
+    t: runningTotals(data.events.t), line: runningTotals(data.events.line),
+    topic: Uint16Array.from(eventColumn("topic")), lane: Int16Array.from(eventColumn("lane")),
+    state: Int32Array.from(eventColumn("state")), name: eventColumn("name"), label: eventColumn("label"), detail: eventColumn("detail"),
   };
-  plain = spread(ev.t);
+  plain = spreadSimultaneousEvents(ev.t);
   // For each event, the index of its fold, or -1.
   foldOf = new Int32Array(COUNT).fill(-1);
   data.folds.forEach((fold, index) => foldOf.fill(index, fold.from, fold.to + 1));
   folded = foldTime(plain);
   end = { plain: (plain[COUNT - 1] ?? 0) + TICK, folded: (folded[COUNT - 1] ?? 0) + TICK };
-  isHop = hops();
+  isHop = flagMessageSteps();
   stated = eventsByLane((at) => ev.state[at] >= 0);
   shown = eventsByLane((at) => !isHop[at]);
   rowOf = operationRows();
@@ -96,14 +96,14 @@ function take(page) {
 
 // Converts the steps of each message (send, deliver, reply) to event indexes.
 /** @type {(columns: Messages) => Messages} */
-function placed(columns) {
-  const send = [...sums(columns.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
+function withAbsoluteEventIndexes(columns) {
+  const send = [...runningTotals(columns.send)], later = (column) => column.map((far, m) => (far ? send[m] + far : -1));
   return { ...columns, send, deliver: later(columns.deliver), reply: later(columns.reply), back: later(columns.back), lost: later(columns.lost) };
 }
 
 // Returns the running totals of a column. Columns are stored as differences, which makes the page
 // smaller.
-function sums(differences) {
+function runningTotals(differences) {
   const column = new Float64Array(differences.length);
   let sum = 0;
   differences.forEach((difference, at) => { column[at] = sum += difference; });
@@ -112,7 +112,7 @@ function sums(differences) {
 
 // Returns each event's position on the time axis. Events with the same time are spread over one
 // clock tick, so that they do not overlap.
-function spread(times) {
+function spreadSimultaneousEvents(times) {
   const positions = Float64Array.from(times);
   for (let first = 0, next; first < times.length; first = next) {
     for (next = first + 1; next < times.length && times[next] === times[first];) next++;
@@ -128,8 +128,8 @@ function foldTime(positions) {
   for (let at = 1; at < positions.length; at++) {
     const fold = data.folds[foldOf[at]], pause = positions[at] - positions[at - 1];
     // A fold spans from the event before it to its last event.
-    const share = fold && FOLD_REPEATED / (positions[fold.to] - positions[Math.max(0, fold.from - 1)] || 1);
-    result[at] = result[at - 1] + (fold ? pause * share : Math.min(FOLD, pause));
+    const share = fold && FOLDED_REPETITION_MICROS / (positions[fold.to] - positions[Math.max(0, fold.from - 1)] || 1);
+    result[at] = result[at - 1] + (fold ? pause * share : Math.min(FOLDED_PAUSE_MICROS, pause));
   }
   return result;
 }
@@ -145,11 +145,11 @@ function firstNot(count, isBefore) {
   return low;
 }
 // Returns the index of the first element of a sorted column that is at least `value`.
-const lower = (column, value) => firstNot(column.length, (at) => column[at] < value);
+const lowerBound = (column, value) => firstNot(column.length, (at) => column[at] < value);
 
 // Returns a flag for each event that is 1 if the event is a step of a message. These events are
 // drawn as the ends of arrows, and have no mark of their own.
-function hops() {
+function flagMessageSteps() {
   const result = new Uint8Array(COUNT);
   for (const column of [messages.send, messages.deliver, messages.reply, messages.back, messages.lost]) {
     for (const at of column) if (at >= 0) result[at] = 1;
@@ -200,7 +200,7 @@ const place = (at) => positions()[at];
 // Converts a position on the axis to a time. It interpolates linearly between two events, also
 // across a folded pause.
 function timeAt(position) {
-  const column = positions(), next = lower(column, position);
+  const column = positions(), next = lowerBound(column, position);
   if (next === 0) return plain[0] ?? 0;
   if (next === COUNT) return plain[COUNT - 1] + position - column[COUNT - 1];
   const share = (position - column[next - 1]) / (column[next] - column[next - 1] || 1);
@@ -208,7 +208,7 @@ function timeAt(position) {
 }
 // Converts a time to a position on the axis.
 function placeOfTime(time) {
-  const next = lower(plain, time);
+  const next = lowerBound(plain, time);
   if (next === 0 || next === COUNT) return next === 0 ? 0 : place(COUNT - 1) + time - plain[COUNT - 1];
   const share = (time - plain[next - 1]) / (plain[next] - plain[next - 1] || 1);
   return place(next - 1) + share * (place(next) - place(next - 1));

@@ -19,7 +19,7 @@ impl<T> Default for Interner<T> {
 
 impl<T: Clone + Eq + Hash> Interner<T> {
     /// Returns the value's index, adding the value to the list if it is new.
-    pub(super) fn of<Q: ToOwned<Owned = T> + Eq + Hash + ?Sized>(&mut self, value: &Q) -> usize
+    pub(super) fn intern<Q: ToOwned<Owned = T> + Eq + Hash + ?Sized>(&mut self, value: &Q) -> usize
     where
         T: Borrow<Q>,
     {

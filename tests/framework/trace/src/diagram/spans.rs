@@ -31,45 +31,53 @@ pub(super) struct Operation {
 
 /// The spans that have not ended yet, by lane.
 #[derive(Default)]
-struct Open {
+struct OpenSpans {
     role: HashMap<usize, usize>,
     down: HashMap<usize, usize>,
     cut: HashMap<usize, usize>,
 }
 
 /// Returns all spans, ordered by their start.
-pub(super) fn spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) -> Vec<Span> {
-    let (mut spans, mut open) = (Vec::new(), Open::default());
+pub(super) fn find_spans<'a>(events: impl Iterator<Item = &'a Event>, lanes: &Lanes) -> Vec<Span> {
+    let (mut spans, mut open) = (Vec::new(), OpenSpans::default());
     for (at, event) in events.enumerate() {
         if event.topic() == "NET" && event.name() == "partition" {
             // A new partition replaces all earlier disconnections, so their spans end here.
-            open.cut.drain().for_each(|(_, span): (usize, usize)| close(&mut spans, span, at));
-        } else if let Some(lane) = event.text(Name::Server).and_then(|_| lanes.of(event)) {
-            follow(&mut spans, &mut open, (at, lane), event);
+            open.cut
+                .drain()
+                .for_each(|(_, span): (usize, usize)| set_span_end(&mut spans, span, at));
+        } else if let Some(lane) = event.text(Name::Server).and_then(|_| lanes.lane_of_event(event))
+        {
+            update_spans(&mut spans, &mut open, (at, lane), event);
         }
     }
     spans
 }
 
 /// Opens and closes the spans of a server's lane as one of its events requires.
-fn follow(spans: &mut Vec<Span>, open: &mut Open, (at, lane): (usize, usize), event: &Event) {
+fn update_spans(
+    spans: &mut Vec<Span>,
+    open: &mut OpenSpans,
+    (at, lane): (usize, usize),
+    event: &Event,
+) {
     let plain = |kind| Span { kind, lane, from: at, to: None, term: 0 };
     match event.name() {
         "crash" => {
             // A crashed server is not a leader, whatever it last reported.
-            end(spans, &mut open.role, lane, at);
-            begin(spans, &mut open.down, plain("down"));
+            end_open_span(spans, &mut open.role, lane, at);
+            begin_span(spans, &mut open.down, plain("down"));
         }
-        "start" => end(spans, &mut open.down, lane, at),
-        "disconnect" => begin(spans, &mut open.cut, plain("cut")),
-        "connect" => end(spans, &mut open.cut, lane, at),
-        _ => follow_role(spans, &mut open.role, (at, lane), event),
+        "start" => end_open_span(spans, &mut open.down, lane, at),
+        "disconnect" => begin_span(spans, &mut open.cut, plain("cut")),
+        "connect" => end_open_span(spans, &mut open.cut, lane, at),
+        _ => update_role_span(spans, &mut open.role, (at, lane), event),
     }
 }
 
 /// Ends the lane's leader or candidate span if the event reports another role or term, and opens a
 /// new span if the server is then a leader or a candidate.
-fn follow_role(
+fn update_role_span(
     spans: &mut Vec<Span>,
     open: &mut HashMap<usize, usize>,
     (at, lane): (usize, usize),
@@ -81,16 +89,16 @@ fn follow_role(
     let kind = ["leader", "candidate"].into_iter().find(|kind| *kind == role);
     let now = open.get(&lane).map(|&span| (spans[span].kind, spans[span].term));
     if now != kind.map(|kind| (kind, term)) {
-        end(spans, open, lane, at);
+        end_open_span(spans, open, lane, at);
         if let Some(kind) = kind {
-            begin(spans, open, Span { kind, lane, from: at, to: None, term });
+            begin_span(spans, open, Span { kind, lane, from: at, to: None, term });
         }
     }
 }
 
 /// Opens a span unless the lane already has one open. For example, a server that is down cannot
 /// crash again.
-fn begin(spans: &mut Vec<Span>, open: &mut HashMap<usize, usize>, span: Span) {
+fn begin_span(spans: &mut Vec<Span>, open: &mut HashMap<usize, usize>, span: Span) {
     open.entry(span.lane).or_insert_with(|| {
         spans.push(span);
         spans.len() - 1
@@ -98,18 +106,18 @@ fn begin(spans: &mut Vec<Span>, open: &mut HashMap<usize, usize>, span: Span) {
 }
 
 /// Ends the open span of `lane`, if it has one, at event `at`.
-fn end(spans: &mut [Span], open: &mut HashMap<usize, usize>, lane: usize, at: usize) {
+fn end_open_span(spans: &mut [Span], open: &mut HashMap<usize, usize>, lane: usize, at: usize) {
     if let Some(span) = open.remove(&lane) {
-        close(spans, span, at);
+        set_span_end(spans, span, at);
     }
 }
 
-fn close(spans: &mut [Span], span: usize, at: usize) {
+fn set_span_end(spans: &mut [Span], span: usize, at: usize) {
     spans[span].to = Some(at);
 }
 
 /// Returns the clients' calls. Each client has at most one call in progress.
-pub(super) fn operations<'a>(
+pub(super) fn find_client_operations<'a>(
     events: impl Iterator<Item = &'a Event>,
     strings: &mut Strings,
 ) -> Vec<Operation> {
@@ -119,7 +127,7 @@ pub(super) fn operations<'a>(
         let client = event.text(Name::Client).unwrap_or("?");
         if event.name() == "call" {
             open.insert(client.to_owned(), operations.len());
-            let (client, text) = (strings.of(client), strings.of(&*event.label()));
+            let (client, text) = (strings.intern(client), strings.intern(&*event.label()));
             operations.push(Operation { client, text, from: at, to: None });
         } else if let Some(operation) = open.remove(client) {
             operations[operation].to = Some(at);

@@ -9,13 +9,13 @@ function stateAt(lane, position) {
 }
 
 // Returns whether the lane has a span of this kind, such as "down", at `position`.
-function lasting(kind, lane, position) {
+function hasSpanAt(kind, lane, position) {
   return spans.some((span) => span.kind === kind && span.lane === lane && place(span.from) <= position &&
     (span.to === null || place(span.to) > position));
 }
 
 // Appends a cell with this text to a table row. `name` is an optional CSS class.
-function cell(row, text, name) {
+function appendCell(row, text, name) {
   const result = row.insertCell();
   result.textContent = text;
   if (name) result.className = name;
@@ -26,7 +26,7 @@ function showState() {
   const position = view.cursor;
   const time = view.selected === null ? timeAt(position) : ev.t[view.selected];
   element("moment").textContent = position === null ? "At the end (click for another moment)" : `At ${seconds(time)}`;
-  element("what").replaceChildren(...describe());
+  element("what").replaceChildren(...describeSelection());
   linkHistory(time);
   const body = element("all");
   body.replaceChildren();
@@ -37,15 +37,15 @@ function showState() {
 }
 
 function fillRow(row, lane, at, position) {
-  const state = stateAt(at, position), isDown = lasting("down", at, position);
-  const faults = [isDown && "crashed", lasting("cut", at, position) && "cut off"].filter(Boolean);
+  const state = stateAt(at, position), isDown = hasSpanAt("down", at, position);
+  const faults = [isDown && "crashed", hasSpanAt("cut", at, position) && "cut off"].filter(Boolean);
   row.classList.toggle("chosen", view.lane === at || (view.selected !== null && ev.lane[view.selected] === at));
-  cell(row, lane.name);
-  const role = cell(row, [!isDown && state ? strings[state[1]] : "", ...faults].filter(Boolean).join(", ") || "?");
+  appendCell(row, lane.name);
+  const role = appendCell(row, [!isDown && state ? strings[state[1]] : "", ...faults].filter(Boolean).join(", ") || "?");
   if (!isDown && state && strings[state[1]] === "leader") role.style.background = termColour(state[0]);
   const [term, , vote, commit, log] = state ?? [null, 0, null, null, null];
-  [term, vote === -1 ? "-" : vote, commit].forEach((text) => cell(row, String(text ?? "?")));
-  cell(row, log === null ? "?" : strings[log] || "empty", "log");
+  [term, vote === -1 ? "-" : vote, commit].forEach((text) => appendCell(row, String(text ?? "?")));
+  appendCell(row, log === null ? "?" : strings[log] || "empty", "log");
 }
 
 // Creates an element with the tag `name` and this text.
@@ -59,9 +59,9 @@ function line(name, text) {
 function messageLines(m) {
   const name = (lane) => (lane >= 0 ? data.lanes[lane].name : "?");
   /** @type {[string, number[]][]} */
-  const stations = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
+  const messageSteps = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
     [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost]];
-  const times = stations.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${seconds(ev.t[column[m]])}`);
+  const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${seconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
   return [`${name(messages.from[m])} → ${name(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
     `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
@@ -84,7 +84,7 @@ function operationLines(index) {
 }
 
 // Returns the elements that describe the selected event or message.
-function describe() {
+function describeSelection() {
   const message = view.selectedMessage === null ? [] : messageLines(view.selectedMessage);
   const lines = view.selected === null ? message : eventLines(view.selected);
   return lines.map((text, index) => line(index ? "div" : "b", text));

@@ -10,7 +10,7 @@ use crate::{
         Invariants,
         suspect::{Finding, misfit},
     },
-    words::{VALUE_MAX, cut},
+    words::{DISPLAYED_VALUE_CHARACTERS_MAX, cut},
 };
 
 /// An event that shows a problem.
@@ -24,7 +24,7 @@ pub(super) struct Suspect {
 /// Returns the suspect events in time order: the first violation of each invariant, the operation
 /// that cannot be linearized, and the test's failure. `order` holds the trace's events in time
 /// order.
-pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
+pub(super) fn find_suspect_events(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
     let (mut invariants, mut known) = (Invariants::default(), HashSet::new());
     let broken = trace.events.iter().enumerate().filter_map(|(event, fields)| {
         let violation =
@@ -33,10 +33,10 @@ pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
     });
     let placed = broken.chain(misfit(trace)).filter_map(|Finding { event, why }| {
         let at = order.iter().position(|other| other.line == trace.events[event].line)?;
-        Some(Suspect { at, why: cut(&why, VALUE_MAX) })
+        Some(Suspect { at, why: cut(&why, DISPLAYED_VALUE_CHARACTERS_MAX) })
     });
     let mut found: Vec<Suspect> = placed.collect();
-    found.extend(failed(order).map(|at| Suspect { at, why: order[at].label() }));
+    found.extend(index_of_failure_event(order).map(|at| Suspect { at, why: order[at].label() }));
     found.sort_by_key(|suspect| suspect.at);
     // If an event was found for several reasons, keep only the first reason.
     found.dedup_by_key(|suspect| suspect.at);
@@ -44,7 +44,7 @@ pub(super) fn suspects(trace: &Trace, order: &[&Event]) -> Vec<Suspect> {
 }
 
 /// Returns the index of the event that says why the test failed.
-pub(super) fn failed(order: &[&Event]) -> Option<usize> {
+pub(super) fn index_of_failure_event(order: &[&Event]) -> Option<usize> {
     order
         .iter()
         .position(|event| event.topic() == "TEST" && matches!(event.what(), What::Fails { .. }))

@@ -11,46 +11,46 @@ use crate::Trace;
 const HEADER: &str =
     r#"{"trace":1,"part":"2A","test":"TestMine","seed":18446744073709551615,"clock":"virtual"}"#;
 
-fn trace(lines: &[String]) -> Trace {
+fn trace_from_lines(lines: &[String]) -> Trace {
     Trace::hear(format!("{HEADER}\n{}", lines.join("\n")).as_bytes()).expect("a trace")
 }
 
-fn data(trace: &Trace) -> Value {
+fn page_data_of_trace(trace: &Trace) -> Value {
     serde_json::from_str(&json(trace, None).expect("data")).expect("JSON")
 }
 
 /// Returns the page's data as its script sees it.
-fn page(events: &[Value]) -> Value {
+fn page_data_of_events(events: &[Value]) -> Value {
     let lines: Vec<String> = events.iter().map(Value::to_string).collect();
-    data(&trace(&lines))
+    page_data_of_trace(&trace_from_lines(&lines))
 }
 
 /// Builds an event in which a Raft server reports its state.
-fn raft(t: u64, server: &str, topic: &str, event: &str, role: &str, term: u64) -> Value {
+fn raft_event(t: u64, server: &str, topic: &str, event: &str, role: &str, term: u64) -> Value {
     json!({"t": t, "server": server, "topic": topic, "event": event, "role": role, "term": term, "commit": 0, "log": "1:1"})
 }
 
-fn message(t: u64, call: u64, event: &str) -> Value {
+fn message_event(t: u64, call: u64, event: &str) -> Value {
     json!({"t": t, "topic": "NET", "event": event, "call": call, "bytes": 3})
 }
 
-fn send(t: u64, call: u64, from: &str, to: &str) -> Value {
+fn send_event(t: u64, call: u64, from: &str, to: &str) -> Value {
     json!({"t": t, "topic": "NET", "event": "send", "call": call, "from": from, "to": to, "method": "m", "bytes": 3})
 }
 
 /// Builds an event of a server that reports no Raft state.
-fn server(t: u64, server: &str, topic: &str, event: &str) -> Value {
+fn server_event(t: u64, server: &str, topic: &str, event: &str) -> Value {
     json!({"t": t, "server": server, "topic": topic, "event": event})
 }
 
 /// Returns the contents of one of the page's events.
-fn said(page: &Value, at: usize) -> &Value {
+fn event_contents(page: &Value, at: usize) -> &Value {
     let row = page["events"]["row"][at].as_u64().expect("a number");
     &page["rows"][usize::try_from(row).expect("small")]
 }
 
 /// Returns the names of the page's lanes.
-fn names(page: &Value) -> Vec<&str> {
+fn lane_names(page: &Value) -> Vec<&str> {
     page["lanes"]
         .as_array()
         .expect("lanes")
@@ -62,18 +62,24 @@ fn names(page: &Value) -> Vec<&str> {
 /// A 64-bit seed is preserved, and times and line numbers are stored as differences.
 #[test]
 fn events_become_columns() {
-    let page = page(&[server(5, "1", "CRASH", "crash"), server(25, "0", "CRASH", "start")]);
+    let page = page_data_of_events(&[
+        server_event(5, "1", "CRASH", "crash"),
+        server_event(25, "0", "CRASH", "start"),
+    ]);
     assert_eq!(page["seed"], "18446744073709551615");
     assert_eq!(page["events"]["t"], json!([5, 20]));
     assert_eq!(page["events"]["line"], json!([2, 1]));
-    assert_eq!([0, 1].map(|at| &said(&page, at)["lane"]), [1, 0]);
+    assert_eq!([0, 1].map(|at| &event_contents(&page, at)["lane"]), [1, 0]);
     assert_eq!(page["failure"], Value::Null);
 }
 
 /// Events written out of order are shown in order.
 #[test]
 fn events_are_sorted_by_time() {
-    let page = page(&[server(25, "0", "CRASH", "crash"), server(5, "1", "CRASH", "start")]);
+    let page = page_data_of_events(&[
+        server_event(25, "0", "CRASH", "crash"),
+        server_event(5, "1", "CRASH", "start"),
+    ]);
     assert_eq!(page["events"]["t"], json!([5, 20]));
     assert_eq!(page["events"]["line"], json!([3, -1]));
 }
@@ -82,34 +88,34 @@ fn events_are_sorted_by_time() {
 /// also has a lane.
 #[test]
 fn lanes_are_ordered_by_group() {
-    let page = page(&[
-        server(0, "server-101-0", "CRASH", "start"),
-        server(0, "server-100-1", "CRASH", "start"),
-        server(0, "ctrler0", "CRASH", "start"),
+    let page = page_data_of_events(&[
+        server_event(0, "server-101-0", "CRASH", "start"),
+        server_event(0, "server-100-1", "CRASH", "start"),
+        server_event(0, "ctrler0", "CRASH", "start"),
         json!({"t": 1, "topic": "SHARD", "event": "pulled", "gid": 100, "shard": 3}),
-        send(2, 0, "client 0", "server-100-0"),
+        send_event(2, 0, "client 0", "server-100-0"),
     ]);
     assert_eq!(
-        names(&page),
+        lane_names(&page),
         ["clients", "ctrler0", "shards", "server-100-1", "server-101-0", "server-100-0"]
     );
     assert_eq!(page["lanes"][2]["group"], "group 100");
-    assert_eq!(said(&page, 3)["lane"], 2);
+    assert_eq!(event_contents(&page, 3)["lane"], 2);
 }
 
 /// Covers the five stages of a message, the reason for a loss, an unknown sender, and a call whose
 /// start is missing.
 #[test]
 fn the_events_of_a_call_form_one_message() {
-    let page = page(&[
-        send(0, 7, "0", "1"),
-        message(1, 7, "deliver"),
-        message(2, 7, "reply"),
-        message(3, 7, "return"),
-        send(4, 8, "", "0"),
+    let page = page_data_of_events(&[
+        send_event(0, 7, "0", "1"),
+        message_event(1, 7, "deliver"),
+        message_event(2, 7, "reply"),
+        message_event(3, 7, "return"),
+        send_event(4, 8, "", "0"),
         json!({"t": 5, "topic": "NET", "event": "drop", "call": 8, "why": "request lost"}),
-        message(6, 99, "return"),
-        server(6, "0", "CRASH", "start"),
+        message_event(6, 99, "return"),
+        server_event(6, "0", "CRASH", "start"),
     ]);
     let messages = &page["messages"];
     assert_eq!(messages["send"], json!([0, 4]));
@@ -126,16 +132,16 @@ fn the_events_of_a_call_form_one_message() {
 /// unfinished span has no end.
 #[test]
 fn roles_and_faults_become_spans() {
-    let page = page(&[
-        raft(0, "0", "VOTE", "candidate", "candidate", 1),
-        raft(1, "0", "LEADER", "elected", "leader", 1),
-        raft(2, "0", "COMMIT", "by majority", "leader", 1),
-        raft(3, "0", "TERM", "newer term seen", "follower", 2),
-        raft(4, "0", "LEADER", "elected", "leader", 3),
-        server(5, "0", "CRASH", "crash"),
-        server(6, "0", "CRASH", "crash"),
-        server(7, "0", "CRASH", "start"),
-        server(8, "0", "NET", "disconnect"),
+    let page = page_data_of_events(&[
+        raft_event(0, "0", "VOTE", "candidate", "candidate", 1),
+        raft_event(1, "0", "LEADER", "elected", "leader", 1),
+        raft_event(2, "0", "COMMIT", "by majority", "leader", 1),
+        raft_event(3, "0", "TERM", "newer term seen", "follower", 2),
+        raft_event(4, "0", "LEADER", "elected", "leader", 3),
+        server_event(5, "0", "CRASH", "crash"),
+        server_event(6, "0", "CRASH", "crash"),
+        server_event(7, "0", "CRASH", "start"),
+        server_event(8, "0", "NET", "disconnect"),
     ]);
     let spans: Vec<Value> = page["spans"]
         .as_array()
@@ -159,11 +165,15 @@ fn roles_and_faults_become_spans() {
 #[test]
 fn operations_last_from_call_to_return() {
     let client = |t: u64, client: &str, event: &str| json!({"t": t, "topic": "CLIENT", "event": event, "client": client, "op": "Put", "key": "k"});
-    let page = page(&[client(0, "a", "call"), client(1, "b", "call"), client(2, "a", "return")]);
+    let page = page_data_of_events(&[
+        client(0, "a", "call"),
+        client(1, "b", "call"),
+        client(2, "a", "return"),
+    ]);
     let ends: Vec<&Value> =
         page["operations"].as_array().expect("operations").iter().map(|op| &op["to"]).collect();
     assert_eq!(ends, [&json!(2), &Value::Null]);
-    assert_eq!(names(&page), ["clients"]);
+    assert_eq!(lane_names(&page), ["clients"]);
 }
 
 /// Text from a trace never becomes markup, and template markers inside it are not replaced.
@@ -171,7 +181,8 @@ fn operations_last_from_call_to_return() {
 fn text_cannot_escape_the_script_element() {
     let hostile = "</script><script>throw 1</script>/*SCRIPT*/<!--";
     let text =
-        html(&trace(&[server(0, hostile, "CRASH", hostile).to_string()]), None).expect("a page");
+        html(&trace_from_lines(&[server_event(0, hostile, "CRASH", hostile).to_string()]), None)
+            .expect("a page");
     assert!(
         !text.contains("throw 1<"),
         "the text from the trace was copied into the page without escaping"

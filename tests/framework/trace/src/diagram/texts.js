@@ -7,15 +7,15 @@ function drawTerms(pen) {
   pen.fillStyle = colours.ink;
   pen.textAlign = "left";
   for (const { lane, text, left, right } of terms) {
-    const wide = pen.measureText(text).width;
+    const pixelWidth = pen.measureText(text).width;
     let from = left;
-    for (const mark of marksDrawn) if (ev.lane[mark.at] === lane && mark.x + MARK > from && mark.x - MARK < from + wide) from = mark.x + MARK + 2;
-    if (from + wide < Math.min(right, view.width)) pen.fillText(text, from, middle(lane) + 0.5);
+    for (const mark of marksDrawn) if (ev.lane[mark.at] === lane && mark.x + MARK > from && mark.x - MARK < from + pixelWidth) from = mark.x + MARK + 2;
+    if (from + pixelWidth < Math.min(right, view.width)) pen.fillText(text, from, middle(lane) + 0.5);
   }
 }
 
 // Draws text at the left end of a bar's visible part.
-function inside(pen, text, left, width, y) {
+function drawTextInsideBar(pen, text, left, width, y) {
   pen.fillStyle = colours.ink;
   pen.textAlign = "left";
   const at = Math.max(left, GUTTER) + 5;
@@ -30,25 +30,25 @@ function drawCaptions(pen, lane, chosen) {
   const lines = laneHeight[lane] > 76 ? [-16, -29, 17, 30] : laneHeight[lane] > 44 ? [-14, 15] : [-11];
   // Keep labels out of folded periods, which have their own text.
   const taken = lines.map(() => foldsDrawn.map(({ left, right }) => [left, right]));
-  const least = chosen.length > CAPTIONS_MAX / 3 ? RANKS.indexOf("SHARD") : 0;
-  const worthy = chosen.filter((at) => rank[ev.topic[at]] >= least);
-  for (const at of worthy.sort((one, other) => rank[ev.topic[other]] - rank[ev.topic[one]])) {
-    const text = strings[ev.label[at]], wide = pen.measureText(text).width, mark = x(place(at)) - 3;
+  const priorityMin = chosen.length > CAPTIONS_MAX / 3 ? TOPICS_BY_PRIORITY.indexOf("SHARD") : 0;
+  const eventsToLabel = chosen.filter((at) => rank[ev.topic[at]] >= priorityMin);
+  for (const at of eventsToLabel.sort((one, other) => rank[ev.topic[other]] - rank[ev.topic[one]])) {
+    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width, mark = x(place(at)) - 3;
     // Put the label to the right of its mark, or else to the left. At the right edge, shift it into
     // view.
-    const starts = [mark < view.width ? Math.min(mark, view.width - wide - 5) : mark, mark + 6 - wide];
-    const isFree = (left, spans) => left > GUTTER - wide && spans.every(([from, to]) => left + wide + 5 < from || left - 5 > to);
+    const starts = [mark < view.width ? Math.min(mark, view.width - pixelWidth - 5) : mark, mark + 6 - pixelWidth];
+    const isFree = (left, spans) => left > GUTTER - pixelWidth && spans.every(([from, to]) => left + pixelWidth + 5 < from || left - 5 > to);
     const left = starts.find((start) => taken.some((spans) => isFree(start, spans)));
     if (left === undefined) continue;
     const row = taken.findIndex((spans) => isFree(left, spans));
-    taken[row].push([left, left + wide]);
-    caption(pen, text, left, left + wide, middle(lane) + lines[row], hue(topicOf(at)));
+    taken[row].push([left, left + pixelWidth]);
+    drawMarkCaption(pen, text, left, left + pixelWidth, middle(lane) + lines[row], topicColour(topicOf(at)));
   }
   pen.font = FONT;
 }
 
 // Draws one label on a translucent background.
-function caption(pen, text, left, right, y, colour) {
+function drawMarkCaption(pen, text, left, right, y, colour) {
   pen.fillStyle = colours.panel;
   pen.globalAlpha = 0.78;
   pen.fillRect(left - 1, y - 6.5, right - left + 2, 13);

@@ -6,12 +6,12 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-use crate::{Event, Name, What, row::Effect};
+use crate::{Event, Name, What, row::FoldingEffect};
 
 /// The fields that are ignored when deciding whether one event repeats another: the time, counters
 /// that grow with each repetition, and the server's state, whose changes have their own events. The
 /// reason (`why`) is compared separately, [without its numbers](without_digits).
-const LEFT_OUT: [&str; 13] = [
+const IGNORED_FIELDS: [&str; 13] = [
     "t",
     "target",
     "life",
@@ -28,12 +28,12 @@ const LEFT_OUT: [&str; 13] = [
 ];
 /// The fields that hold indexes of a growing log. They are ignored only if their value is a number,
 /// because `from` can also name a message's sender.
-const NUMBERS_LEFT_OUT: [&str; 6] =
+const IGNORED_NUMERIC_FIELDS: [&str; 6] =
     ["index", "from", "entries", "last_log_index", "candidate_last_index", "last_index"];
 
 /// Classifies events.
 #[derive(Default)]
-pub(super) struct Kinds {
+pub(super) struct EventClassifier {
     /// The hash of each call's `send` event, which is the only one that names the sender and the
     /// receiver.
     calls: HashMap<u64, u64>,
@@ -41,12 +41,12 @@ pub(super) struct Kinds {
     last_indices: HashMap<String, u64>,
 }
 
-impl Kinds {
+impl EventClassifier {
     /// Returns how an event affects folding, and a hash that is the same for all events that repeat
     /// each other.
-    pub(super) fn of(&mut self, event: &Event) -> (Effect, u64) {
+    pub(super) fn classify(&mut self, event: &Event) -> (FoldingEffect, u64) {
         let mut hasher = DefaultHasher::new();
-        event.fields.hash(&LEFT_OUT, &NUMBERS_LEFT_OUT, &mut hasher);
+        event.fields.hash(&IGNORED_FIELDS, &IGNORED_NUMERIC_FIELDS, &mut hasher);
         if let Some(reason) = event.text(Name::Why) {
             without_digits(reason).hash(&mut hasher);
         }
@@ -56,28 +56,29 @@ impl Kinds {
             } else {
                 self.calls.get(&call).hash(&mut hasher);
             }
-            return (Effect::Routine, hasher.finish());
+            return (FoldingEffect::Routine, hasher.finish());
         }
         if event.topic() == "VOTE" {
             // If the vote was refused, `voted_for` is the candidate that got the vote instead.
             event.number(Name::VotedFor).hash(&mut hasher);
             // Hash only how the terms and logs of candidate and voter compare, not their values,
             // because that comparison is the reason for a refusal.
-            compared(event, [Name::CandidateTerm, Name::Term]).hash(&mut hasher);
-            compared(event, [Name::CandidateLastTerm, Name::LastTerm]).hash(&mut hasher);
-            compared(event, [Name::CandidateLastIndex, Name::LastIndex]).hash(&mut hasher);
+            compare_fields(event, [Name::CandidateTerm, Name::Term]).hash(&mut hasher);
+            compare_fields(event, [Name::CandidateLastTerm, Name::LastTerm]).hash(&mut hasher);
+            compare_fields(event, [Name::CandidateLastIndex, Name::LastIndex]).hash(&mut hasher);
         }
-        (self.effect(event), hasher.finish())
+        (self.effect_on_folding(event), hasher.finish())
     }
 
-    fn effect(&mut self, event: &Event) -> Effect {
-        let is_routine = matches!(event.what(), What::Stores { .. }) && self.grows(event);
-        if is_routine { Effect::Routine } else { event.row().effect }
+    fn effect_on_folding(&mut self, event: &Event) -> FoldingEffect {
+        let is_routine =
+            matches!(event.what(), What::Stores { .. }) && self.log_has_only_grown(event);
+        if is_routine { FoldingEffect::Routine } else { event.row().effect }
     }
 
     /// Returns whether a follower's log has only grown. Growth is routine until something is
     /// committed, but the removal of entries is significant.
-    fn grows(&mut self, event: &Event) -> bool {
+    fn log_has_only_grown(&mut self, event: &Event) -> bool {
         let (Some(server), Some(last)) =
             (event.text(Name::Server), event.number(Name::LastLogIndex))
         else {
@@ -93,6 +94,6 @@ fn without_digits(reason: &str) -> String {
 }
 
 /// Compares two numeric fields of an event. Returns `None` if the event lacks either field.
-fn compared(event: &Event, [one, other]: [Name; 2]) -> Option<Ordering> {
+fn compare_fields(event: &Event, [one, other]: [Name; 2]) -> Option<Ordering> {
     Some(event.number(one)?.cmp(&event.number(other)?))
 }

@@ -15,11 +15,11 @@ mod tally;
 
 use std::collections::HashSet;
 
-use self::kind::Kinds;
-use crate::{Event, row::Effect};
+use self::kind::EventClassifier;
+use crate::{Event, row::FoldingEffect};
 
 /// The servers' start is folded only if it has at least this many events.
-const BOOT_MIN: usize = 3;
+const STARTUP_EVENTS_MIN: usize = 3;
 
 /// One row of the output.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -52,20 +52,20 @@ pub struct Folded {
 /// Returns rows for all events that `shows` accepts, with repeated events folded. Events whose
 /// indexes are in `keys` are never folded. `events` must be in time order.
 pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -> Vec<Row> {
-    let (mut folding, mut kinds) = (Folding::default(), Kinds::default());
+    let (mut folding, mut kinds) = (FoldingState::default(), EventClassifier::default());
     for (index, event) in events.iter().enumerate() {
-        let (effect, kind) = kinds.of(event);
-        let effect = if keys.contains(&index) { Effect::Step } else { effect };
-        folding.take(events, (index, shows(event)), effect, kind);
+        let (effect, kind) = kinds.classify(event);
+        let effect = if keys.contains(&index) { FoldingEffect::Step } else { effect };
+        folding.add_event(events, (index, shows(event)), effect, kind);
     }
-    folding.close(events);
-    folding.close_boot(events);
+    folding.flush_repeated_events(events);
+    folding.flush_startup_events(events);
     folding.rows
 }
 
 /// The state of [`rows`] while it goes through the events.
 #[derive(Default)]
-struct Folding {
+struct FoldingState {
     rows: Vec<Row>,
     /// The kinds of event that have been shown since the run last made progress.
     seen: HashSet<u64>,
@@ -76,44 +76,44 @@ struct Folding {
     has_begun: bool,
 }
 
-impl Folding {
+impl FoldingState {
     /// Processes the event at `index`. It becomes a row, or is kept for folding, unless `is_shown`
     /// is false. `kind` is the hash that the event shares with its repetitions.
-    fn take(
+    fn add_event(
         &mut self,
         events: &[&Event],
         (index, is_shown): (usize, bool),
-        effect: Effect,
+        effect: FoldingEffect,
         kind: u64,
     ) {
-        if !self.has_begun && effect == Effect::Start {
+        if !self.has_begun && effect == FoldingEffect::Start {
             return self.boot.extend(is_shown.then_some(index));
         }
-        if !self.has_begun && effect != Effect::Title {
+        if !self.has_begun && effect != FoldingEffect::Title {
             self.has_begun = true;
-            self.close_boot(events);
+            self.flush_startup_events(events);
         }
-        if matches!(effect, Effect::Step | Effect::Start) {
-            self.close(events);
+        if matches!(effect, FoldingEffect::Step | FoldingEffect::Start) {
+            self.flush_repeated_events(events);
             self.seen.clear();
         }
-        if is_shown && effect == Effect::Routine && !self.seen.insert(kind) {
+        if is_shown && effect == FoldingEffect::Routine && !self.seen.insert(kind) {
             self.repeated.push(index);
         } else if is_shown {
-            self.close(events);
+            self.flush_repeated_events(events);
             self.rows.push(Row::Event(index));
         }
     }
 
     /// Outputs the pending repetitions, either individually or as a count.
-    fn close(&mut self, events: &[&Event]) {
+    fn flush_repeated_events(&mut self, events: &[&Event]) {
         if self.repeated.is_empty() {
             return;
         }
         let repeated = std::mem::take(&mut self.repeated);
-        if let Some(text) =
-            tally::repeated(&repeated.iter().map(|&index| events[index]).collect::<Vec<_>>())
-        {
+        if let Some(text) = tally::summarize_repeated_events(
+            &repeated.iter().map(|&index| events[index]).collect::<Vec<_>>(),
+        ) {
             self.rows.push(Row::Folded(Folded { text, events: repeated }));
         } else {
             self.rows.extend(repeated.into_iter().map(Row::Event));
@@ -121,12 +121,12 @@ impl Folding {
     }
 
     /// Outputs the start-up events as one folded row, or individually if there are only a few.
-    fn close_boot(&mut self, events: &[&Event]) {
+    fn flush_startup_events(&mut self, events: &[&Event]) {
         let boot = std::mem::take(&mut self.boot);
-        if boot.len() < BOOT_MIN {
+        if boot.len() < STARTUP_EVENTS_MIN {
             return self.rows.extend(boot.into_iter().map(Row::Event));
         }
-        let text = tally::boot(boot.iter().map(|&index| events[index]));
+        let text = tally::summarize_startup_events(boot.iter().map(|&index| events[index]));
         // Insert the folded row before the test's title, which may have been emitted while the
         // servers were starting.
         self.rows.insert(0, Row::Folded(Folded { text, events: boot }));

@@ -2,32 +2,33 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Event, Name, TOPICS, seconds, table::grouped};
+use crate::{Event, Name, TOPICS, seconds, table::group_events_by};
 
 /// Fewer repetitions than this are not folded.
-const REPEATED_MIN: usize = 3;
+const REPETITIONS_MIN: usize = 3;
 
 /// Repetitions that span fewer microseconds than this are not folded.
-const MICROS_MIN: u64 = 200_000;
+const FOLDED_MICROS_MIN: u64 = 200_000;
 
 /// Summarizes events that repeat earlier ones in one line. Returns `None` if they are too few or
 /// too brief to be worth folding.
-pub(super) fn repeated(events: &[&Event]) -> Option<String> {
+pub(super) fn summarize_repeated_events(events: &[&Event]) -> Option<String> {
     let micros = events.last()?.micros().saturating_sub(events[0].micros());
-    if micros < MICROS_MIN {
+    if micros < FOLDED_MICROS_MIN {
         return None;
     }
-    let alike = [Event::topic, Event::name, Event::server, Event::method]
-        .into_iter()
-        .fold(vec![events.to_vec()], |groups, key| {
-            groups.iter().flat_map(|events| grouped(events, key).into_values()).collect()
-        });
-    alike.iter().find(|events| events.len() >= REPEATED_MIN)?;
-    let by_topic = grouped(events, Event::topic);
+    let alike = [Event::topic, Event::name, Event::server, Event::method].into_iter().fold(
+        vec![events.to_vec()],
+        |groups, key| {
+            groups.iter().flat_map(|events| group_events_by(events, key).into_values()).collect()
+        },
+    );
+    alike.iter().find(|events| events.len() >= REPETITIONS_MIN)?;
+    let by_topic = group_events_by(events, Event::topic);
     let of_rows = TOPICS
         .iter()
         .filter_map(|topic| by_topic.get(topic))
-        .flat_map(|events| grouped(events, Event::name).into_values());
+        .flat_map(|events| group_events_by(events, Event::name).into_values());
     let parts: Vec<String> = of_rows.flat_map(|events| events[0].row().tally.0(&events)).collect();
     let colon = if parts.is_empty() { "" } else { ": " };
     Some(format!(
@@ -39,7 +40,7 @@ pub(super) fn repeated(events: &[&Event]) -> Option<String> {
 }
 
 /// Summarizes the start of all servers in one line.
-pub(super) fn boot<'a>(events: impl Iterator<Item = &'a Event>) -> String {
+pub(super) fn summarize_startup_events<'a>(events: impl Iterator<Item = &'a Event>) -> String {
     let (mut started, mut connected, mut count) = (Vec::new(), BTreeMap::new(), 0);
     for event in events {
         count += 1;

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use super::{Folded, Row, rows};
 use crate::Event;
 
-fn events(list: &[Value]) -> Vec<Event> {
+fn events_from_json(list: &[Value]) -> Vec<Event> {
     let fields = |value: &Value| value.as_object().expect("an object").clone().into();
     list.iter()
         .enumerate()
@@ -14,12 +14,12 @@ fn events(list: &[Value]) -> Vec<Event> {
         .collect()
 }
 
-fn folded(list: &[Value]) -> Vec<Row> {
-    rows(&events(list).iter().collect::<Vec<_>>(), &[], |_| true)
+fn fold_into_rows(list: &[Value]) -> Vec<Row> {
+    rows(&events_from_json(list).iter().collect::<Vec<_>>(), &[], |_| true)
 }
 
 /// A failed election: one candidate, one refusal.
-fn election(t: u64, candidate: u64, term: u64, behind_by: u64) -> [Value; 2] {
+fn failed_election_events(t: u64, candidate: u64, term: u64, behind_by: u64) -> [Value; 2] {
     [
         json!({"t": t, "topic": "VOTE", "event": "candidate", "server": candidate.to_string(), "term": term}),
         json!({"t": t + 1, "topic": "VOTE", "event": "asked for a vote", "server": "2", "term": term, "candidate": candidate,
@@ -28,7 +28,7 @@ fn election(t: u64, candidate: u64, term: u64, behind_by: u64) -> [Value; 2] {
 }
 
 /// Returns the event indexes in row order. Every event should appear once.
-fn indices(rows: &[Row]) -> Vec<usize> {
+fn event_indices(rows: &[Row]) -> Vec<usize> {
     rows.iter()
         .flat_map(|row| match row {
             Row::Event(index) => vec![*index],
@@ -37,7 +37,7 @@ fn indices(rows: &[Row]) -> Vec<usize> {
         .collect()
 }
 
-fn folds(rows: &[Row]) -> Vec<&Folded> {
+fn folded_rows(rows: &[Row]) -> Vec<&Folded> {
     rows.iter()
         .filter_map(|row| match row {
             Row::Folded(folded) => Some(folded),
@@ -50,15 +50,16 @@ fn folds(rows: &[Row]) -> Vec<&Folded> {
 /// different reason is not part of that row.
 #[test]
 fn failed_elections_are_counted() {
-    let list: Vec<Value> =
-        (0..10).flat_map(|round| election(round * 300_000, round % 2, round + 1, 1)).collect();
-    let rows = folded(&list);
-    assert_eq!(indices(&rows), (0..20).collect::<Vec<_>>());
+    let list: Vec<Value> = (0..10)
+        .flat_map(|round| failed_election_events(round * 300_000, round % 2, round + 1, 1))
+        .collect();
+    let rows = fold_into_rows(&list);
+    assert_eq!(event_indices(&rows), (0..20).collect::<Vec<_>>());
     let text = "2.100 s, 16 events that repeat earlier ones: 8 elections without a winner (candidates 0, 1; terms 3 to 10)";
-    let folded_as: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
+    let folded_as: Vec<_> = folded_rows(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
     assert_eq!(folded_as, [text]);
-    let other = [list.as_slice(), &election(9_000_000, 0, 11, 0)].concat();
-    let rows = folded(&other);
+    let other = [list.as_slice(), &failed_election_events(9_000_000, 0, 11, 0)].concat();
+    let rows = fold_into_rows(&other);
     assert_eq!(rows.last(), Some(&Row::Event(21)), "the reason is new: {rows:?}");
 }
 
@@ -80,9 +81,9 @@ fn heartbeats_are_counted() {
         [one, other].concat()
     };
     let list: Vec<Value> = (0..50).flat_map(round).collect();
-    let rows = folded(&list);
+    let rows = fold_into_rows(&list);
     assert_eq!(rows[..4], [0, 1, 2, 3].map(Row::Event));
-    let [fold] = folds(&rows)[..] else { panic!("{rows:?}") };
+    let [fold] = folded_rows(&rows)[..] else { panic!("{rows:?}") };
     assert_eq!((rows.len(), fold.events.len()), (5, 196));
     assert_eq!(fold.text, "4.800 s, 196 events that repeat earlier ones: 98 × m from 0");
 }
@@ -92,11 +93,12 @@ fn heartbeats_are_counted() {
 #[test]
 fn folding_starts_again_after_progress() {
     let step = json!({"t": 5_000_000, "topic": "COMMIT", "event": "by majority", "server": "0", "index": 3});
-    let rounds = |from: u64| (from..from + 4).flat_map(|n| election(n * 300_000, 1, n, 1));
+    let rounds =
+        |from: u64| (from..from + 4).flat_map(|n| failed_election_events(n * 300_000, 1, n, 1));
     let list: Vec<Value> = rounds(0).chain([step]).chain(rounds(20)).collect();
-    let all = events(&list);
+    let all = events_from_json(&list);
     let shown = rows(&all.iter().collect::<Vec<_>>(), &[], |event| event.topic() == "VOTE");
-    assert_eq!(folds(&shown).len(), 2, "{shown:?}");
+    assert_eq!(folded_rows(&shown).len(), 2, "{shown:?}");
     assert_eq!(shown.iter().filter(|row| matches!(row, Row::Event(_))).count(), 4, "{shown:?}");
 }
 
@@ -113,8 +115,8 @@ fn entries_that_nobody_commits_are_counted() {
     };
     let shorter = json!({"t": 9_000_000, "topic": "LOG", "event": "stored", "server": "2", "from": 1, "last_log_index": 1});
     let list: Vec<Value> = (0..10).flat_map(round).chain([shorter]).collect();
-    let rows = folded(&list);
-    let folded_as: Vec<_> = folds(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
+    let rows = fold_into_rows(&list);
+    let folded_as: Vec<_> = folded_rows(&rows).into_iter().map(|fold| fold.text.as_str()).collect();
     assert_eq!(
         folded_as,
         ["4.000 s, 18 events that repeat earlier ones: 9 entries appended by 3, none committed"]
@@ -126,19 +128,19 @@ fn entries_that_nobody_commits_are_counted() {
 #[test]
 fn a_key_event_is_never_folded() {
     let list: Vec<Value> =
-        (0..10).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
-    let all = events(&list);
+        (0..10).flat_map(|round| failed_election_events(round * 300_000, 1, round, 1)).collect();
+    let all = events_from_json(&list);
     let rows = rows(&all.iter().collect::<Vec<_>>(), &[11], |_| true);
     assert_eq!(rows.iter().filter(|row| **row == Row::Event(11)).count(), 1, "{rows:?}");
-    assert_eq!(indices(&rows), (0..20).collect::<Vec<_>>());
+    assert_eq!(event_indices(&rows), (0..20).collect::<Vec<_>>());
 }
 
 /// Two repetitions are too few to fold.
 #[test]
 fn two_repetitions_are_not_folded() {
     let list: Vec<Value> =
-        (0..3).flat_map(|round| election(round * 300_000, 1, round, 1)).collect();
-    assert_eq!(folded(&list), (0..6).map(Row::Event).collect::<Vec<_>>());
+        (0..3).flat_map(|round| failed_election_events(round * 300_000, 1, round, 1)).collect();
+    assert_eq!(fold_into_rows(&list), (0..6).map(Row::Event).collect::<Vec<_>>());
 }
 
 /// The start of all servers becomes one line, but later starts and crashes do not.
@@ -157,10 +159,10 @@ fn the_start_of_all_servers_is_folded_into_one_line() {
         server(9, "CRASH", "start", "0"),
         server(9, "NET", "connect", "0"),
     ];
-    let rows = folded(&list);
-    assert_eq!(folds(&rows)[0].text, "5 events: 0, 1 start, 1 not connected");
+    let rows = fold_into_rows(&list);
+    assert_eq!(folded_rows(&rows)[0].text, "5 events: 0, 1 start, 1 not connected");
     assert_eq!(rows[1..], [5, 6, 7, 8, 9].map(Row::Event));
-    let all = events(&["0", "1", "2"].map(|name| server(0, "TERM", "comes up", name)));
+    let all = events_from_json(&["0", "1", "2"].map(|name| server(0, "TERM", "comes up", name)));
     let folded_as = super::rows(&all.iter().collect::<Vec<_>>(), &[], |_| true);
-    assert_eq!(folds(&folded_as)[0].text, "3 events: 0, 1, 2 start");
+    assert_eq!(folded_rows(&folded_as)[0].text, "3 events: 0, 1, 2 start");
 }

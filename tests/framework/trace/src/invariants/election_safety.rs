@@ -5,8 +5,8 @@
 
 use super::{
     Violation,
-    event::{ServerIndex, State},
-    persisted::Saved,
+    event::{ReportedState, ServerIndex},
+    persisted::SavedState,
     tables::Table,
     violation,
 };
@@ -24,7 +24,7 @@ pub(super) struct ElectionSafety {
 
 impl ElectionSafety {
     /// Records that `server` leads `term`.
-    pub(super) fn leader(
+    pub(super) fn check_leader(
         &mut self,
         who: &ServerIndex,
         server: &str,
@@ -42,14 +42,14 @@ impl ElectionSafety {
 
     /// Forgets the server's votes that were not on disk when the power failed. Such a vote was
     /// never sent to the candidate, so the server may vote again.
-    pub(super) fn lost_power(&mut self, who: &ServerIndex, saved: &Saved) {
+    pub(super) fn forget_unsaved_votes(&mut self, who: &ServerIndex, saved: &SavedState) {
         let is_saved =
             |term, vote| term < saved.term || term == saved.term && Some(vote) == saved.voted_for;
         self.votes.retain(|(server, term), vote| *server != who.server || is_saved(*term, *vote));
     }
 
     /// Checks a granted vote.
-    pub(super) fn vote(&mut self, state: &State<'_>) -> Option<Violation> {
+    pub(super) fn check_vote(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         let What::Votes { candidate, candidate_term: term, vote_granted: true, .. } = state.what
         else {
             return None;
@@ -58,10 +58,11 @@ impl ElectionSafety {
         if first == candidate {
             return None;
         }
-        let (server, candidate, first) = (state.server, state.peer(candidate), state.peer(first));
+        let (server, candidate, first) =
+            (state.server, state.peer_name(candidate), state.peer_name(first));
         violation!(
-            "server {server} votes for {candidate} in term {term}, but has already voted for {first}: one vote per term, and it \
-             must survive a crash"
+            "server {server} votes for server {candidate} in term {term}, but has already voted for server {first} in that term. A server \
+             has one vote per term, and that vote must survive a crash"
         )
     }
 }

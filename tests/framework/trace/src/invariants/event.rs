@@ -17,7 +17,7 @@ pub(super) struct ServerIndex {
 
 /// All server names seen so far.
 #[derive(Default)]
-pub(super) struct Names {
+pub(super) struct ServerNames {
     servers: Table<String, ServerIndex>,
     groups: Table<String, usize>,
     /// How many servers and groups have been seen, including those that were forgotten.
@@ -25,9 +25,9 @@ pub(super) struct Names {
     group_count: usize,
 }
 
-impl Names {
+impl ServerNames {
     /// Returns the numbers that identify this server, and assigns them if the name is new.
-    pub(super) fn of(&mut self, server: &str) -> ServerIndex {
+    pub(super) fn index_of(&mut self, server: &str) -> ServerIndex {
         if let Some(known) = self.servers.get(server) {
             return *known;
         }
@@ -50,7 +50,7 @@ impl Names {
 }
 
 /// A server's state after one of `raft`'s events, as that event reports it.
-pub(super) struct State<'a> {
+pub(super) struct ReportedState<'a> {
     pub(super) who: ServerIndex,
     pub(super) server: &'a str,
     pub(super) topic: &'a str,
@@ -66,13 +66,13 @@ pub(super) struct State<'a> {
     last_log_index: Option<u64>,
 }
 
-impl<'a> State<'a> {
+impl<'a> ReportedState<'a> {
     /// Extracts the state from an event. Returns `None` if the event lacks a server, topic, term or
     /// commit index.
-    pub(super) fn read(names: &mut Names, event: &'a dyn Fields) -> Option<Self> {
+    pub(super) fn from_event(names: &mut ServerNames, event: &'a dyn Fields) -> Option<Self> {
         let server = event.text(Name::Server)?;
-        Some(State {
-            who: names.of(server),
+        Some(ReportedState {
+            who: names.index_of(server),
             server,
             topic: event.text(Name::Topic)?,
             what: What::of(event),
@@ -87,38 +87,40 @@ impl<'a> State<'a> {
     }
 
     /// Returns the name of the server with this number in the same group.
-    pub(super) fn peer(&self, place: u64) -> String {
+    pub(super) fn peer_name(&self, place: u64) -> String {
         format!("{}{place}", self.server.trim_end_matches(|c: char| c.is_ascii_digit()))
     }
 
     /// Returns the index and term of the last log entries. They are parsed on demand, because most
     /// events do not need them.
-    pub(super) fn tail(&self) -> impl Iterator<Item = (u64, u64)> + 'a {
-        self.log.split(' ').filter_map(entry)
+    pub(super) fn log_tail(&self) -> impl Iterator<Item = (u64, u64)> + 'a {
+        self.log.split(' ').filter_map(parse_log_entry)
     }
 
-    /// Like `tail`, starting at index `first`. New entries are at the end, so the rest need not be
-    /// parsed.
-    pub(super) fn tail_from(&self, first: u64) -> impl Iterator<Item = (u64, u64)> + 'a {
-        let last = self.log.rsplit(' ').next().and_then(entry).map_or(0, |(index, _)| index);
+    /// Like `log_tail`, starting at index `first`. New entries are at the end, so the rest need not
+    /// be parsed.
+    pub(super) fn log_tail_from(&self, first: u64) -> impl Iterator<Item = (u64, u64)> + 'a {
+        let last =
+            self.log.rsplit(' ').next().and_then(parse_log_entry).map_or(0, |(index, _)| index);
         let start = match (last + 1).saturating_sub(first) {
             0 => self.log.len(),
             count => {
                 self.log.rmatch_indices(' ').nth(count as usize - 1).map_or(0, |(at, _)| at + 1)
             }
         };
-        self.log[start..].split(' ').filter_map(entry)
+        self.log[start..].split(' ').filter_map(parse_log_entry)
     }
 
     /// Returns the last log index. If the whole log is in a snapshot, this is the commit index.
     pub(super) fn last_index(&self) -> u64 {
-        let last_shown = || self.log.rsplit(' ').next().and_then(entry).map(|(index, _)| index);
+        let last_shown =
+            || self.log.rsplit(' ').next().and_then(parse_log_entry).map(|(index, _)| index);
         self.last_log_index.or_else(last_shown).unwrap_or(self.commit)
     }
 }
 
 /// Parses a log entry of the form `index:term`.
-fn entry(text: &str) -> Option<(u64, u64)> {
+fn parse_log_entry(text: &str) -> Option<(u64, u64)> {
     let (index, term) = text.split_once(':')?;
     Some((index.parse().ok()?, term.parse().ok()?))
 }

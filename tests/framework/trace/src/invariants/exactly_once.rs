@@ -10,13 +10,13 @@ use crate::What;
 const RULE: &str = "Exactly once (Lab 3, §8)";
 
 #[derive(Default)]
-pub(super) struct ExactlyOnce {
-    keys: Table<String, Key>,
+pub(super) struct ExactlyOnceCheck {
+    keys: Table<String, KeyState>,
 }
 
 /// The tracked state of one key.
 #[derive(Default)]
-struct Key {
+struct KeyState {
     /// How often clients have appended each mark (a text of the form `x client number y`).
     asked: Table<String, u32>,
     /// The longest recent value, and how often each mark appears in it. Values grow, so the next
@@ -28,7 +28,7 @@ struct Key {
     is_foreign: bool,
 }
 
-impl ExactlyOnce {
+impl ExactlyOnceCheck {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
         let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
             return None;
@@ -38,12 +38,12 @@ impl ExactlyOnce {
             return None;
         }
         if !self.keys.contains_key(name) {
-            self.keys.insert(name.to_owned(), Key::default());
+            self.keys.insert(name.to_owned(), KeyState::default());
         }
         let key = self.keys.get_mut(name)?;
         let mark = match *what {
-            What::IsAnswered { output, .. } => key.read(output)?,
-            What::Calls { value, .. } if is_mark(value) => {
+            What::IsAnswered { output, .. } => key.find_duplicated_append(output)?,
+            What::Calls { value, .. } if is_append_mark(value) => {
                 *key.asked.entry(value.to_owned()).or_default() += 1;
                 return None;
             }
@@ -55,9 +55,9 @@ impl ExactlyOnce {
     }
 }
 
-impl Key {
+impl KeyState {
     /// Records a value that a client has read. Returns the first mark that appears too often.
-    fn read(&mut self, value: &str) -> Option<String> {
+    fn find_duplicated_append(&mut self, value: &str) -> Option<String> {
         if self.value.starts_with(value) {
             return None;
         }
@@ -68,7 +68,7 @@ impl Key {
         }
         let news = &value[self.value.len()..];
         let mut often = None;
-        for mark in news.split_inclusive(" y").filter(|piece| is_mark(piece)) {
+        for mark in news.split_inclusive(" y").filter(|piece| is_append_mark(piece)) {
             let count = self.found.entry(mark.to_owned()).or_default();
             *count += 1;
             match self.asked.get(mark) {
@@ -83,7 +83,7 @@ impl Key {
 }
 
 /// Returns whether the text has the form `x client number y`.
-fn is_mark(piece: &str) -> bool {
+fn is_append_mark(piece: &str) -> bool {
     let inner = piece.strip_prefix("x ").and_then(|rest| rest.strip_suffix(" y"));
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     inner

@@ -11,16 +11,16 @@ use crate::{VALUE_CHARACTERS, What};
 
 const RULE: &str = "Linearizability (Lab 3, §8)";
 /// The number of characters of a value that a failure message shows.
-const SHOWN: usize = 20;
+const SHOWN_CHARACTERS_MAX: usize = 20;
 
 #[derive(Default)]
-pub(super) struct FreshReads {
-    keys: Table<String, Key>,
+pub(super) struct StaleReadCheck {
+    keys: Table<String, KeyState>,
 }
 
 /// The tracked state of one key.
 #[derive(Default)]
-struct Key {
+struct KeyState {
     /// The value that a read must return, or `None` if writes have overlapped since it was last
     /// known.
     value: Option<String>,
@@ -42,7 +42,7 @@ struct Key {
     waiting: Table<String, Option<usize>>,
 }
 
-impl FreshReads {
+impl StaleReadCheck {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
         let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
             return None;
@@ -52,24 +52,27 @@ impl FreshReads {
             return None;
         }
         if !self.keys.contains_key(name) {
-            self.keys.insert(name.to_owned(), Key { value: Some(String::new()), ..Key::default() });
+            self.keys.insert(
+                name.to_owned(),
+                KeyState { value: Some(String::new()), ..KeyState::default() },
+            );
         }
         let key = self.keys.get_mut(name)?;
         let wrong = match *what {
             What::Calls { client, op, value, .. } => {
-                key.called(client, op, value);
+                key.record_call(client, op, value);
                 return None;
             }
-            What::IsAnswered { client, op, output, .. } => key.answered(client, op, output)?,
+            What::IsAnswered { client, op, output, .. } => key.check_answer(client, op, output)?,
             _ => return None,
         };
         violation!("a read of key {name:?} {wrong}")
     }
 }
 
-impl Key {
+impl KeyState {
     /// Records the start of a client's call.
-    fn called(&mut self, client: &str, op: &str, value: &str) {
+    fn record_call(&mut self, client: &str, op: &str, value: &str) {
         if op == "Get" {
             let quiet = (self.writing == 0).then_some(self.writes);
             // If two clients have the same name, their answers cannot be told apart.
@@ -88,11 +91,11 @@ impl Key {
     }
 
     /// Records an answer, and returns what is wrong with it, if anything.
-    fn answered(&mut self, client: &str, op: &str, output: &str) -> Option<String> {
+    fn check_answer(&mut self, client: &str, op: &str, output: &str) -> Option<String> {
         if op == "Get" {
             let since = self.waiting.remove(client).flatten()?;
             let is_certain = self.writes == since && self.writing == 0 && !self.has_strangers;
-            return if is_certain { self.read(output) } else { None };
+            return if is_certain { self.check_read(output) } else { None };
         }
         self.writing = self.writing.saturating_sub(1);
         if let Some(value) = &mut self.value {
@@ -108,7 +111,7 @@ impl Key {
 
     /// Checks the output of a read that overlapped no write, and returns what is wrong with it, if
     /// anything.
-    fn read(&mut self, output: &str) -> Option<String> {
+    fn check_read(&mut self, output: &str) -> Option<String> {
         let Some(value) = &self.value else {
             self.value = Some(output.to_owned());
             return None;
@@ -117,8 +120,8 @@ impl Key {
         if value == output || value.ends_with(output) && output.len() >= VALUE_CHARACTERS {
             return None;
         }
-        let shown = |text: &str| crate::cut(text, SHOWN);
-        if let Some(missing) = missing(value, &self.starts, output).map(shown) {
+        let shown = |text: &str| crate::cut(text, SHOWN_CHARACTERS_MAX);
+        if let Some(missing) = missing_part_of_value(value, &self.starts, output).map(shown) {
             return Some(format!(
                 "has returned a value without {missing:?}, which was written before the read began"
             ));
@@ -137,7 +140,7 @@ impl Key {
 /// Returns the part of `value` that `output` lacks, if that is their only difference. If several
 /// writes begin with the same characters, the missing part can start at several offsets. The start
 /// of a write (an offset in `starts`) or of a mark is then preferred.
-fn missing<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
+fn missing_part_of_value<'a>(value: &'a str, starts: &[usize], output: &str) -> Option<&'a str> {
     let same = value.bytes().zip(output.bytes()).take_while(|(one, other)| one == other).count();
     let fits = |at: &usize| {
         output.len() < value.len() && value.as_bytes().ends_with(&output.as_bytes()[*at..])

@@ -6,7 +6,7 @@
 
 use super::{
     Violation,
-    event::{ServerIndex, State},
+    event::{ReportedState, ServerIndex},
     tables::PerServer,
     violation,
 };
@@ -28,7 +28,7 @@ pub(super) struct LeaderAppendOnly {
 }
 
 impl LeaderAppendOnly {
-    pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
+    pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         if !state.is_leader {
             self.logs.remove(state.who.server);
             return None;
@@ -39,21 +39,21 @@ impl LeaderAppendOnly {
         }
         let (server, term, last_index) = (state.server, state.term, state.last_index());
         let mut tail = std::mem::take(&mut self.spare);
-        tail.extend(state.tail());
+        tail.extend(state.log_tail());
         let before = self.logs.insert(state.who.server, LeaderLog { term, last_index, tail })?;
-        let violation = overwritten(server, &before, self.logs.get(state.who.server)?);
+        let violation = check_log_only_grew(server, &before, self.logs.get(state.who.server)?);
         self.spare = before.tail;
         self.spare.clear();
         violation
     }
 
-    pub(super) fn crashed(&mut self, who: &ServerIndex) {
+    pub(super) fn record_crash(&mut self, who: &ServerIndex) {
         self.logs.remove(who.server);
     }
 }
 
 /// Checks whether `server` truncated or overwrote its log while leading the same term.
-fn overwritten(server: &str, before: &LeaderLog, now: &LeaderLog) -> Option<Violation> {
+fn check_log_only_grew(server: &str, before: &LeaderLog, now: &LeaderLog) -> Option<Violation> {
     let LeaderLog { term, last_index, .. } = *now;
     if before.term != term {
         return None;
@@ -61,11 +61,11 @@ fn overwritten(server: &str, before: &LeaderLog, now: &LeaderLog) -> Option<Viol
     if last_index < before.last_index {
         let was = before.last_index;
         return violation!(
-            "server {server} leads term {term}, and its log shrinks from index {was} to {last_index}"
+            "server {server} removes entries from its own log while it leads term {term}: its last index drops from {was} to {last_index}"
         );
     }
     let changed =
         |(index, term): &&(u64, u64)| before.tail.iter().any(|(i, t)| i == index && t != term);
     let (index, _) = now.tail.iter().find(changed)?;
-    violation!("server {server} leads term {term}, and overwrites entry {index} of its own log")
+    violation!("server {server} overwrites entry {index} of its own log while it leads term {term}")
 }

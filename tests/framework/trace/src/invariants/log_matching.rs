@@ -7,7 +7,7 @@
 
 use super::{
     Violation,
-    event::{ServerIndex, State},
+    event::{ReportedState, ServerIndex},
     tables::Table,
     violation,
 };
@@ -23,7 +23,7 @@ pub(super) struct LogMatching {
 }
 
 impl LogMatching {
-    pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
+    pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         if state.topic != "LOG" {
             return None;
         }
@@ -33,10 +33,10 @@ impl LogMatching {
             _ => 0,
         };
         let mut previous = None;
-        for (index, term) in state.tail_from(changed_from.saturating_sub(1)) {
+        for (index, term) in state.log_tail_from(changed_from.saturating_sub(1)) {
             let term_before = previous.replace(term).filter(|_| index >= changed_from);
             if let Some(violation) =
-                term_before.and_then(|before| self.compare(state, index, term, before))
+                term_before.and_then(|before| self.check_preceding_term(state, index, term, before))
             {
                 return Some(violation);
             }
@@ -46,9 +46,9 @@ impl LogMatching {
 
     /// Records that the entry with `index` and `term` follows an entry of term `before`. Returns a
     /// violation if a server has reported another term for the preceding entry.
-    fn compare(
+    fn check_preceding_term(
         &mut self,
-        state: &State<'_>,
+        state: &ReportedState<'_>,
         index: u64,
         term: u64,
         before: u64,
@@ -58,10 +58,10 @@ impl LogMatching {
         if known == before {
             return None;
         }
-        let (server, first, previous) = (state.server, state.peer(first.place), index - 1);
+        let (server, first, previous) = (state.server, state.peer_name(first.place), index - 1);
         violation!(
             "servers {server} and {first} both have entry {index} of term {term}, but entry {previous} before it is of term {before} \
-             on {server}, and of term {known} on {first}"
+             on server {server}, and of term {known} on server {first}"
         )
     }
 }

@@ -52,7 +52,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 
-use event::{Names, State};
+use event::{ReportedState, ServerNames};
 
 use crate::{Fields, Name, What};
 pub use state_machine_safety::RULE as STATE_MACHINE_SAFETY;
@@ -110,7 +110,7 @@ impl From<u64> for Seen {
 /// All checks of one run, and what they have seen so far.
 #[derive(Default)]
 pub struct Invariants {
-    names: Names,
+    names: ServerNames,
     /// The current incarnation of each server that emits events. No other server can observe what
     /// an earlier incarnation still does.
     incarnations: PerServer<u64>,
@@ -120,12 +120,12 @@ pub struct Invariants {
     leader_append_only: leader_append_only::LeaderAppendOnly,
     log_matching: log_matching::LogMatching,
     committed: state_machine_safety::StateMachineSafety,
-    persisted: persisted::Persisted,
-    snapshots: snapshots::Snapshots,
-    monotonic: monotonic::Monotonic,
-    exactly_once: exactly_once::ExactlyOnce,
-    fresh_reads: fresh_reads::FreshReads,
-    one_owner: one_owner::OneOwner,
+    persisted: persisted::PersistenceCheck,
+    snapshots: snapshots::SnapshotCheck,
+    monotonic: monotonic::MonotonicityCheck,
+    exactly_once: exactly_once::ExactlyOnceCheck,
+    fresh_reads: fresh_reads::StaleReadCheck,
+    one_owner: one_owner::OneOwnerPerShardCheck,
 }
 
 impl Invariants {
@@ -139,25 +139,27 @@ impl Invariants {
                 return doubled.or(old);
             }
             "SHARD" => return self.one_owner.observe(&What::of(event)),
-            "CRASH" if What::of(event) == What::NewDisk => self.emptied(event.text(Name::Server)?),
+            "CRASH" if What::of(event) == What::NewDisk => {
+                self.record_disk_replacement(event.text(Name::Server)?)
+            }
             "CRASH" if What::of(event) == What::Removed => {
                 self.names.forget(event.text(Name::Server)?);
             }
-            "CRASH" => return self.crashed(event),
+            "CRASH" => return self.handle_crash_event(event),
             _ => {}
         }
-        let state = State::read(&mut self.names, event)?;
-        if !self.is_alive(&state) {
+        let state = ReportedState::from_event(&mut self.names, event)?;
+        if !self.is_from_current_incarnation(&state) {
             return None;
         }
         self.monotonic
             .observe(&state)
-            .or_else(|| self.election_safety.vote(&state))
-            .or_else(|| leader_completeness::vote(&state))
-            .or_else(|| self.leader(&state))
+            .or_else(|| self.election_safety.check_vote(&state))
+            .or_else(|| leader_completeness::check_granted_vote(&state))
+            .or_else(|| self.check_elected_leader(&state))
             .or_else(|| self.leader_append_only.observe(&state))
             .or_else(|| self.log_matching.observe(&state))
-            .or_else(|| own_term::commit(&state))
+            .or_else(|| own_term::check_commit_is_of_own_term(&state))
             .or_else(|| self.persisted.observe(&state))
             .or_else(|| self.snapshots.observe(&state))
             .or_else(|| self.committed.observe(&state))
@@ -165,76 +167,80 @@ impl Invariants {
 
     /// Checks the state that a server reports through the labs' `GetState`.
     pub fn state(&mut self, server: &str, term: u64, is_leader: bool) -> Option<Violation> {
-        let who = self.names.of(server);
+        let who = self.names.index_of(server);
         self.monotonic
             .record_term(&who, server, term)
-            .or_else(|| is_leader.then(|| self.election_safety.leader(&who, server, term))?)
+            .or_else(|| is_leader.then(|| self.election_safety.check_leader(&who, server, term))?)
     }
 
     /// Records that `get_state` on `server` has reported it as the leader of `term`. Returns a
     /// violation if `get_state` has reported another leader for that term. This check uses only the
     /// interface that the lab requires, and no events.
     pub fn confirmed_leader(&mut self, server: &str, term: u64) -> Option<Violation> {
-        self.confirmed_leaders.leader(&self.names.of(server), server, term)
+        self.confirmed_leaders.check_leader(&self.names.index_of(server), server, term)
     }
 
     /// Registers the storage that `server` uses from now on.
     pub fn storage(&mut self, server: &str, saves: Saves) {
-        let who = self.names.of(server);
-        self.persisted.storage(&who, saves);
+        let who = self.names.index_of(server);
+        self.persisted.register_storage(&who, saves);
     }
 
     /// Declares that the following events come from a recorded run.
-    fn recorded(&mut self) {
-        self.persisted.recorded();
+    fn mark_run_as_recorded(&mut self) {
+        self.persisted.mark_run_as_recorded();
     }
 
     /// Checks an event in which a server is elected leader. Other events are ignored.
-    fn leader(&mut self, state: &State<'_>) -> Option<Violation> {
+    fn check_elected_leader(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         let What::Leads { last_log_index } = state.what else { return None };
-        self.election_safety
-            .leader(&state.who, state.server, state.term)
-            .or_else(|| leader_completeness::leader(state, last_log_index, &self.committed))
+        self.election_safety.check_leader(&state.who, state.server, state.term).or_else(|| {
+            leader_completeness::check_new_leaders_log(state, last_log_index, &self.committed)
+        })
     }
 
     /// Updates all checks for a server that crashes or restarts. Returns a violation if it crashes
     /// after taking part in a term without ever having saved anything.
-    fn crashed(&mut self, event: &dyn Fields) -> Option<Violation> {
+    fn handle_crash_event(&mut self, event: &dyn Fields) -> Option<Violation> {
         let server = event.text(Name::Server)?;
-        let who = self.names.of(server);
-        let said = self.monotonic.term(&who);
+        let who = self.names.index_of(server);
+        let said = self.monotonic.last_reported_term(&who);
         // A recorded run shows only that the server had a disk, and not what was on it. Assuming
         // that the disk was empty avoids false reports.
-        let saved = self.persisted.on_disk(&who);
-        let saved = saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::Saved::default()));
-        let saved = event.flag(Name::OnThreads).map(|_| self.persisted.interrupted(&who)).or(saved);
-        self.monotonic.crashed(&who, saved.map(|saved| saved.term));
+        let saved = self.persisted.state_on_disk(&who);
+        let saved =
+            saved.or_else(|| event.flag(Name::OnDisk).map(|_| persisted::SavedState::default()));
+        let saved = event
+            .flag(Name::OnThreads)
+            .map(|_| self.persisted.record_crash_on_threads(&who))
+            .or(saved);
+        self.monotonic.roll_back_to_durable_state(&who, saved.map(|saved| saved.term));
         if let Some(saved) = saved {
-            self.election_safety.lost_power(&who, &saved);
-            self.snapshots.lost_power(&who);
+            self.election_safety.forget_unsaved_votes(&who, &saved);
+            self.snapshots.record_power_failure(&who);
         }
-        self.leader_append_only.crashed(&who);
-        self.committed.crashed(&who);
+        self.leader_append_only.record_crash(&who);
+        self.committed.record_crash(&who);
         if What::of(event) != What::Crashes {
             return None;
         }
         self.monotonic.note_crash(&who);
         self.incarnations.insert(who.server, 0);
-        self.persisted.crashed(&who, server, said)
+        self.persisted.check_saved_before_crash(&who, server, said)
     }
 
     /// Records that a server's disk was replaced with an empty one. The server still must not vote
     /// again in a term in which it has voted.
-    fn emptied(&mut self, server: &str) {
-        let who = self.names.of(server);
-        self.monotonic.crashed(&who, Some(0));
-        self.persisted.emptied(&who);
-        self.snapshots.lost_power(&who);
+    fn record_disk_replacement(&mut self, server: &str) {
+        let who = self.names.index_of(server);
+        self.monotonic.roll_back_to_durable_state(&who, Some(0));
+        self.persisted.record_disk_replacement(&who);
+        self.snapshots.record_power_failure(&who);
     }
 
     /// Returns whether the event comes from the server's current incarnation. A crashed server may
     /// keep running for a while, but it is cut off from the network and storage.
-    fn is_alive(&mut self, state: &State<'_>) -> bool {
+    fn is_from_current_incarnation(&mut self, state: &ReportedState<'_>) -> bool {
         let Some(incarnation) = state.incarnation else { return true };
         if state.what == What::ComesUp {
             self.incarnations.insert(state.who.server, incarnation);

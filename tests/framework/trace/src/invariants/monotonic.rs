@@ -5,7 +5,7 @@
 
 use super::{
     Violation,
-    event::{ServerIndex, State},
+    event::{ReportedState, ServerIndex},
     tables::PerServer,
     violation,
 };
@@ -13,7 +13,7 @@ use super::{
 const RULE: &str = "Terms and commit index never go back (Figure 2)";
 
 #[derive(Default)]
-pub(super) struct Monotonic {
+pub(super) struct MonotonicityCheck {
     terms: PerServer<u64>,
     /// The terms that servers report through `get_state`. On the real clock these may lag behind
     /// the terms in events, so they are compared only with each other.
@@ -23,7 +23,7 @@ pub(super) struct Monotonic {
     has_crashed: PerServer<()>,
 }
 
-impl Monotonic {
+impl MonotonicityCheck {
     /// Records that `server` reports `term`.
     pub(super) fn record_term(
         &mut self,
@@ -32,18 +32,18 @@ impl Monotonic {
         term: u64,
     ) -> Option<Violation> {
         let before = self.said.insert(who.server, term)?;
-        self.term_goes_back(who, server, before, term)
+        self.check_term_not_decreased(who, server, before, term)
     }
 
     /// Returns the term that a server last reported, or 0 if it has reported none.
-    pub(super) fn term(&self, who: &ServerIndex) -> u64 {
+    pub(super) fn last_reported_term(&self, who: &ServerIndex) -> u64 {
         self.said.get(who.server).copied().unwrap_or(0)
     }
 
-    pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
-        let State { server, term, commit, .. } = *state;
+    pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
+        let ReportedState { server, term, commit, .. } = *state;
         if let Some(before) = self.terms.insert(state.who.server, term)
-            && let Some(violation) = self.term_goes_back(&state.who, server, before, term)
+            && let Some(violation) = self.check_term_not_decreased(&state.who, server, before, term)
         {
             return Some(violation);
         }
@@ -59,7 +59,7 @@ impl Monotonic {
     /// Records a crash, in which a server forgets only its commit index. `durable` is its term on
     /// disk, which may be older than a term that it was about to save and that no other server has
     /// seen.
-    pub(super) fn crashed(&mut self, who: &ServerIndex, durable: Option<u64>) {
+    pub(super) fn roll_back_to_durable_state(&mut self, who: &ServerIndex, durable: Option<u64>) {
         self.commits.remove(who.server);
         for terms in [&mut self.terms, &mut self.said] {
             if let (Some(durable), Some(term)) = (durable, terms.get_mut(who.server)) {
@@ -74,7 +74,7 @@ impl Monotonic {
     }
 
     /// Returns a violation if the server's `term` is lower than its earlier term `before`.
-    fn term_goes_back(
+    fn check_term_not_decreased(
         &self,
         who: &ServerIndex,
         server: &str,

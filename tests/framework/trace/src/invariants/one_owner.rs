@@ -10,17 +10,17 @@ use crate::What;
 const RULE: &str = "One owner per shard and configuration (Lab 4B)";
 
 #[derive(Default)]
-pub(super) struct OneOwner {
+pub(super) struct OneOwnerPerShardCheck {
     /// The group that has served each shard in each configuration.
     owners: Table<(u64, u64), u64>,
 }
 
-impl OneOwner {
+impl OneOwnerPerShardCheck {
     pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
         let What::Serves { gid, num, shard, owner } = *what else { return None };
         if gid != owner {
             return violation!(
-                "group {gid} serves shard {shard}, which configuration {num} gives to {owner}"
+                "group {gid} serves shard {shard}, which configuration {num} assigns to group {owner}"
             );
         }
         let first = *self.owners.entry((num, shard)).or_insert(gid);

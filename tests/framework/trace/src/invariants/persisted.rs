@@ -15,18 +15,18 @@ use std::collections::VecDeque;
 
 use super::{
     Saves, Violation,
-    event::{ServerIndex, State},
+    event::{ReportedState, ServerIndex},
     tables::PerServer,
     violation,
 };
 use crate::What;
 
 const RULE: &str = "Persisted before answered (Figure 2, §5.1)";
-const MAJORITY: &str = "A majority decides (§5.2, §5.3)";
+const MAJORITY_RULE: &str = "A majority decides (§5.2, §5.3)";
 
 /// The Raft state that one save contains.
 #[derive(Clone, Copy, Default)]
-pub(super) struct Saved {
+pub(super) struct SavedState {
     pub(super) term: u64,
     pub(super) voted_for: Option<u64>,
     last_index: u64,
@@ -38,23 +38,23 @@ struct Storage {
     saves: Saves,
     /// The saves that the server has announced in events, but that are not yet known to be durable.
     /// Each comes with the number of saves that the storage had observed when it was announced.
-    announced: VecDeque<(u64, Saved)>,
-    durable: Saved,
+    announced: VecDeque<(u64, SavedState)>,
+    durable: SavedState,
     /// The durable state of a disk that has since been replaced. It still counts towards a
     /// majority, because an election or a commit that relied on it was valid.
-    replaced: Option<Saved>,
+    replaced: Option<SavedState>,
     /// The saves that were in progress when the power failed, which may have reached the disk.
-    left: Vec<Saved>,
+    left: Vec<SavedState>,
     /// Whether the server crashed while it ran on real threads, where the exact moment of a crash
     /// is not known. Its stored state is then unknown until it restarts.
     is_unknown: bool,
     /// The server's state in memory, whether saved or not.
-    held: Saved,
+    held: SavedState,
 }
 
 impl Storage {
     /// Returns the state that would survive a crash now.
-    fn durable(&mut self) -> Saved {
+    fn durable_state(&mut self) -> SavedState {
         let seen = (self.saves)();
         while let Some((before, saved)) = self.announced.front().copied()
             && before < seen.durable.unwrap_or(seen.saves)
@@ -67,27 +67,28 @@ impl Storage {
 }
 
 #[derive(Default)]
-pub(super) struct Persisted {
+pub(super) struct PersistenceCheck {
     storages: PerServer<Storage>,
     /// Whether the run is recorded. There is then no storage to confirm a save, so announcements
     /// are trusted.
     is_recorded: bool,
 }
 
-impl Persisted {
+impl PersistenceCheck {
     /// Registers a server's storage, or a copy that replaces it.
-    pub(super) fn storage(&mut self, who: &ServerIndex, saves: Saves) {
+    pub(super) fn register_storage(&mut self, who: &ServerIndex, saves: Saves) {
         match self.storages.get_mut(who.server) {
             Some(storage) => {
                 // Saves that the old storage has not observed are lost.
-                storage.durable();
+                storage.durable_state();
                 let seen = (storage.saves)().saves;
                 let left = storage.announced.drain(..).filter(|(before, _)| *before < seen);
                 storage.left.extend(left.map(|(_, saved)| saved));
                 storage.saves = saves;
             }
             None => {
-                let (group, announced, durable) = (who.group, VecDeque::new(), Saved::default());
+                let (group, announced, durable) =
+                    (who.group, VecDeque::new(), SavedState::default());
                 let (held, left, replaced) = (durable, Vec::new(), None);
                 let storage = Storage {
                     group,
@@ -105,60 +106,60 @@ impl Persisted {
     }
 
     /// Records that the server's disk was replaced with an empty one.
-    pub(super) fn emptied(&mut self, who: &ServerIndex) {
+    pub(super) fn record_disk_replacement(&mut self, who: &ServerIndex) {
         if let Some(storage) = self.storages.get_mut(who.server) {
-            storage.replaced = Some(storage.durable());
+            storage.replaced = Some(storage.durable_state());
             storage.announced.clear();
             storage.left.clear();
-            (storage.durable, storage.held) = (Saved::default(), Saved::default());
+            (storage.durable, storage.held) = (SavedState::default(), SavedState::default());
         }
     }
 
     /// Returns the state that would survive a power failure now, or `None` if the storage is in
     /// memory.
-    pub(super) fn on_disk(&mut self, who: &ServerIndex) -> Option<Saved> {
+    pub(super) fn state_on_disk(&mut self, who: &ServerIndex) -> Option<SavedState> {
         let storage = self.storages.get_mut(who.server)?;
         (storage.saves)().durable?;
-        Some(storage.durable())
+        Some(storage.durable_state())
     }
 
     /// Records the crash of a server that runs on another thread. It may be between an event and
     /// its save, and may save more before it loses its storage. Returns the state that is certainly
     /// stored.
-    pub(super) fn interrupted(&mut self, who: &ServerIndex) -> Saved {
-        let Some(storage) = self.storages.get_mut(who.server) else { return Saved::default() };
+    pub(super) fn record_crash_on_threads(&mut self, who: &ServerIndex) -> SavedState {
+        let Some(storage) = self.storages.get_mut(who.server) else { return SavedState::default() };
         storage.is_unknown = true;
-        storage.durable()
+        storage.durable_state()
     }
 
     /// Switches to checking a recorded run. There is no real storage then, so every announced save
     /// is trusted.
-    pub(super) fn recorded(&mut self) {
+    pub(super) fn mark_run_as_recorded(&mut self) {
         self.is_recorded = true;
     }
 
-    pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
+    pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         if let Some(storage) = self.storages.get_mut(state.who.server) {
-            let State { term, voted_for, .. } = *state;
-            storage.held = Saved { term, voted_for, last_index: state.last_index() };
+            let ReportedState { term, voted_for, .. } = *state;
+            storage.held = SavedState { term, voted_for, last_index: state.last_index() };
             if state.topic == "PERSIST" {
                 // Remove the saves that have become durable from `announced`, so that it stays
                 // short.
-                storage.durable();
+                storage.durable_state();
                 storage.announced.push_back(((storage.saves)().saves, storage.held));
             }
         }
         match state.what {
             // In a recorded run, a crash may have come between the announcement and the save.
             What::ComesUp if !self.is_recorded => self.check_restart(state),
-            What::Leads { .. } => self.elected(state),
-            What::Commits { index, .. } => self.committed(state, index),
+            What::Leads { .. } => self.check_votes_are_saved(state),
+            What::Commits { index, .. } => self.check_committed_entry_is_saved(state, index),
             _ => None,
         }
     }
 
     /// Checks that a server that crashed in `term` has saved something.
-    pub(super) fn crashed(
+    pub(super) fn check_saved_before_crash(
         &mut self,
         who: &ServerIndex,
         server: &str,
@@ -172,12 +173,12 @@ impl Persisted {
     }
 
     /// Checks that a server starts with the state that its last incarnation saved.
-    fn check_restart(&mut self, state: &State<'_>) -> Option<Violation> {
+    fn check_restart(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         let storage = self.storages.get_mut(state.who.server)?;
-        let (saved, left) = (storage.durable(), std::mem::take(&mut storage.left));
-        let State { server, term, voted_for, .. } = *state;
-        let last = state.tail().last().map(|(index, _)| index);
-        let is_it = |saved: &Saved| {
+        let (saved, left) = (storage.durable_state(), std::mem::take(&mut storage.left));
+        let ReportedState { server, term, voted_for, .. } = *state;
+        let last = state.log_tail().last().map(|(index, _)| index);
+        let is_it = |saved: &SavedState| {
             (term, voted_for, last.unwrap_or(saved.last_index))
                 == (saved.term, saved.voted_for, saved.last_index)
         };
@@ -198,49 +199,60 @@ impl Persisted {
             |vote: Option<u64>| vote.map_or("nobody".to_owned(), |server| server.to_string());
         let (voted_for, saved_vote) = (vote(voted_for), vote(saved.voted_for));
         violation!(
-            "server {server} comes up in term {term}, voted for {voted_for}, with a log up to {last}, but it had saved term {}, a vote for \
-             {saved_vote} and a log up to {}",
+            "server {server} comes up in term {term}, voted for {voted_for}, with a log up to index {last}, but before its crash it had saved term {}, a vote for \
+             {saved_vote} and a log up to index {}",
             saved.term,
             saved.last_index
         )
     }
 
     /// Checks that a majority has saved its vote for a server that has just been elected.
-    fn elected(&mut self, state: &State<'_>) -> Option<Violation> {
+    fn check_votes_are_saved(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         let (server, term) = (state.server, state.term);
-        let support = self.support(&state.who, |saved| {
+        let support = self.count_supporting_servers(&state.who, |saved| {
             saved.term > term || (saved.term == term && saved.voted_for == Some(state.who.place))
         })?;
-        let Support { servers, held, durable, .. } = support;
+        let SupportCounts { servers, held, durable, .. } = support;
         let what = format!("server {server} leads term {term} with {held} of {servers} votes");
         check_majority(
             what,
             support,
-            format!("{durable} of them are in storage, and would survive a crash"),
+            format!("{durable} of these votes are saved in storage and would survive a crash"),
         )
     }
 
     /// Checks that a majority has saved the entry at `index`, which a leader has just committed.
-    fn committed(&mut self, state: &State<'_>, index: u64) -> Option<Violation> {
+    fn check_committed_entry_is_saved(
+        &mut self,
+        state: &ReportedState<'_>,
+        index: u64,
+    ) -> Option<Violation> {
         let server = state.server;
-        let support = self.support(&state.who, |saved| saved.last_index >= index)?;
-        let Support { servers, held, durable, .. } = support;
+        let support =
+            self.count_supporting_servers(&state.who, |saved| saved.last_index >= index)?;
+        let SupportCounts { servers, held, durable, .. } = support;
         let what = format!(
             "server {server} commits entry {index}, which {held} of {servers} servers have"
         );
         check_majority(
             what,
             support,
-            format!("{durable} of them have it in storage, where it would survive a crash"),
+            format!(
+                "{durable} of these servers have saved the entry in storage, where it would survive a crash"
+            ),
         )
     }
 
     /// Counts the group's servers whose state satisfies `holds`, including this server. Returns
     /// `None` if nothing is known about storage.
-    fn support(&mut self, who: &ServerIndex, holds: impl Fn(Saved) -> bool) -> Option<Support> {
+    fn count_supporting_servers(
+        &mut self,
+        who: &ServerIndex,
+        holds: impl Fn(SavedState) -> bool,
+    ) -> Option<SupportCounts> {
         let group = self.storages.iter_mut().filter(|(_, storage)| storage.group == who.group);
         let (mut support, mut has_saved) =
-            (Support { servers: 0, held: 0, durable: 0, majority: 0 }, false);
+            (SupportCounts { servers: 0, held: 0, durable: 0, majority: 0 }, false);
         for (server, storage) in group {
             // Before Lab 2C, servers do not save anything.
             let seen = (storage.saves)();
@@ -251,7 +263,7 @@ impl Persisted {
             support.held += usize::from(is_itself || was_there || holds(storage.held));
             // With in-memory storage, this server's own save takes no time, so it counts as done.
             let is_saved = is_itself && seen.durable.is_none();
-            support.durable += usize::from(is_saved || was_there || holds(storage.durable()));
+            support.durable += usize::from(is_saved || was_there || holds(storage.durable_state()));
         }
         support.majority = support.servers / 2 + 1;
         (has_saved && support.servers > 0).then_some(support)
@@ -260,7 +272,7 @@ impl Persisted {
 
 /// How many servers of a group have voted for a leader or hold an entry.
 #[derive(Clone, Copy)]
-struct Support {
+struct SupportCounts {
     servers: usize,
     /// The count according to the servers' own reports.
     held: usize,
@@ -271,15 +283,15 @@ struct Support {
 
 /// Checks that the action described by `what` has a majority. `saved` describes how many servers
 /// have saved it.
-fn check_majority(what: String, support: Support, saved: String) -> Option<Violation> {
-    let Support { held, durable, majority, .. } = support;
+fn check_majority(what: String, support: SupportCounts, saved: String) -> Option<Violation> {
+    let SupportCounts { held, durable, majority, .. } = support;
     if durable >= majority {
         return None;
     }
     let (rule, why) = if held < majority {
-        (MAJORITY, format!("{what}: a majority is {majority}"))
+        (MAJORITY_RULE, format!("{what}, but a majority is {majority}"))
     } else {
-        (RULE, format!("{what}, but only {saved}: a majority is {majority}"))
+        (RULE, format!("{what}, but only {saved}, and a majority is {majority}"))
     };
     Some(Violation { rule, why })
 }

@@ -6,7 +6,7 @@
 
 use super::{
     Violation,
-    event::{ServerIndex, State},
+    event::{ReportedState, ServerIndex},
     tables::PerServer,
     violation,
 };
@@ -15,27 +15,27 @@ use crate::What;
 const RULE: &str = "A snapshot covers what is committed, and never goes back (§7)";
 
 #[derive(Default)]
-pub(super) struct Snapshots {
+pub(super) struct SnapshotCheck {
     /// The last index in the newest snapshot of each server.
     newest: PerServer<u64>,
 }
 
-impl Snapshots {
-    pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
+impl SnapshotCheck {
+    pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         let (What::TakesSnapshot { index } | What::InstallsSnapshot { index }) = state.what else {
             return None;
         };
-        let State { server, commit, .. } = *state;
-        let before = self.newest(&state.who).max(index);
+        let ReportedState { server, commit, .. } = *state;
+        let before = self.newest_snapshot_index(&state.who).max(index);
         self.newest.insert(state.who.server, before);
         if index > commit {
             return violation!(
-                "server {server} has a snapshot up to index {index}, but has committed only up to {commit}"
+                "server {server} has a snapshot up to index {index}, but has committed only up to index {commit}"
             );
         }
         if index < before {
             return violation!(
-                "server {server} had a snapshot up to index {before}, and now has one up to {index}"
+                "server {server} had a snapshot up to index {before}, but has replaced it with an older snapshot up to index {index}"
             );
         }
         None
@@ -44,11 +44,11 @@ impl Snapshots {
     /// Records a power failure during a disk write. The server may then restart from its previous
     /// snapshot, which is allowed because that snapshot and the log after it contain the same
     /// state.
-    pub(super) fn lost_power(&mut self, who: &ServerIndex) {
+    pub(super) fn record_power_failure(&mut self, who: &ServerIndex) {
         self.newest.remove(who.server);
     }
 
-    fn newest(&self, who: &ServerIndex) -> u64 {
+    fn newest_snapshot_index(&self, who: &ServerIndex) -> u64 {
         self.newest.get(who.server).copied().unwrap_or(0)
     }
 }

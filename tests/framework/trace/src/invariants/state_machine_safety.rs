@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::{
     Violation,
-    event::{ServerIndex, State},
+    event::{ReportedState, ServerIndex},
     tables::PerServer,
     violation,
 };
@@ -18,7 +18,7 @@ use super::{
 pub const RULE: &str = "State Machine Safety (Figure 3, §5.4.3)";
 
 /// A committed entry.
-struct Committed {
+struct CommittedEntry {
     term: u64,
     /// The earliest term in which a server considered the entry committed.
     in_term: u64,
@@ -27,52 +27,67 @@ struct Committed {
 
 #[derive(Default)]
 pub(super) struct StateMachineSafety {
-    entries: BTreeMap<(usize, u64), Committed>,
+    entries: BTreeMap<(usize, u64), CommittedEntry>,
     /// For each server, the last committed index that has been compared with the other servers'
     /// entries.
     compared: PerServer<u64>,
 }
 
 impl StateMachineSafety {
-    pub(super) fn observe(&mut self, state: &State<'_>) -> Option<Violation> {
+    pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
         if state.topic != "COMMIT" {
             return None;
         }
         let before = self.compared.insert(state.who.server, state.commit).unwrap_or(0);
         let mut committed =
-            state.tail_from(before + 1).take_while(|(index, _)| *index <= state.commit);
-        committed.find_map(|(index, term)| self.commit(state, index, term))
+            state.log_tail_from(before + 1).take_while(|(index, _)| *index <= state.commit);
+        committed.find_map(|(index, term)| self.record_and_check_commit(state, index, term))
     }
 
     /// Records a crash, after which the server commits again from its snapshot.
-    pub(super) fn crashed(&mut self, who: &ServerIndex) {
+    pub(super) fn record_crash(&mut self, who: &ServerIndex) {
         self.compared.remove(who.server);
     }
 
     /// Records that a server has committed the entry with `index` and `term`. Returns a violation
     /// if an entry of another term was committed at that index.
-    fn commit(&mut self, state: &State<'_>, index: u64, term: u64) -> Option<Violation> {
-        let new = || Committed { term, in_term: state.term, by: state.who };
+    fn record_and_check_commit(
+        &mut self,
+        state: &ReportedState<'_>,
+        index: u64,
+        term: u64,
+    ) -> Option<Violation> {
+        let new = || CommittedEntry { term, in_term: state.term, by: state.who };
         let first = self.entries.entry((state.who.group, index)).or_insert_with(new);
         first.in_term = first.in_term.min(state.term);
         if first.term == term {
             return None;
         }
-        let (server, other, by) = (state.server, first.term, state.peer(first.by.place));
+        let (server, other, by) = (state.server, first.term, state.peer_name(first.by.place));
         violation!(
             "server {server} has committed entry {index} of term {term}, but server {by} has committed an entry of term {other} at that index"
         )
     }
 
     /// Returns the first entry after `last_index` that was committed before `term`.
-    pub(super) fn after(&self, who: &ServerIndex, last_index: u64, term: u64) -> Option<u64> {
+    pub(super) fn first_committed_index_after(
+        &self,
+        who: &ServerIndex,
+        last_index: u64,
+        term: u64,
+    ) -> Option<u64> {
         let range = (who.group, last_index + 1)..=(who.group, u64::MAX);
         let found = self.entries.range(range).find(|(_, entry)| entry.in_term < term);
         found.map(|((_, index), _)| *index)
     }
 
     /// Returns the term of the entry at `index`, if it was committed before `term`.
-    pub(super) fn term_of(&self, who: &ServerIndex, index: u64, term: u64) -> Option<u64> {
+    pub(super) fn term_of_committed_entry(
+        &self,
+        who: &ServerIndex,
+        index: u64,
+        term: u64,
+    ) -> Option<u64> {
         let entry = self.entries.get(&(who.group, index)).filter(|entry| entry.in_term < term)?;
         Some(entry.term)
     }

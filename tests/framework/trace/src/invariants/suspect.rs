@@ -29,12 +29,12 @@ pub struct Finding {
 /// event.
 pub fn first_bad(trace: &Trace) -> Option<Finding> {
     let mut invariants = Invariants::default();
-    trust_saves(&mut invariants, trace);
+    trust_announced_saves(&mut invariants, trace);
     let broken = trace.events.iter().enumerate().find_map(|(event, fields)| {
         let violation = invariants.observe(fields)?;
         Some(Finding { event, why: violation.message() })
     });
-    broken.or_else(|| misfit(trace)).or_else(|| failure(trace))
+    broken.or_else(|| misfit(trace)).or_else(|| test_failure_finding(trace))
 }
 
 /// If `found` is a test failure that quotes the referee, moves it back to the last event of the
@@ -84,12 +84,12 @@ pub fn misfit(trace: &Trace) -> Option<Finding> {
 /// Makes every announced save count as saved immediately, because a recorded run has no storage to
 /// confirm it. This is skipped on the real clock, where threads may have written events out of
 /// order and the timing of votes is too uncertain.
-fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
+fn trust_announced_saves(invariants: &mut Invariants, trace: &Trace) {
     let saves = trace.events.iter().any(|event| event.topic() == "PERSIST");
     if !saves || trace.header.clock == Clock::Real {
         return;
     }
-    invariants.recorded();
+    invariants.mark_run_as_recorded();
     for server in trace.servers() {
         let looked_at = AtomicU64::new(0);
         invariants.storage(
@@ -100,7 +100,7 @@ fn trust_saves(invariants: &mut Invariants, trace: &Trace) {
 }
 
 /// Returns the event at which the test failed, as a finding.
-fn failure(trace: &Trace) -> Option<Finding> {
+fn test_failure_finding(trace: &Trace) -> Option<Finding> {
     trace.events.iter().enumerate().find_map(|(event, fields)| match fields.what() {
         What::Fails { why, .. } => {
             Some(Finding { event, why: format!("{TEST_FAILURE_PREFIX}{why}") })

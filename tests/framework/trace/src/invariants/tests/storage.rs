@@ -8,16 +8,24 @@ use std::sync::{
 use super::*;
 use crate::invariants::Seen;
 
-const PERSISTED: Option<&str> = Some("Persisted before answered (Figure 2, §5.1)");
-const MAJORITY: Option<&str> = Some("A majority decides (§5.2, §5.3)");
+const PERSISTENCE_RULE: Option<&str> = Some("Persisted before answered (Figure 2, §5.1)");
+const MAJORITY_RULE: Option<&str> = Some("A majority decides (§5.2, §5.3)");
 
-fn saved(server: &str, term: u64, voted_for: u64, log: &str) -> Value {
-    raft(("PERSIST", "saved"), server, term, "follower", 0, log, json!({"voted_for": voted_for}))
+fn save_event(server: &str, term: u64, voted_for: u64, log: &str) -> Value {
+    raft_event(
+        ("PERSIST", "saved"),
+        server,
+        term,
+        "follower",
+        0,
+        log,
+        json!({"voted_for": voted_for}),
+    )
 }
 
 /// Returns the event in which server 0, the leader of term 4, commits this entry.
-fn commit(index: u64) -> Value {
-    raft(
+fn commit_by_majority_event(index: u64) -> Value {
+    raft_event(
         ("COMMIT", "by majority"),
         "0",
         4,
@@ -30,12 +38,12 @@ fn commit(index: u64) -> Value {
 
 /// Sets up three servers that have saved something. Servers 1 and 2 announce another save, and
 /// `saves` saves reach the storage. Returns the rule that `last` then violates.
-pub(super) fn after_saves(saves: u64, last: Value) -> Option<&'static str> {
-    after_more_saves(1, saves, last)
+pub(super) fn rule_violated_after_saves(saves: u64, last: Value) -> Option<&'static str> {
+    rule_violated_after_more_saves(1, saves, last)
 }
 
-/// Like `after_saves`, but each storage starts with `before` saves.
-fn after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str> {
+/// Like `rule_violated_after_saves`, but each storage starts with `before` saves.
+fn rule_violated_after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let count = Arc::new(AtomicU64::new(before));
     for server in ["0", "1", "2"] {
@@ -43,7 +51,7 @@ fn after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str
         invariants.storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
     }
     for server in ["1", "2"] {
-        assert_eq!(invariants.observe(&event(&saved(server, 4, 0, "1:4 2:4"))), None);
+        assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, "1:4 2:4"))), None);
     }
     count.fetch_add(saves, Ordering::Relaxed);
     Some(invariants.observe(&event(&last))?.rule)
@@ -51,29 +59,48 @@ fn after_more_saves(before: u64, saves: u64, last: Value) -> Option<&'static str
 
 /// Returns the rule that is violated if server 0 saves term 4 with a vote for 1, crashes, and
 /// restarts with this state.
-fn comes_up(term: u64, voted_for: Option<u64>, log: &str) -> Option<&'static str> {
+fn rule_violated_by_restart(term: u64, voted_for: Option<u64>, log: &str) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let count = Arc::new(AtomicU64::new(0));
     let shared = count.clone();
     invariants.storage("0", Arc::new(move || shared.load(Ordering::Relaxed).into()));
-    let mut saved = saved("0", 4, 0, "1:4 2:4");
+    let mut saved = save_event("0", 4, 0, "1:4 2:4");
     saved["voted_for"] = json!(1);
     assert_eq!(invariants.observe(&event(&saved)), None);
     count.fetch_add(1, Ordering::Relaxed);
-    let up =
-        raft(("TERM", "comes up"), "0", term, "follower", 0, log, json!({"voted_for": voted_for}));
+    let up = raft_event(
+        ("TERM", "comes up"),
+        "0",
+        term,
+        "follower",
+        0,
+        log,
+        json!({"voted_for": voted_for}),
+    );
     Some(invariants.observe(&event(&up))?.rule)
 }
 
 #[test]
 fn a_server_restarts_with_its_saved_state() {
-    assert_eq!(comes_up(4, Some(1), "1:4 2:4"), None);
-    assert_eq!(comes_up(4, Some(1), ""), None, "all of the log has gone into a snapshot");
-    assert_eq!(comes_up(4, None, "1:4 2:4"), PERSISTED, "the vote is forgotten");
-    assert_eq!(comes_up(4, Some(1), "1:4"), PERSISTED, "an entry is forgotten");
+    assert_eq!(rule_violated_by_restart(4, Some(1), "1:4 2:4"), None);
     assert_eq!(
-        comes_up(5, None, "1:4 2:4"),
-        PERSISTED,
+        rule_violated_by_restart(4, Some(1), ""),
+        None,
+        "all of the log has gone into a snapshot"
+    );
+    assert_eq!(
+        rule_violated_by_restart(4, None, "1:4 2:4"),
+        PERSISTENCE_RULE,
+        "the vote is forgotten"
+    );
+    assert_eq!(
+        rule_violated_by_restart(4, Some(1), "1:4"),
+        PERSISTENCE_RULE,
+        "an entry is forgotten"
+    );
+    assert_eq!(
+        rule_violated_by_restart(5, None, "1:4 2:4"),
+        PERSISTENCE_RULE,
         "the server restarts in a term that it never saved"
     );
 }
@@ -82,20 +109,28 @@ fn a_server_restarts_with_its_saved_state() {
 /// after the crash, or may not yet have saved its new term. Later checks use the log that the
 /// server restarts with.
 #[test]
-fn a_crash_on_threads_may_come_in_the_middle_of_a_step() {
+fn after_a_crash_on_real_threads_the_restart_state_is_not_checked() {
     let after = |on_threads: Option<bool>, term: u64, log: &str| {
         let (mut invariants, saves) = (Invariants::default(), Arc::new(AtomicU64::new(0)));
         for server in ["0", "1"] {
             let saves = saves.clone();
             invariants.storage(server, Arc::new(move || saves.load(Ordering::Relaxed).into()));
         }
-        assert_eq!(invariants.observe(&event(&saved("1", 3, 0, ""))), None);
+        assert_eq!(invariants.observe(&event(&save_event("1", 3, 0, ""))), None);
         saves.store(1, Ordering::Relaxed);
         let events = [
-            raft(("TERM", "newer term seen"), "1", 4, "follower", 0, "", json!({})),
+            raft_event(("TERM", "newer term seen"), "1", 4, "follower", 0, "", json!({})),
             json!({"topic": "CRASH", "event": "crash", "server": "1", "on_threads": on_threads}),
-            raft(("TERM", "comes up"), "1", term, "follower", 0, log, json!({"voted_for": 0})),
-            commit(2),
+            raft_event(
+                ("TERM", "comes up"),
+                "1",
+                term,
+                "follower",
+                0,
+                log,
+                json!({"voted_for": 0}),
+            ),
+            commit_by_majority_event(2),
         ];
         events.iter().position(|next| invariants.observe(&event(next)).is_some())
     };
@@ -116,33 +151,45 @@ fn an_active_server_must_have_saved_before_it_crashes() {
     };
     assert_eq!(crashes(1, 3), None);
     assert_eq!(crashes(0, 0), None, "nothing has happened yet");
-    assert_eq!(crashes(0, 3), PERSISTED);
+    assert_eq!(crashes(0, 3), PERSISTENCE_RULE);
 }
 
 #[test]
 fn persisted_before_answered() {
-    assert_eq!(after_saves(1, elected("0", 4, 0, "")), None);
-    assert_eq!(after_saves(0, elected("0", 4, 0, "")), PERSISTED);
+    assert_eq!(rule_violated_after_saves(1, elected_event("0", 4, 0, "")), None);
+    assert_eq!(rule_violated_after_saves(0, elected_event("0", 4, 0, "")), PERSISTENCE_RULE);
     assert_eq!(
-        after_saves(1, elected("0", 3, 0, "")),
+        rule_violated_after_saves(1, elected_event("0", 3, 0, "")),
         None,
         "the voters have since saved a later term, so their old votes are not known"
     );
-    assert_eq!(after_saves(1, commit(2)), None);
-    assert_eq!(after_saves(0, commit(2)), PERSISTED);
-    assert_eq!(after_saves(1, commit(3)), MAJORITY, "nobody else has entry 3");
-    assert_eq!(after_saves(1, elected("0", 5, 0, "")), MAJORITY, "nobody has voted");
+    assert_eq!(rule_violated_after_saves(1, commit_by_majority_event(2)), None);
+    assert_eq!(rule_violated_after_saves(0, commit_by_majority_event(2)), PERSISTENCE_RULE);
     assert_eq!(
-        after_saves(1, elected("1", 4, 0, "")),
-        MAJORITY,
+        rule_violated_after_saves(1, commit_by_majority_event(3)),
+        MAJORITY_RULE,
+        "nobody else has entry 3"
+    );
+    assert_eq!(
+        rule_violated_after_saves(1, elected_event("0", 5, 0, "")),
+        MAJORITY_RULE,
+        "nobody has voted"
+    );
+    assert_eq!(
+        rule_violated_after_saves(1, elected_event("1", 4, 0, "")),
+        MAJORITY_RULE,
         "the saved votes of this term are for server 0, not for server 1"
     );
-    assert_eq!(after_more_saves(0, 0, elected("0", 4, 0, "")), None, "before Lab 2C nobody saves");
+    assert_eq!(
+        rule_violated_after_more_saves(0, 0, elected_event("0", 4, 0, "")),
+        None,
+        "before Lab 2C nobody saves"
+    );
 }
 
 /// Servers 1 and 2 of three announce a save, after which the storages report `seen`. Returns the
 /// rule that the election of server 0 then violates.
-fn elected_after(seen: [Seen; 3]) -> Option<&'static str> {
+fn rule_violated_by_election(seen: [Seen; 3]) -> Option<&'static str> {
     let mut invariants = Invariants::default();
     let is_later = Arc::new(AtomicBool::new(false));
     for (server, seen) in ["0", "1", "2"].iter().zip(seen) {
@@ -151,24 +198,24 @@ fn elected_after(seen: [Seen; 3]) -> Option<&'static str> {
         invariants.storage(server, Arc::new(now));
     }
     for server in ["1", "2"] {
-        assert_eq!(invariants.observe(&event(&saved(server, 4, 0, ""))), None);
+        assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, ""))), None);
     }
     is_later.store(true, Ordering::Relaxed);
-    Some(invariants.observe(&event(&elected("0", 4, 0, "")))?.rule)
+    Some(invariants.observe(&event(&elected_event("0", 4, 0, "")))?.rule)
 }
 
 #[test]
 fn a_save_counts_when_its_disk_has_it() {
     let on_disk = |durable: u64| Seen { saves: 1, durable: Some(durable) };
-    assert_eq!(elected_after([on_disk(0), on_disk(1), on_disk(1)]), None);
+    assert_eq!(rule_violated_by_election([on_disk(0), on_disk(1), on_disk(1)]), None);
     assert_eq!(
-        elected_after([on_disk(0), on_disk(1), on_disk(0)]),
-        PERSISTED,
+        rule_violated_by_election([on_disk(0), on_disk(1), on_disk(0)]),
+        PERSISTENCE_RULE,
         "one vote is written but not synced"
     );
     assert_eq!(
-        elected_after([1, 0, 0].map(Seen::from)),
-        PERSISTED,
+        rule_violated_by_election([1, 0, 0].map(Seen::from)),
+        PERSISTENCE_RULE,
         "once any server has saved, every server must save its vote before it answers"
     );
 }
@@ -186,12 +233,12 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
         let seen = counts.clone();
         invariants.storage("0", Arc::new(move || storage(&seen)));
         for (saved_term, durable) in [(3, 1), (4, 1)] {
-            assert_eq!(invariants.observe(&event(&saved("0", saved_term, 1, ""))), None);
+            assert_eq!(invariants.observe(&event(&save_event("0", saved_term, 1, ""))), None);
             counts[0].fetch_add(1, Ordering::Relaxed);
             counts[1].store(durable, Ordering::Relaxed);
         }
         assert_eq!(
-            invariants.observe(&event(&saved("0", 5, 1, ""))),
+            invariants.observe(&event(&save_event("0", 5, 1, ""))),
             None,
             "the save of term 5 is announced, but never reaches the disk"
         );
@@ -204,11 +251,12 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
             None,
             "the server may restart in the last term that was synced to its disk"
         );
-        let up = raft(("TERM", "comes up"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
+        let up =
+            raft_event(("TERM", "comes up"), "0", term, "follower", 0, "", json!({"voted_for": 1}));
         Some(invariants.observe(&event(&up))?.rule)
     };
     assert_eq!([3, 4].map(comes_up), [None; 2]);
-    assert_eq!(comes_up(5), PERSISTED, "the server restarts in a term that it never saved");
+    assert_eq!(comes_up(5), PERSISTENCE_RULE, "the server restarts in a term that it never saved");
 }
 
 /// Half of the servers are not a majority, and servers of another group do not count. Two or three
@@ -227,12 +275,12 @@ fn a_majority_is_counted_within_one_group() {
             );
         }
         for server in voters {
-            assert_eq!(invariants.observe(&event(&saved(server, 4, 0, ""))), None);
+            assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, ""))), None);
         }
-        invariants.observe(&event(&elected("0", 4, 0, "")))
+        invariants.observe(&event(&elected_event("0", 4, 0, "")))
     };
     let half = elected_by(&["1"]).expect("two of four");
-    assert!(half.why.ends_with("leads term 4 with 2 of 4 votes: a majority is 3"), "{half:?}");
+    assert!(half.why.ends_with("leads term 4 with 2 of 4 votes, but a majority is 3"), "{half:?}");
     assert_eq!(elected_by(&["1", "2"]), None);
 }
 
@@ -242,7 +290,8 @@ fn a_majority_is_counted_within_one_group() {
 fn a_server_that_announces_no_save_may_restart_in_any_term() {
     let mut invariants = Invariants::default();
     invariants.storage("0", Arc::new(|| Seen::from(1)));
-    let up = raft(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
+    let up =
+        raft_event(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
     assert_eq!(invariants.observe(&event(&up)), None);
 }
 
@@ -259,8 +308,8 @@ fn a_vote_binds_a_server_only_once_it_is_on_disk() {
         };
         invariants.storage("0", Arc::new(seen));
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
-        let vote = |candidate: u64| vote("0", candidate, 4, (0, 0), (0, 0));
-        assert_eq!(invariants.observe(&event(&saved("0", 4, 1, ""))), None);
+        let vote = |candidate: u64| granted_vote_event("0", candidate, 4, (0, 0), (0, 0));
+        assert_eq!(invariants.observe(&event(&save_event("0", 4, 1, ""))), None);
         count.store(1, Ordering::Relaxed);
         for before in [vote(1), crash] {
             assert_eq!(invariants.observe(&event(&before)), None);
@@ -278,7 +327,7 @@ fn a_disk_may_lose_its_newest_snapshot() {
         let mut invariants = Invariants::default();
         invariants.storage("0", Arc::new(move || Seen { saves: 1, durable }));
         let taken = |index: u64| {
-            event(&raft(
+            event(&raft_event(
                 ("SNAP", "taken by the service"),
                 "0",
                 1,
@@ -306,11 +355,11 @@ fn entries_in_a_snapshot_count_for_a_majority() {
         let count = count.clone();
         invariants.storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
     }
-    let mut discarded = saved("1", 4, 0, "");
+    let mut discarded = save_event("1", 4, 0, "");
     discarded["commit"] = json!(2);
     assert_eq!(invariants.observe(&event(&discarded)), None);
     count.fetch_add(1, Ordering::Relaxed);
     let more = json!({"index": 2, "entry_term": 4});
-    let commit = raft(("COMMIT", "by majority"), "0", 4, "leader", 2, "1:4 2:4", more);
+    let commit = raft_event(("COMMIT", "by majority"), "0", 4, "leader", 2, "1:4 2:4", more);
     assert_eq!(invariants.observe(&event(&commit)), None);
 }
