@@ -64,7 +64,7 @@ struct CompoundFieldSerializer<'r>(&'r mut dyn Reader);
 
 impl<'r> FieldSerializer<'r> {
     /// Passes this field to the reader as a primitive value.
-    fn value(self, value: Value<'_>) -> Result<(), fmt::Error> {
+    fn emit_primitive(self, value: Value<'_>) -> Result<(), fmt::Error> {
         self.reader.value(self.name, value);
         Ok(())
     }
@@ -76,7 +76,7 @@ impl<'r> FieldSerializer<'r> {
     }
 
     /// Replaces the name of the field with the name of its enum variant.
-    fn named_after_variant(self, name: &'static str) -> FieldSerializer<'r> {
+    fn with_variant_name(self, name: &'static str) -> FieldSerializer<'r> {
         FieldSerializer { reader: self.reader, name }
     }
 }
@@ -101,7 +101,7 @@ impl CompoundFieldSerializer<'_> {
 macro_rules! values {
     ($($method:ident $type:ty => $value:expr;)*) => {
         $(fn $method(self, value: $type) -> Result<(), fmt::Error> {
-            self.value($value(value))
+            self.emit_primitive($value(value))
         })*
     };
 }
@@ -134,11 +134,11 @@ impl<'r> Serializer for FieldSerializer<'r> {
     }
 
     fn serialize_char(self, value: char) -> Result<(), fmt::Error> {
-        self.value(Value::Text(value.encode_utf8(&mut [0; 4])))
+        self.emit_primitive(Value::Text(value.encode_utf8(&mut [0; 4])))
     }
 
     fn serialize_none(self) -> Result<(), fmt::Error> {
-        self.value(Value::Nothing)
+        self.emit_primitive(Value::Nothing)
     }
 
     fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<(), fmt::Error> {
@@ -146,11 +146,11 @@ impl<'r> Serializer for FieldSerializer<'r> {
     }
 
     fn serialize_unit(self) -> Result<(), fmt::Error> {
-        self.value(Value::Nothing)
+        self.emit_primitive(Value::Nothing)
     }
 
     fn serialize_unit_struct(self, _: &'static str) -> Result<(), fmt::Error> {
-        self.value(Value::Nothing)
+        self.emit_primitive(Value::Nothing)
     }
 
     fn serialize_unit_variant(
@@ -159,7 +159,7 @@ impl<'r> Serializer for FieldSerializer<'r> {
         _: u32,
         variant: &'static str,
     ) -> Result<(), fmt::Error> {
-        self.value(Value::Text(variant))
+        self.emit_primitive(Value::Text(variant))
     }
 
     fn serialize_newtype_struct<T: Serialize + ?Sized>(
@@ -177,7 +177,7 @@ impl<'r> Serializer for FieldSerializer<'r> {
         variant: &'static str,
         value: &T,
     ) -> Result<(), fmt::Error> {
-        value.serialize(self.named_after_variant(variant))
+        value.serialize(self.with_variant_name(variant))
     }
 
     fn serialize_seq(self, _: Option<usize>) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
@@ -203,7 +203,7 @@ impl<'r> Serializer for FieldSerializer<'r> {
         variant: &'static str,
         _: usize,
     ) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
-        self.named_after_variant(variant).begin_compound(false)
+        self.with_variant_name(variant).begin_compound(false)
     }
 
     fn serialize_map(self, _: Option<usize>) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
@@ -225,7 +225,7 @@ impl<'r> Serializer for FieldSerializer<'r> {
         variant: &'static str,
         _: usize,
     ) -> Result<CompoundFieldSerializer<'r>, fmt::Error> {
-        self.named_after_variant(variant).begin_compound(false)
+        self.with_variant_name(variant).begin_compound(false)
     }
 
     /// Returns false, so that types serialize as they do for the binary encoding.

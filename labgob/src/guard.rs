@@ -58,7 +58,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
 
     #[inline]
     fn deserialize_u8<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, UnlocatedDecodeError> {
-        visitor.visit_u8(self.byte()?)
+        visitor.visit_u8(self.read_byte()?)
     }
 
     #[inline]
@@ -66,7 +66,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         visitor: V,
     ) -> Result<V::Value, UnlocatedDecodeError> {
-        visitor.visit_borrowed_str(self.str()?)
+        visitor.visit_borrowed_str(self.read_str()?)
     }
 
     #[inline]
@@ -82,7 +82,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         visitor: V,
     ) -> Result<V::Value, UnlocatedDecodeError> {
-        visitor.visit_borrowed_bytes(self.bytes()?)
+        visitor.visit_borrowed_bytes(self.read_byte_string()?)
     }
 
     #[inline]
@@ -98,9 +98,9 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         self,
         visitor: V,
     ) -> Result<V::Value, UnlocatedDecodeError> {
-        match self.byte()? {
+        match self.read_byte()? {
             0 => visitor.visit_none(),
-            1 => self.nested(|reader| visitor.visit_some(reader)),
+            1 => self.run_one_level_deeper(|reader| visitor.visit_some(reader)),
             byte => Err(UnlocatedDecodeError::invalid(format!(
                 "{byte} is neither None (0) nor Some (1)"
             ))),
@@ -185,7 +185,7 @@ impl<'de> Deserializer<'de> for &mut Reader<'de> {
         _variants: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, UnlocatedDecodeError> {
-        self.nested(|reader| visitor.visit_enum(Variant { reader }))
+        self.run_one_level_deeper(|reader| visitor.visit_enum(Variant { reader }))
     }
 
     #[inline]
@@ -239,8 +239,8 @@ impl<'de> LengthPrefixedAccess<'_, 'de> {
         reader: &mut Reader<'de>,
         visit: impl FnOnce(&mut LengthPrefixedAccess<'_, 'de>) -> Result<T, UnlocatedDecodeError>,
     ) -> Result<T, UnlocatedDecodeError> {
-        let len = reader.sequence_len()?;
-        reader.nested(|reader| {
+        let len = reader.read_sequence_length()?;
+        reader.run_one_level_deeper(|reader| {
             let promised = reader.reserve_elements(len);
             let mut elements = LengthPrefixedAccess { reader, left: len, promised, entry_start: 0 };
             let value = visit(&mut elements)?;
@@ -258,7 +258,7 @@ impl<'de> LengthPrefixedAccess<'_, 'de> {
 
     /// Subtracts one from the number of elements left. Returns false if none was left.
     #[inline]
-    fn count_off_element(&mut self) -> bool {
+    fn try_decrement_remaining(&mut self) -> bool {
         if self.left == 0 {
             return false;
         }
@@ -290,7 +290,7 @@ impl<'de> SeqAccess<'de> for &mut LengthPrefixedAccess<'_, 'de> {
         &mut self,
         seed: S,
     ) -> Result<Option<S::Value>, UnlocatedDecodeError> {
-        if !self.count_off_element() {
+        if !self.try_decrement_remaining() {
             return Ok(None);
         }
         let before = self.reader.remaining();
@@ -313,7 +313,7 @@ impl<'de> MapAccess<'de> for &mut LengthPrefixedAccess<'_, 'de> {
         &mut self,
         seed: S,
     ) -> Result<Option<S::Value>, UnlocatedDecodeError> {
-        if !self.count_off_element() {
+        if !self.try_decrement_remaining() {
             return Ok(None);
         }
         self.entry_start = self.reader.remaining();

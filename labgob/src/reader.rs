@@ -44,7 +44,7 @@ impl<'de> Reader<'de> {
     }
 
     /// Returns the number of bytes that were unread at the start of the current item.
-    pub(crate) fn remaining_at_item(&self) -> usize {
+    pub(crate) fn unread_bytes_at_item_start(&self) -> usize {
         self.item_rest
     }
 
@@ -59,7 +59,7 @@ impl<'de> Reader<'de> {
 
     /// Reads one raw byte. This is a fast path, because a `Vec<u8>` is decoded byte by byte.
     #[inline]
-    pub(crate) fn byte(&mut self) -> Result<u8, UnlocatedDecodeError> {
+    pub(crate) fn read_byte(&mut self) -> Result<u8, UnlocatedDecodeError> {
         self.item_rest = self.rest.len();
         let (&byte, rest) =
             self.rest.split_first().ok_or_else(|| UnlocatedDecodeError::truncated(1))?;
@@ -69,7 +69,7 @@ impl<'de> Reader<'de> {
 
     /// Reads a length-prefixed byte string. It is borrowed from the input, so a false length
     /// allocates nothing.
-    pub(crate) fn bytes(&mut self) -> Result<&'de [u8], UnlocatedDecodeError> {
+    pub(crate) fn read_byte_string(&mut self) -> Result<&'de [u8], UnlocatedDecodeError> {
         let claimed = self.decode_primitive::<u64>()?;
         let split = usize::try_from(claimed).ok().and_then(|len| self.rest.split_at_checked(len));
         let (bytes, rest) = split
@@ -78,15 +78,15 @@ impl<'de> Reader<'de> {
         Ok(bytes)
     }
 
-    pub(crate) fn str(&mut self) -> Result<&'de str, UnlocatedDecodeError> {
-        let bytes = self.bytes()?;
+    pub(crate) fn read_str(&mut self) -> Result<&'de str, UnlocatedDecodeError> {
+        let bytes = self.read_byte_string()?;
         std::str::from_utf8(bytes)
             .map_err(|error| UnlocatedDecodeError::invalid(format!("text is not UTF-8: {error}")))
     }
 
     /// Reads the length prefix of a sequence or map, and checks that it is plausible. Every element
     /// takes at least one byte, except for a limited number of zero-sized ones.
-    pub(crate) fn sequence_len(&mut self) -> Result<usize, UnlocatedDecodeError> {
+    pub(crate) fn read_sequence_length(&mut self) -> Result<usize, UnlocatedDecodeError> {
         let claimed = self.decode_primitive::<u64>()?;
         match usize::try_from(claimed) {
             Ok(len) if len <= self.rest.len().max(EMPTY_ELEMENTS_MAX) => Ok(len),
@@ -123,7 +123,7 @@ impl<'de> Reader<'de> {
 
     /// Runs `body` one nesting level deeper.
     #[inline]
-    pub(crate) fn nested<T>(
+    pub(crate) fn run_one_level_deeper<T>(
         &mut self,
         body: impl FnOnce(&mut Self) -> Result<T, UnlocatedDecodeError>,
     ) -> Result<T, UnlocatedDecodeError> {

@@ -33,7 +33,7 @@ pub fn check_round_trip<T>(value: &T) -> bool
 where
     T: Serialize + DeserializeOwned + PartialEq + Debug,
 {
-    let complaint = match after_round_trip(value) {
+    let complaint = match encode_and_decode(value) {
         Ok(back) if back == *value => return true,
         Ok(back) => format!("{value:?} came back as {back:?}"),
         Err(reason) => reason,
@@ -43,7 +43,7 @@ where
 }
 
 /// Encodes `value` and decodes it again. Returns the decoded value, or the error's message.
-fn after_round_trip<T: Serialize + DeserializeOwned>(value: &T) -> Result<T, String> {
+fn encode_and_decode<T: Serialize + DeserializeOwned>(value: &T) -> Result<T, String> {
     let bytes = crate::encode(value).map_err(|error| error.to_string())?;
     crate::decode(&bytes).map_err(|error| error.to_string())
 }

@@ -143,7 +143,10 @@ impl<'a> Decoder<'a> {
         reader: &Reader<'_>,
         type_name: &'static str,
     ) -> DecodeError {
-        fault.with_type_and_position(type_name, self.bytes.len() - reader.remaining_at_item())
+        fault.with_type_and_position(
+            type_name,
+            self.bytes.len() - reader.unread_bytes_at_item_start(),
+        )
     }
 
     /// Returns the number of unread bytes.

@@ -26,15 +26,15 @@ impl Random {
     }
 
     /// Returns a random number below `bound`, or 0 if `bound` is 0.
-    fn below(&mut self, bound: usize) -> usize {
+    fn number_below(&mut self, bound: usize) -> usize {
         (self.next() % bound.max(1) as u64) as usize
     }
 
     fn bytes(&mut self, len_max: usize) -> Vec<u8> {
-        let len = self.below(len_max + 1);
+        let len = self.number_below(len_max + 1);
         // Small bytes are valid lengths, variants and booleans, so they reach deeper into the
         // decoder.
-        let mask = if self.below(2) == 0 { 0xFF } else { 0x03 };
+        let mask = if self.number_below(2) == 0 { 0xFF } else { 0x03 };
         (0..len).map(|_| self.next() as u8 & mask).collect()
     }
 }
@@ -106,8 +106,8 @@ fn fuzz_targets() -> Vec<FuzzTarget> {
 
 /// Returns a huge integer, which acts as a false length prefix wherever it is inserted.
 fn huge_length(random: &mut Random) -> Vec<u8> {
-    let value = random.next() >> random.below(64);
-    match random.below(3) {
+    let value = random.next() >> random.number_below(64);
+    match random.number_below(3) {
         0 => [&[251], &(value as u16).to_le_bytes()[..]].concat(),
         1 => [&[252], &(value as u32).to_le_bytes()[..]].concat(),
         _ => [&[253], &value.to_le_bytes()[..]].concat(),
@@ -115,18 +115,18 @@ fn huge_length(random: &mut Random) -> Vec<u8> {
 }
 
 fn damage(bytes: &mut Vec<u8>, random: &mut Random) {
-    let at = random.below(bytes.len());
-    match random.below(6) {
-        0 if !bytes.is_empty() => bytes[at] ^= 1 << random.below(8),
+    let at = random.number_below(bytes.len());
+    match random.number_below(6) {
+        0 if !bytes.is_empty() => bytes[at] ^= 1 << random.number_below(8),
         1 if !bytes.is_empty() => bytes[at] = random.next() as u8,
         2 => bytes.truncate(at),
         3 => bytes.extend(random.bytes(20)),
         4 => {
-            let end = (at + random.below(3)).min(bytes.len());
+            let end = (at + random.number_below(3)).min(bytes.len());
             bytes.splice(at..end, huge_length(random));
         }
         _ => {
-            let end = (at + random.below(8)).min(bytes.len());
+            let end = (at + random.number_below(8)).min(bytes.len());
             let insert = random.bytes(8);
             bytes.splice(at..end, insert);
         }
@@ -135,11 +135,11 @@ fn damage(bytes: &mut Vec<u8>, random: &mut Random) {
 
 /// Returns an input without a tag: random bytes, or a valid encoding with up to three corruptions.
 fn random_input(targets: &[FuzzTarget], random: &mut Random) -> Vec<u8> {
-    if random.below(8) == 0 {
+    if random.number_below(8) == 0 {
         return random.bytes(64);
     }
-    let mut bytes = targets[random.below(targets.len())].body.clone();
-    for _ in 0..random.below(4) {
+    let mut bytes = targets[random.number_below(targets.len())].body.clone();
+    for _ in 0..random.number_below(4) {
         damage(&mut bytes, random);
     }
     bytes
@@ -186,9 +186,9 @@ fn a_million_random_inputs_cause_no_panic() {
     for _ in 0..INPUT_COUNT {
         let body = random_input(&targets, &mut random);
         for _ in 0..2 {
-            let target = &targets[random.below(targets.len())];
+            let target = &targets[random.number_below(targets.len())];
             // Use the right tag most of the time, or no input would get past the first four bytes.
-            let tag = if random.below(50) == 0 { [0; 4] } else { target.tag };
+            let tag = if random.number_below(50) == 0 { [0; 4] } else { target.tag };
             let bytes = [&tag, &body[..]].concat();
             tally.count((target.attempt)(&bytes), bytes.len());
         }

@@ -307,7 +307,7 @@ fn record_sent(state: &State, call: &Call, method: &str, contents: Option<&dyn C
 /// Records that a request has arrived and its handler is starting.
 fn record_arrived(shared: &Shared, call: &Call, how: &str) {
     trace!(target: "labrpc", topic = "NET", call = call.id, "{how}");
-    show_to_reader(shared, call.end, &call.bytes, false);
+    pass_to_trace_reader(shared, call.end, &call.bytes, false);
     if let Some(listener) = &call.listener {
         listener.arrives(call.id);
     }
@@ -328,14 +328,14 @@ fn record_answered(call: &mut Call, is_heard: bool) {
 /// Records that the reply has reached the caller.
 fn record_returned(shared: &Shared, call: &Call, reply: &[u8]) {
     trace!(target: "labrpc", topic = "NET", call = call.id, bytes = reply.len(), "return");
-    show_to_reader(shared, call.end, reply, true);
+    pass_to_trace_reader(shared, call.end, reply, true);
     if let Some(listener) = &call.listener {
         listener.returns(call.id);
     }
 }
 
 /// Passes a message that has arrived to the network's reader, if the run is being traced.
-fn show_to_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: bool) {
+fn pass_to_trace_reader(shared: &Shared, end: usize, bytes: &[u8], is_reply: bool) {
     if !is_tracing_enabled() {
         return;
     }

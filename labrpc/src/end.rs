@@ -77,7 +77,7 @@ impl End {
         delivery::send(
             shared,
             *end,
-            service_of(method),
+            service_name_of(method),
             tarpc::context::current(),
             (method, None),
             request,
@@ -191,7 +191,7 @@ where
     /// labrpc, these are programming errors.
     pub async fn ask(&self, context: Context, request: impl Borrow<Req>) -> Result<Resp, RpcError> {
         let asked = request.borrow();
-        let service = self.service.get_or_init(|| service_of(asked.name())).clone();
+        let service = self.service.get_or_init(|| service_name_of(asked.name())).clone();
         // Encode the request before queuing it, so that caller and handler never share memory.
         let bytes = labgob::encode(asked)
             .unwrap_or_else(|e| panic!("labrpc: cannot encode {}: {e}", asked.name()));
@@ -225,6 +225,6 @@ where
 }
 
 /// Returns the service part of `Service.method`, which ends at the last dot.
-fn service_of(request_name: &str) -> Arc<str> {
+fn service_name_of(request_name: &str) -> Arc<str> {
     request_name.rsplit_once('.').map_or(request_name, |(service, _)| service).into()
 }

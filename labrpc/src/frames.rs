@@ -54,7 +54,7 @@ pub struct LastProgress(Arc<Mutex<Option<Instant>>>);
 impl LastProgress {
     /// Returns the time of the last progress, or `None` if there has been none.
     #[cfg(feature = "tcp")]
-    pub(crate) fn last(&self) -> Option<Instant> {
+    pub(crate) fn time(&self) -> Option<Instant> {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

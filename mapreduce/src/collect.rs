@@ -72,7 +72,7 @@ impl Collector {
     }
 
     /// Merges the values that have only been counted. Call this after the last pair is emitted.
-    fn settle(&mut self) {
+    fn merge_counted_values(&mut self) {
         let (Some(combine), Some((_, common))) = (self.combiner, &self.common) else { return };
         for entry in
             self.short.values_mut().chain(self.long.values_mut()).filter(|entry| entry.common > 0)
@@ -84,7 +84,7 @@ impl Collector {
 
     /// Returns the groups of each of `count` partitions, sorted by key.
     pub(crate) fn partitions(&mut self, count: u32) -> Vec<Vec<Group<'_>>> {
-        self.settle();
+        self.merge_counted_values();
         let mut partitions = vec![Vec::new(); count as usize];
         for (key, values) in &self.groups {
             partitions[partition(key, count) as usize].push((&**key, values));

@@ -181,7 +181,7 @@ impl Service {
     }
 
     /// Wakes the async tasks that wait for a change of the state.
-    fn changed(&self) {
+    fn notify_state_changed(&self) {
         self.changes.send_modify(|count| *count = count.wrapping_add(1));
     }
 
@@ -209,7 +209,7 @@ impl Service {
             self.serve_worker(process, wire).await;
         }
         self.state().connections -= 1;
-        self.changed();
+        self.notify_state_changed();
     }
 
     /// Serves one worker until it disconnects. A closed connection means that the worker is gone,
@@ -222,7 +222,7 @@ impl Service {
             state.next_worker += 1;
             state.next_worker
         };
-        self.changed();
+        self.notify_state_changed();
         let handler = WorkerRpcHandler { service: Arc::clone(self), worker, process };
         let requests =
             BaseChannel::with_defaults(transport(wire, REQUEST, REPLY)).execute(handler.serve());
@@ -248,7 +248,7 @@ impl Service {
             state.seconds = self.start.elapsed().as_secs_f64();
         }
         drop(state);
-        self.changed();
+        self.notify_state_changed();
     }
 
     /// Shows the job's progress until the job is over.
@@ -316,7 +316,7 @@ impl Service {
     /// exit once the job has ended. While there is nothing to do, this waits for a change or for
     /// the next deadline. After `WAIT_MAX` it tells the worker to wait, and the worker asks again.
     /// After assigning a task, it must notify everything that waits for a change
-    /// (`Service::changed`). The scheduler's time is the time elapsed since `start`.
+    /// (`Service::notify_state_changed`). The scheduler's time is the time elapsed since `start`.
     async fn order(&self, worker: WorkerId) -> Order {
         let latest = Instant::now() + WAIT_MAX;
         loop {
@@ -332,7 +332,7 @@ impl Service {
                 let now = self.start.elapsed();
                 if let Assignment::Run(task) = state.scheduler.assign(worker, now) {
                     drop(state);
-                    self.changed();
+                    self.notify_state_changed();
                     return Order::Run(self.job.order(task));
                 }
                 state.scheduler.next_deadline(now).map(|at| self.start + at)

@@ -73,7 +73,7 @@ impl Job {
             ownership::make_room()?;
         }
         self.adopt_files_of_earlier_release(done, place)?;
-        Ok(still_done(done, self.plan.reduces, place, Path::exists))
+        Ok(tasks_with_intact_files(done, self.plan.reduces, place, Path::exists))
     }
 
     /// Takes over the files of a job that an earlier release started. That release kept
@@ -200,7 +200,7 @@ fn can_resume(saved: &Saved) -> bool {
 /// Returns the tasks in `done` whose files all exist. Intermediate files are not required once all
 /// reduce tasks are done, because a coordinator may have died while removing them and there may be
 /// no worker left to recreate them.
-fn still_done(
+fn tasks_with_intact_files(
     done: &[Task],
     reduces: u32,
     place: &Workplace,
@@ -222,7 +222,9 @@ mod tests {
     /// Returns the tasks that still count as done after the files in `lost` have disappeared.
     fn done_tasks_after_losing(lost: &[&str]) -> Vec<Task> {
         let place = Workplace::of(Path::new(""), 1);
-        still_done(&ALL_TASKS, 2, &place, |path| !lost.iter().any(|lost| path.ends_with(lost)))
+        tasks_with_intact_files(&ALL_TASKS, 2, &place, |path| {
+            !lost.iter().any(|lost| path.ends_with(lost))
+        })
     }
 
     /// Another job's files are never mistaken for this job's. The test uses checkpoints of a job

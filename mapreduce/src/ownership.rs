@@ -42,7 +42,7 @@ pub(crate) fn mark(file: &Path, target: &Path) {
             target,
             &found,
             SystemTime::now(),
-            &place(target, &found),
+            &inode_numbers_text(target, &found),
         ))
     });
     // If marking fails, later jobs rename the file as if it were the user's.
@@ -62,11 +62,11 @@ pub(crate) fn is_of_a_job(path: &Path) -> bool {
     // file with such a checksum is assumed to have been moved if its inode changed long after its
     // contents.
     let is_older = || has_mark("") && found.ctime() <= found.mtime() + 1;
-    found.is_file() && !is_copy && (has_mark(&place(path, &found)) || is_older())
+    found.is_file() && !is_copy && (has_mark(&inode_numbers_text(path, &found)) || is_older())
 }
 
 /// Returns the inode numbers of the file and of its directory, as text for the checksum.
-fn place(path: &Path, found: &Metadata) -> String {
+fn inode_numbers_text(path: &Path, found: &Metadata) -> String {
     let folder = parent_of(path).metadata().map_or(0, |folder| folder.ino());
     format!(" {} {folder}", found.ino())
 }
@@ -112,7 +112,7 @@ fn rename_user_file(path: &Path) -> Result<()> {
 
 /// The kinds of file name that a job uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Name {
+enum FileNameKind {
     /// An output file, such as `mr-out-7`.
     Result,
     /// An intermediate file, such as `mr-3-7`.
@@ -121,17 +121,17 @@ enum Name {
 
 /// Classifies a file name. Returns `None` for names such as `mr-out-final`, `mr-out-07` and
 /// `mr-2024-12-notes`.
-fn classify_file_name(name: &str) -> Option<Name> {
+fn classify_file_name(name: &str) -> Option<FileNameKind> {
     let is_number = |text: &str| text.parse::<u32>().is_ok_and(|number| number.to_string() == text);
     match name.strip_prefix("mr-")?.split_once('-')? {
-        ("out", reduce) if is_number(reduce) => Some(Name::Result),
-        (map, reduce) if is_number(map) && is_number(reduce) => Some(Name::Intermediate),
+        ("out", reduce) if is_number(reduce) => Some(FileNameKind::Result),
+        (map, reduce) if is_number(map) && is_number(reduce) => Some(FileNameKind::Intermediate),
         _ => None,
     }
 }
 
 /// Returns the files in the working directory whose names a job could have chosen.
-fn find_files_with_job_names() -> Result<Vec<(PathBuf, Name)>> {
+fn find_files_with_job_names() -> Result<Vec<(PathBuf, FileNameKind)>> {
     let mut found = Vec::new();
     for entry in fs::read_dir(".").context("cannot list the working directory")? {
         let path = PathBuf::from(entry?.file_name());
@@ -145,7 +145,7 @@ fn find_files_with_job_names() -> Result<Vec<(PathBuf, Name)>> {
 pub(crate) fn check_inputs(inputs: &[Input]) -> Result<()> {
     let in_danger = find_files_with_job_names()?
         .into_iter()
-        .filter(|(path, name)| *name == Name::Result || is_of_a_job(path));
+        .filter(|(path, name)| *name == FileNameKind::Result || is_of_a_job(path));
     // Compare canonical paths, because an input may be a link or be written as `./mr-out-0`.
     let in_danger: Vec<PathBuf> =
         in_danger.filter_map(|(path, _)| path.canonicalize().ok()).collect();
@@ -170,7 +170,7 @@ pub(crate) fn make_room() -> Result<()> {
     for (path, name) in find_files_with_job_names()? {
         if is_of_a_job(&path) {
             fs::remove_file(&path).with_context(|| format!("cannot remove {}", path.display()))?;
-        } else if name == Name::Result {
+        } else if name == FileNameKind::Result {
             rename_user_file(&path)?;
         }
     }
@@ -185,7 +185,7 @@ mod tests {
     fn only_names_that_a_job_could_write_are_parsed() {
         assert_eq!(
             ["mr-out-12", "mr-3-0"].map(classify_file_name),
-            [Some(Name::Result), Some(Name::Intermediate)]
+            [Some(FileNameKind::Result), Some(FileNameKind::Intermediate)]
         );
         let others = [
             "mr-out-final",

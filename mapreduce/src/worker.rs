@@ -94,7 +94,7 @@ async fn run_with_app_name(
     let worker =
         Worker { runner, options, over: AtomicBool::new(false), missed: AtomicU64::new(0) };
     let worker = Arc::new(worker);
-    futures::future::try_join_all((0..tasks.get()).map(|_| Arc::clone(&worker).work()))
+    futures::future::try_join_all((0..tasks.get()).map(|_| Arc::clone(&worker).run_task_loop()))
         .await
         .map(drop)
 }
@@ -110,7 +110,7 @@ struct Worker {
 }
 
 /// How a connection ended.
-enum End {
+enum ConnectionOutcome {
     /// The job is done.
     Done,
     /// The coordinator has gone.
@@ -120,7 +120,7 @@ enum End {
 impl Worker {
     /// Runs one of the worker's task loops. Each loop has its own connection and runs one task at a
     /// time.
-    async fn work(self: Arc<Self>) -> Result<()> {
+    async fn run_task_loop(self: Arc<Self>) -> Result<()> {
         let mut known = false;
         // The report of a finished task that has not been delivered yet. It is kept so that a
         // restarted coordinator does not have the task run again.
@@ -128,14 +128,14 @@ impl Worker {
         while let Some(client) = self.find_coordinator(known).await? {
             known = true;
             match self.serve(&client, &mut unsent).await? {
-                End::Done => {
+                ConnectionOutcome::Done => {
                     self.over.store(true, Ordering::Relaxed);
                     return Ok(());
                 }
                 // Usually the coordinator has exited because the job is done. Only `--retry` makes
                 // the worker wait for a restart.
-                End::Lost if self.options.retry.is_zero() => return Ok(()),
-                End::Lost => {}
+                ConnectionOutcome::Lost if self.options.retry.is_zero() => return Ok(()),
+                ConnectionOutcome::Lost => {}
             }
         }
         Ok(())
@@ -192,11 +192,11 @@ impl Worker {
         self: &Arc<Self>,
         client: &CoordinatorClient,
         unsent: &mut Option<Report>,
-    ) -> Result<End> {
+    ) -> Result<ConnectionOutcome> {
         loop {
             if let Some(report) = unsent.clone() {
                 if client.report(context_with_long_deadline(), report).await.is_err() {
-                    return Ok(End::Lost);
+                    return Ok(ConnectionOutcome::Lost);
                 }
                 if let Some(Report { result: Err(reason), .. }) = unsent.take() {
                     bail!("{reason}");
@@ -205,9 +205,9 @@ impl Worker {
             match client.ask(context_with_long_deadline()).await {
                 Ok(Order::Run(order)) => *unsent = self.do_task(order).await?,
                 Ok(Order::Wait) => {}
-                Ok(Order::Exit { failure: None }) => return Ok(End::Done),
+                Ok(Order::Exit { failure: None }) => return Ok(ConnectionOutcome::Done),
                 Ok(Order::Exit { failure: Some(reason) }) => bail!("the job has failed: {reason}"),
-                Err(_) => return Ok(End::Lost),
+                Err(_) => return Ok(ConnectionOutcome::Lost),
             }
         }
     }

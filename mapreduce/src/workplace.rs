@@ -29,7 +29,7 @@ const JOB_ID_HEX_DIGITS: usize = 16;
 /// A file in the directory that the job keeps locked while it runs.
 const LOCK_FILE: &str = "lock";
 /// The contents of the lock file, which identify the directory to users and to the next job.
-const PURPOSE: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
+const LOCK_FILE_CONTENTS: &str = "Files of a MapReduce job. If it was killed, the next job in the directory above removes them.\n";
 /// The subdirectory for intermediate files.
 const INTERMEDIATE_FOLDER: &str = "intermediate";
 /// The file that records the size and modification time of each input, as the coordinator saw them.
@@ -224,7 +224,7 @@ fn create_and_lock_folder(own: &Path) -> std::io::Result<File> {
         lock.lock()?;
         if path.exists() {
             if lock.metadata()?.len() == 0 {
-                lock.write_all(PURPOSE.as_bytes())?;
+                lock.write_all(LOCK_FILE_CONTENTS.as_bytes())?;
             }
             return Ok(lock);
         }
@@ -255,9 +255,10 @@ fn remove_if_dead(own: &Path) -> std::io::Result<()> {
         return Ok(());
     };
     let mut received = String::new();
-    // Accept any prefix of `PURPOSE`, because the job may have died while writing the lock file.
+    // Accept any prefix of `LOCK_FILE_CONTENTS`, because the job may have died while writing the
+    // lock file.
     let is_ours = std::io::Read::read_to_string(&mut lock, &mut received).is_ok()
-        && PURPOSE.starts_with(&received);
+        && LOCK_FILE_CONTENTS.starts_with(&received);
     if is_ours && lock.try_lock().is_ok() { remove_job_folder(own) } else { Ok(()) }
 }
 
@@ -292,9 +293,11 @@ mod tests {
     #[test]
     fn only_a_jobs_folder_is_removed() {
         let folder = tempfile::tempdir().expect("a folder");
-        for (job, received, is_removed) in
-            [(1, PURPOSE, true), (2, &PURPOSE[..9], true), (3, "my key", false)]
-        {
+        for (job, received, is_removed) in [
+            (1, LOCK_FILE_CONTENTS, true),
+            (2, &LOCK_FILE_CONTENTS[..9], true),
+            (3, "my key", false),
+        ] {
             let own = folder.path().join(folder_name(job));
             fs::create_dir(&own).expect("a new folder");
             fs::write(own.join(LOCK_FILE), received).expect("the write succeeds");

@@ -55,14 +55,14 @@ impl Directory {
         Process(command.spawn().unwrap())
     }
 
-    fn worker(&self, app: &str) -> Process {
+    fn start_worker(&self, app: &str) -> Process {
         self.start(WORKER, &[app, "--threads=1", "--retry=20"])
     }
 
     /// Starts a worker, and waits until it has stopped in its first map task.
-    fn stopped_worker(&self) -> Process {
+    fn start_worker_and_wait_until_stopped(&self) -> Process {
         self.write("mr-worker-stop-map", "");
-        let worker = self.worker("stop");
+        let worker = self.start_worker("stop");
         let status = waitpid(worker.pid(), Some(WaitPidFlag::WUNTRACED)).unwrap();
         assert!(matches!(status, WaitStatus::Stopped(..)), "{status:?}");
         worker
@@ -88,7 +88,7 @@ impl Process {
 
     /// Waits for the exit status `code`, and returns the standard error output.
     #[track_caller]
-    fn exits_with(mut self, code: i32) -> String {
+    fn expect_exit_code(mut self, code: i32) -> String {
         // The limit only keeps a failing test from hanging.
         for _ in 0..6000 {
             if let Some(status) = self.0.try_wait().unwrap() {
@@ -103,8 +103,8 @@ impl Process {
     }
 
     #[track_caller]
-    fn fails_with(self, message: &str) {
-        let errors = self.exits_with(1);
+    fn expect_failure(self, message: &str) {
+        let errors = self.expect_exit_code(1);
         assert!(errors.contains(message), "{message:?} is missing in: {errors}");
     }
 }
@@ -127,7 +127,7 @@ fn a_path_that_depends_on_the_process_is_refused() {
     for path in ["/dev/stdin", "/dev/fd/0", "link"].into_iter().chain(on_linux) {
         let input = File::open(directory.path("a")).unwrap().into();
         let coordinator = directory.start_with_input(COORDINATOR, &[path], input);
-        coordinator.fails_with(&format!("{path} names a different file in each process"));
+        coordinator.expect_failure(&format!("{path} names a different file in each process"));
     }
 }
 
@@ -137,8 +137,8 @@ fn ordinary_links_are_followed() {
     symlink(".", directory.path("here")).unwrap();
     symlink("here/a", directory.path("link")).unwrap();
     let coordinator = directory.start(COORDINATOR, &["link", "here/here/b"]);
-    directory.worker("wc").exits_with(0);
-    coordinator.exits_with(0);
+    directory.start_worker("wc").expect_exit_code(0);
+    coordinator.expect_exit_code(0);
     assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
 
@@ -146,11 +146,11 @@ fn ordinary_links_are_followed() {
 fn a_file_without_fixed_contents_is_refused() {
     let directory = Directory::new();
     mkfifo(&directory.path("pipe"), Mode::S_IRWXU).unwrap();
-    directory.start(COORDINATOR, &["pipe"]).fails_with("not a regular file");
+    directory.start(COORDINATOR, &["pipe"]).expect_failure("not a regular file");
     if cfg!(target_os = "linux") {
         directory
             .start(COORDINATOR, &["/proc/version"])
-            .fails_with("does not have the size that it reports");
+            .expect_failure("does not have the size that it reports");
     }
 }
 
@@ -163,10 +163,10 @@ fn an_input_that_changes_fails_the_job() {
         let file = File::options().write(true).open(directory.path("b")).unwrap();
         file.set_modified(std::time::UNIX_EPOCH).unwrap();
         let coordinator = directory.start(COORDINATOR, &["a", "b"]);
-        let worker = directory.stopped_worker();
+        let worker = directory.start_worker_and_wait_until_stopped();
         directory.write("b", text);
         kill(worker.pid(), Signal::SIGCONT).unwrap();
-        coordinator.fails_with("b has changed since the job began");
+        coordinator.expect_failure("b has changed since the job began");
         assert_eq!(directory.sorted_output_lines(), [""; 0]);
     }
 }
@@ -175,10 +175,12 @@ fn an_input_that_changes_fails_the_job() {
 fn a_worker_with_another_application_is_refused() {
     let directory = Directory::new();
     let coordinator = directory.start(COORDINATOR, &["a", "b"]);
-    let first = directory.stopped_worker();
-    directory.worker("indexer").fails_with("this job runs `stop`, but this worker runs `indexer`");
+    let first = directory.start_worker_and_wait_until_stopped();
+    directory
+        .start_worker("indexer")
+        .expect_failure("this job runs `stop`, but this worker runs `indexer`");
     kill(first.pid(), Signal::SIGCONT).unwrap();
-    coordinator.exits_with(0);
+    coordinator.expect_exit_code(0);
     assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
 
@@ -194,10 +196,10 @@ fn the_application_and_its_argument_survive_a_restart() {
     drop(coordinator);
     let coordinator = start();
     directory
-        .worker("grep:fig")
-        .fails_with("this job runs `grep:plum`, but this worker runs `grep:fig`");
-    directory.worker("grep:plum").exits_with(0);
-    coordinator.exits_with(0);
+        .start_worker("grep:fig")
+        .expect_failure("this job runs `grep:plum`, but this worker runs `grep:fig`");
+    directory.start_worker("grep:plum").expect_exit_code(0);
+    coordinator.expect_exit_code(0);
     assert_eq!(directory.sorted_output_lines(), ["a: pear plum plum (1x)"]);
 }
 
@@ -208,8 +210,8 @@ fn host_and_port_mean_tcp() {
     let mut line = String::new();
     BufReader::new(coordinator.0.stderr.as_mut().unwrap()).read_line(&mut line).unwrap();
     let address = line.trim().strip_prefix("listening on tcp://").expect(&line);
-    directory.start(WORKER, &["wc", "--threads=1", "--coordinator", address]).exits_with(0);
-    coordinator.exits_with(0);
+    directory.start(WORKER, &["wc", "--threads=1", "--coordinator", address]).expect_exit_code(0);
+    coordinator.expect_exit_code(0);
     assert_eq!(directory.sorted_output_lines(), EXPECTED_WORD_COUNTS);
 }
 
@@ -223,15 +225,15 @@ fn words_that_are_split_at_marks_get_a_note() {
         let directory = Directory::new();
         directory.write("marks", bytes);
         let coordinator = directory.start(COORDINATOR, &["marks"]);
-        let errors = directory.worker("wc").exits_with(0);
+        let errors = directory.start_worker("wc").expect_exit_code(0);
         assert!(errors.contains(EXPECTED_NOTE), "{errors}");
-        coordinator.exits_with(0);
+        coordinator.expect_exit_code(0);
         assert_eq!(
             directory.sorted_output_lines(),
             ["plain 1", "re 1", "sume 1", "क 1", "त 1", "ब 1"]
         );
         for (app, has_note) in [("wc", true), ("indexer", true), ("grep:a", false)] {
-            let errors = directory.start(SEQUENTIAL, &[app, "marks"]).exits_with(0);
+            let errors = directory.start(SEQUENTIAL, &[app, "marks"]).expect_exit_code(0);
             assert_eq!(errors.contains(EXPECTED_NOTE), has_note, "{app}: {errors}");
         }
     }

@@ -14,8 +14,8 @@ use crate::{
 };
 
 /// Each stored value starts with one of these type tags. Changing them makes old data unreadable.
-const HEAD: Tag = Tag::new("raft::ready::Head");
-const ENTRY: Tag = Tag::new("raft::log::Entry");
+const HEAD_TAG: Tag = Tag::new("raft::ready::Head");
+const ENTRY_TAG: Tag = Tag::new("raft::log::Entry");
 
 // lab: 2C, until then: persister.save_later(Change::default());
 /// Saves the changes to the *Persistent state* of Figure 2 and to the snapshot, in one atomic step.
@@ -24,7 +24,7 @@ pub(crate) fn save(persister: &Persister, persist: Persist) {
     debug_assert!(labgob::check_round_trip(&head) && entries.iter().all(labgob::check_round_trip));
     // In the labs, the change is durable when this call returns. Only a real disk finishes later.
     persister.save_later(Change {
-        head: HEAD.encode(&head).expect("a head can be encoded").into(),
+        head: HEAD_TAG.encode(&head).expect("a head can be encoded").into(),
         // Stored entries outside this range are dropped.
         keep: head.last_included_index + 1..from,
         append: encode_entries(&entries),
@@ -37,7 +37,7 @@ fn encode_entries(entries: &[Entry]) -> Vec<Bytes> {
     let mut bytes = Vec::with_capacity(entries.iter().map(|entry| entry.command.len() + 16).sum());
     let mut encode = |entry| {
         let start = bytes.len();
-        ENTRY.encode_into(entry, &mut bytes).expect("an entry can be encoded");
+        ENTRY_TAG.encode_into(entry, &mut bytes).expect("an entry can be encoded");
         start..bytes.len()
     };
     let parts: Vec<Range<usize>> = entries.iter().map(&mut encode).collect();
@@ -52,9 +52,10 @@ fn encode_entries(entries: &[Entry]) -> Vec<Bytes> {
 /// part.
 pub(crate) fn restore(persister: &Persister) -> Saved {
     let state = persister.raft_state();
-    let head: Head = HEAD.decode(&state.head).unwrap_or_else(|e| panic!("saved Raft state: {e}"));
+    let head: Head =
+        HEAD_TAG.decode(&state.head).unwrap_or_else(|e| panic!("saved Raft state: {e}"));
     let entry = |record: &bytes::Bytes| -> Entry {
-        ENTRY.decode(record).unwrap_or_else(|e| panic!("saved log entry: {e}"))
+        ENTRY_TAG.decode(record).unwrap_or_else(|e| panic!("saved log entry: {e}"))
     };
     Saved {
         head,

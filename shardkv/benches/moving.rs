@@ -41,7 +41,7 @@ impl LongestLatencyPerShard {
     }
 
     /// Returns the duration of the slowest operation on the shards that `of` selects.
-    fn longest(&self, of: impl Fn(usize) -> bool) -> Duration {
+    fn longest_latency(&self, of: impl Fn(usize) -> bool) -> Duration {
         let longest = (0..10)
             .filter(|&shard| of(shard))
             .map(|shard| self.0[shard].load(Ordering::Relaxed))
@@ -98,15 +98,15 @@ async fn measure_shard_moves(latency: Latency) {
         tokio::time::sleep(RETRY_TIME).await;
         pauses.reset();
         tokio::time::sleep(Duration::from_secs(1)).await;
-        let before = pauses.longest(|_| true);
+        let before = pauses.longest_latency(|_| true);
         pauses.reset();
         let start = Instant::now();
         let shared = cluster.join(2).await;
         cluster.wait_until_served(&shared).await;
         let took = start.elapsed();
         tokio::time::sleep(RETRY_TIME).await;
-        let moving = pauses.longest(|shard| shared.shards[shard] == 2);
-        let others = pauses.longest(|shard| shared.shards[shard] == 1);
+        let moving = pauses.longest_latency(|shard| shared.shards[shard] == 2);
+        let others = pauses.longest_latency(|shard| shared.shards[shard] == 1);
         println!(
             "{latency:?}: moved in {took:.1?}; longest wait of a client: {before:.1?} before the \
              move, {others:.1?} on an unaffected shard during the move, {moving:.1?} on a moving \

@@ -70,9 +70,9 @@ impl Shared {
     /// if either step fails.
     async fn fetch(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         let contents = ActiveTransport::pull(self, id, source).await?;
-        self.trace(id, contents.len(), "pulled");
+        self.trace_transfer_step(id, contents.len(), "pulled");
         self.rsm.submit(Command::Install { id, contents }).await.ok()?;
-        self.trace(id, 0, "installed");
+        self.trace_transfer_step(id, 0, "installed");
         Some(())
     }
 
@@ -81,13 +81,13 @@ impl Shared {
     /// that the transfer is complete. Returns `None` if either step fails.
     async fn complete_transfer(&self, id: HandOver, source: &mut Group<Server>) -> Option<()> {
         source.ask_all(|server| delete(server, id)).await?;
-        self.trace(id, 0, "deleted");
+        self.trace_transfer_step(id, 0, "deleted");
         self.rsm.submit(Command::Settle(id)).await.ok()?;
-        self.trace(id, 0, "settled");
+        self.trace_transfer_step(id, 0, "settled");
         Some(())
     }
 
-    fn trace(&self, HandOver { num, shard }: HandOver, bytes: usize, step: &str) {
+    fn trace_transfer_step(&self, HandOver { num, shard }: HandOver, bytes: usize, step: &str) {
         tracing::trace!(target: "shardkv", topic = "SHARD", server = &*self.name, gid = self.gid, num, shard, bytes, "{step}");
     }
 }

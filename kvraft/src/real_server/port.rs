@@ -31,7 +31,7 @@ fn clients_max() -> usize {
 }
 
 /// Returns whether the client begins with a TLS handshake.
-async fn speaks_tls(stream: &TcpStream) -> io::Result<bool> {
+async fn is_tls_client(stream: &TcpStream) -> io::Result<bool> {
     let mut first = [0];
     tokio::time::timeout(GREETING_MAX, stream.peek(&mut first)).await??;
     Ok(first == [0x16])
@@ -129,7 +129,7 @@ impl Port {
             let (party, handle) = (self.party.clone(), handle.clone());
             tokio::spawn(async move {
                 let connection = async {
-                    let wire = if allows_plaintext && !speaks_tls(&stream).await? {
+                    let wire = if allows_plaintext && !is_tls_client(&stream).await? {
                         Box::new(stream)
                     } else {
                         party.accept(stream).await?
@@ -222,7 +222,7 @@ mod tests {
             .await
             .expect("the server is listening");
         let (stream, _) = port.socket.accept().await.expect("the client has connected");
-        let result = tokio::time::timeout(2 * GREETING_MAX, speaks_tls(&stream)).await;
+        let result = tokio::time::timeout(2 * GREETING_MAX, is_tls_client(&stream)).await;
         let silence = result.expect("there is a limit").expect_err("the client sends nothing");
         assert_eq!(silence.kind(), ErrorKind::TimedOut);
     }

@@ -113,12 +113,12 @@ impl Steps {
 /// Returns the size of the keys and values in a step's result. A scan enforces its own limit.
 fn reply_bytes(step: &Step, values: &Values) -> usize {
     match step {
-        Step::Get(key) | Step::Take(key) => values.length(key),
-        Step::GetAll(keys) => keys.iter().map(|key| values.length(key)).sum(),
+        Step::Get(key) | Step::Take(key) => values.value_length(key),
+        Step::GetAll(keys) => keys.iter().map(|key| values.value_length(key)).sum(),
         Step::Set { pairs, give_old: true, .. } => {
-            pairs.first().map_or(0, |(key, _)| values.length(key))
+            pairs.first().map_or(0, |(key, _)| values.value_length(key))
         }
-        Step::Part(key, first, last) => byte_range(values.length(key), *first, *last).len(),
+        Step::Part(key, first, last) => byte_range(values.value_length(key), *first, *last).len(),
         Step::Keys => values.keys().map(listed_key_bytes).sum(),
         _ => 0,
     }
@@ -127,7 +127,7 @@ fn reply_bytes(step: &Step, values: &Values) -> usize {
 /// Returns whether a step would make a value too large. Only an append can do that, because the
 /// size of a command is limited.
 fn exceeds_value_size_limit(step: &Step, values: &Values) -> bool {
-    matches!(step, Step::Append(key, more) if values.length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
+    matches!(step, Step::Append(key, more) if values.value_length(key) + text::to_bytes(more).len() > VALUE_BYTES_MAX)
 }
 
 fn execute_step(step: Step, values: &mut Values) -> Frame {
@@ -142,7 +142,7 @@ fn execute_step(step: Step, values: &mut Values) -> Frame {
         Step::Set { pairs, only, give_old } => set(values, pairs, only, give_old),
         Step::Append(key, value) => {
             values.append(&key, &value);
-            count(values.length(&key))
+            count(values.value_length(&key))
         }
         Step::Add(key, number) => add_to_stored_integer(values, key, number),
         Step::Delete(keys) => count(keys.iter().filter(|key| values.remove(key).is_some()).count()),
@@ -153,7 +153,7 @@ fn execute_step(step: Step, values: &mut Values) -> Frame {
                 value.get(byte_range(value.len(), first, last)).unwrap_or_default(),
             ))
         }
-        Step::Length(key) => count(values.length(&key)),
+        Step::Length(key) => count(values.value_length(&key)),
         Step::Count(keys) => count(keys.iter().filter(|key| values.contains_key(key)).count()),
         Step::Size => count(values.len()),
         Step::Keys => {

@@ -102,7 +102,7 @@ impl Connection {
     /// than `SILENCE_MAX`.
     pub(super) fn is_dead(&self) -> bool {
         let last_activity_after =
-            |since: Instant| self.progress.last().map_or(since, |progress| progress.max(since));
+            |since: Instant| self.progress.time().map_or(since, |progress| progress.max(since));
         self.lock_silent_since()
             .is_some_and(|since| last_activity_after(since).elapsed() > SILENCE_MAX)
     }
@@ -111,7 +111,7 @@ impl Connection {
         self.lock_silent_since().get_or_insert_with(Instant::now);
         let mut answer = pin!(self.send(service, request));
         let answer = poll_fn(|context| {
-            timeout::report_progress(self.progress.last());
+            timeout::report_progress(self.progress.time());
             answer.as_mut().poll(context)
         });
         let answer =

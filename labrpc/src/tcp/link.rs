@@ -117,7 +117,7 @@ impl Link {
                 }
                 *lane = ConnectionSlot {
                     connection: None,
-                    not_before: Some(Instant::now() + back_off(lane.failures)),
+                    not_before: Some(Instant::now() + back_off_delay(lane.failures)),
                     failures: lane.failures + 1,
                 };
             }
@@ -142,7 +142,7 @@ impl Link {
 
 /// Returns a delay that doubles with each failure. It includes jitter, so that clients that lost
 /// the same server do not all reconnect at once.
-fn back_off(failures: u32) -> Duration {
+fn back_off_delay(failures: u32) -> Duration {
     (BACK_OFF_MIN * 2_u32.saturating_pow(failures.min(16)))
         .min(BACK_OFF_MAX)
         .mul_f64(rand::random_range(0.5..1.0))
@@ -255,7 +255,7 @@ mod tests {
     #[test]
     fn pauses_grow_up_to_a_limit() {
         for (failures, milliseconds) in [(0, 10), (1, 20), (4, 160), (6, 500), (u32::MAX, 500)] {
-            let (pause, most) = (back_off(failures), Duration::from_millis(milliseconds));
+            let (pause, most) = (back_off_delay(failures), Duration::from_millis(milliseconds));
             assert!((most / 2..=most).contains(&pause), "{pause:?} after {failures} failures");
         }
     }

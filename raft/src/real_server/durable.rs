@@ -50,7 +50,7 @@ impl Backend for Durable {
 
     #[cfg(feature = "disk")]
     fn after_start(&self, shared: &Arc<Shared>) {
-        shared.clone().rejoin();
+        shared.clone().start_polling_peers();
     }
 
     #[cfg(feature = "disk")]

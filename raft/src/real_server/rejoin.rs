@@ -158,7 +158,7 @@ impl Rejoining {
 impl Shared {
     /// Starts the task that asks the other servers for their state, unless the storage never loses
     /// data.
-    pub(super) fn rejoin(self: Arc<Self>) {
+    pub(super) fn start_polling_peers(self: Arc<Self>) {
         if self.real_server().rejoining.is_some() {
             tokio::spawn(self.poll_peers_forever());
         }

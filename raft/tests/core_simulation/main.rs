@@ -23,7 +23,7 @@ fn simulate(servers: usize, faults: &Faults) -> EventCounts {
         let mut simulation = Simulation::new(servers, seed);
         simulation.run(faults, Duration::from_secs(10));
         simulation.run_without_faults_until_all_agree();
-        total.add(simulation.count());
+        total.add(simulation.event_counts());
     }
     println!("{total:?}");
     total
@@ -74,10 +74,10 @@ fn without_faults_one_leader_stays() {
         println!("seed {seed}");
         let mut simulation = Simulation::new(5, seed);
         simulation.run(&Faults::NONE, Duration::from_secs(3));
-        let elections = simulation.count().elections;
+        let elections = simulation.event_counts().elections;
         simulation.run(&Faults::NONE, Duration::from_secs(10));
         assert_eq!(
-            simulation.count().elections,
+            simulation.event_counts().elections,
             elections,
             "a new leader was elected although there were no faults"
         );

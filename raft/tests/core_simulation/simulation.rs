@@ -127,7 +127,7 @@ impl Simulation {
         simulation
     }
 
-    pub(crate) fn count(&self) -> EventCounts {
+    pub(crate) fn event_counts(&self) -> EventCounts {
         self.history.count
     }
 
@@ -136,7 +136,7 @@ impl Simulation {
         let end = self.now + time;
         let mut events_left = 1_000_000;
         while self.now < end {
-            self.next_event(faults);
+            self.run_next_event(faults);
             events_left -= 1;
             assert!(events_left > 0, "a million events ran, but simulated time hardly advanced");
         }
@@ -152,10 +152,10 @@ impl Simulation {
             }
         }
         self.run(&Faults::NONE, Duration::from_secs(5));
-        let committed_before = self.count().commits;
+        let committed_before = self.event_counts().commits;
         self.run(&Faults::NONE, Duration::from_secs(1));
         assert!(
-            self.count().commits > committed_before,
+            self.event_counts().commits > committed_before,
             "no new entry was committed after the faults had ended"
         );
         self.events.retain(|_, event| !matches!(event, Event::Client));
@@ -163,7 +163,7 @@ impl Simulation {
         for (me, server) in self.servers.iter().enumerate() {
             assert_eq!(
                 server.last_applied_index() as usize,
-                self.count().commits,
+                self.event_counts().commits,
                 "server {me} has not applied everything"
             );
         }
@@ -185,7 +185,7 @@ impl Simulation {
     }
 
     /// Runs the next event, or the next timer if that is earlier.
-    fn next_event(&mut self, faults: &Faults) {
+    fn run_next_event(&mut self, faults: &Faults) {
         let deadline =
             |(me, server): (ServerId, &Server)| Some((server.core.as_ref()?.next_deadline(), me));
         let timer = self.servers.iter().enumerate().filter_map(deadline).min();

@@ -78,15 +78,15 @@ pub(crate) fn candidate(term: Term, log: &[Term]) -> Core {
 /// The leader of `term`, elected at `ELECTION_TIME` by servers 1 and 2. Its first heartbeats are
 /// due.
 pub(crate) fn leader(term: Term, log: &[Term]) -> Core {
-    elect(follower(term - 1, log))
+    make_leader(follower(term - 1, log))
 }
 
 /// A leader that holds a snapshot up to `snapshot`, and these entries after it.
 pub(crate) fn leader_with_snapshot(term: Term, snapshot: (Index, Term), log: &[Term]) -> Core {
-    elect(follower_with_snapshot(term - 1, snapshot, log))
+    make_leader(follower_with_snapshot(term - 1, snapshot, log))
 }
 
-fn elect(mut server: Core) -> Core {
+fn make_leader(mut server: Core) -> Core {
     server.tick(ELECTION_TIME);
     drop(server.take_ready(ELECTION_TIME));
     let term = server.status().term;

@@ -5,7 +5,7 @@ use std::{io::Write, net::TcpListener};
 use redis::{Commands, cmd};
 
 use crate::harness::{
-    Group, Server, certificates, kvctl, kvctl_output, random_loopback_host, tls_folder,
+    Group, Server, create_two_authorities, kvctl, kvctl_output, random_loopback_host, tls_folder,
 };
 
 /// `kvctl` explains a missing address, an invalid one, and one where no server listens.
@@ -39,7 +39,7 @@ fn kvctl_explains_a_missing_invalid_or_dead_address() {
 #[test]
 fn kvctl_explains_why_a_server_does_not_answer() {
     let host = random_loopback_host();
-    let [ours, theirs] = certificates(&host);
+    let [ours, theirs] = create_two_authorities(&host);
     let (ours, theirs) = (tls_folder(&ours, &host), tls_folder(&theirs, &host));
     let plain = Group::start("kvserver", &host, 7000, &[]);
     let secure = Group::start("kvserver", &host, 7100, &["--tls", &ours]);

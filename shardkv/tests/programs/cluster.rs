@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use serde_json::Value;
 
 use crate::harness::{
-    certificates, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
+    create_two_authorities, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
     wait_until_healthy,
 };
 
@@ -70,7 +70,7 @@ fn a_cluster_can_be_stopped_and_restarted() {
 fn a_cluster_can_have_certificates_and_a_name() {
     let (host, folder) = (random_loopback_host(), tempfile::tempdir().expect("a folder"));
     let ([keys, _], controller) =
-        (certificates(&host), format!("{host}:7200,{host}:7201,{host}:7202"));
+        (create_two_authorities(&host), format!("{host}:7200,{host}:7201,{host}:7202"));
     let own = tls_folder(&keys, &host);
     let flags = ["--tls", &own, "--cluster", "mine"];
     let mut cluster = Cluster::start(&host, &folder.path().to_string_lossy(), &flags);

@@ -265,7 +265,7 @@ pub(crate) fn kvctl_output(arguments: &[&str]) -> String {
 }
 
 /// Creates two independent certificate authorities, each with a certificate for `host`.
-pub(crate) fn certificates(host: &str) -> [TempDir; 2] {
+pub(crate) fn create_two_authorities(host: &str) -> [TempDir; 2] {
     [(); 2].map(|()| {
         let folder = tempfile::tempdir().expect("a folder");
         kvctl_output(&["certs", &folder.path().to_string_lossy(), host]);

@@ -11,8 +11,8 @@ use std::{
 use redis::Commands;
 
 use crate::harness::{
-    Group, Server, certificates, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
-    wait_until_healthy,
+    Group, Server, create_two_authorities, kvctl, kvctl_output, program, random_loopback_host,
+    tls_folder, wait_until_healthy,
 };
 
 /// Returns the standard output, standard error and exit code of `kvctl status`.
@@ -117,7 +117,7 @@ fn metrics_tell_how_full_a_store_is() {
 /// certificates have readable subject names.
 #[test]
 fn certificates_support_ipv6_addresses_and_have_subject_names() {
-    let [folder, _] = certificates("[::1]");
+    let [folder, _] = create_two_authorities("[::1]");
     let own = tls_folder(&folder, "[::1]");
     for (file, name) in [("ca.pem", "the labs' cluster"), ("cert.pem", "::1")] {
         let certificate = tokio_rustls::rustls::pki_types::pem::PemObject::from_pem_file(
@@ -147,7 +147,7 @@ fn certificates_support_ipv6_addresses_and_have_subject_names() {
 #[test]
 fn the_unit_for_systemd_starts_a_server() {
     let host = random_loopback_host();
-    let [folder, _] = certificates(&host);
+    let [folder, _] = create_two_authorities(&host);
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/examples/cluster");
     let unit = fs::read_to_string(examples.join("kvserver.service")).expect("an example");
     let line =

@@ -19,7 +19,7 @@ fn connect(group: &Group, id: usize) -> Connection {
 }
 
 /// Returns the leader's term.
-fn term(group: &Group) -> u64 {
+fn leader_term(group: &Group) -> u64 {
     group.leader();
     let lines = kvctl(&["--servers", &group.addresses(), "--json", "status"]).stdout;
     let lines: Vec<Value> = serde_json::from_slice(&lines).expect("valid JSON");
@@ -41,7 +41,7 @@ fn log_bytes(group: &Group) -> u64 {
 #[test]
 fn a_large_value_is_one_entry_and_causes_no_election() {
     let group = Group::start("kvserver", &random_loopback_host(), 7000, &[]);
-    let before = term(&group);
+    let before = leader_term(&group);
     let (value, is_over) = ("v".repeat(4 << 20), AtomicBool::new(false));
     thread::scope(|scope| {
         for id in 0..3 {
@@ -57,7 +57,7 @@ fn a_large_value_is_one_entry_and_causes_no_election() {
         }
         is_over.store(true, Ordering::Relaxed);
     });
-    assert_eq!(term(&group), before);
+    assert_eq!(leader_term(&group), before);
     let (bytes, once) = (log_bytes(&group), 3 * value.len() as u64);
     assert!(
         (once..once + value.len() as u64).contains(&bytes),

@@ -5,7 +5,7 @@ use std::{
     process::{Command, Output, Stdio},
 };
 
-use crate::harness::{Group, certificates, random_loopback_host, tls_folder};
+use crate::harness::{Group, create_two_authorities, random_loopback_host, tls_folder};
 
 /// Runs a Redis tool and returns its output, or `None` if the tool cannot be started.
 fn run_redis_tool(name: &str, arguments: &[&str]) -> Option<Output> {
@@ -105,7 +105,7 @@ fn redis_cli_shows_help_and_checks_the_cluster() {
 #[test]
 fn redis_cli_works_over_tls() {
     let host = random_loopback_host();
-    let [folder, _] = certificates(&host);
+    let [folder, _] = create_two_authorities(&host);
     let own = tls_folder(&folder, &host);
     let group = Group::start("kvserver", &host, 7000, &["--tls", &own]);
     let file = |name: &str| format!("{own}/{name}");

@@ -15,7 +15,8 @@ use tokio_rustls::rustls::{
 };
 
 use crate::harness::{
-    Group, Server, certificates, kvctl, kvctl_output, program, random_loopback_host, tls_folder,
+    Group, Server, create_two_authorities, kvctl, kvctl_output, program, random_loopback_host,
+    tls_folder,
 };
 
 /// The server keeps working after it has received another protocol, an oversized frame, and a
@@ -130,7 +131,7 @@ fn request_over_tls(
 #[test]
 fn a_client_without_a_valid_certificate_gets_no_data() {
     let host = random_loopback_host();
-    let [ours, theirs] = certificates(&host);
+    let [ours, theirs] = create_two_authorities(&host);
     let (ours, theirs) = (tls_folder(&ours, &host), tls_folder(&theirs, &host));
     let group = Group::start("kvserver", &host, 7000, &["--tls", &ours]);
     let servers = group.addresses();
@@ -161,7 +162,7 @@ fn a_client_without_a_valid_certificate_gets_no_data() {
 #[test]
 fn metrics_on_this_machine_need_no_certificate() {
     let host = random_loopback_host();
-    let [folder, _] = certificates(&host);
+    let [folder, _] = create_two_authorities(&host);
     let (address, metrics) = (format!("{host}:7000"), format!("{host}:7180"));
     let mut server = program("kvserver");
     server.args([
@@ -189,7 +190,7 @@ fn metrics_on_this_machine_need_no_certificate() {
 #[test]
 fn a_certificate_names_its_authority() {
     let host = random_loopback_host();
-    let [folder, _] = certificates(&host);
+    let [folder, _] = create_two_authorities(&host);
     let file = Path::new(&tls_folder(&folder, &host)).join(CERTIFICATE_FILE);
     let certificate = CertificateDer::from_pem_file(file).expect("a certificate");
     // The encoding of the extension's OID, 2.5.29.35.
@@ -212,7 +213,7 @@ fn another_cluster_is_refused() {
 #[test]
 fn several_authorities_can_be_trusted() {
     let host = random_loopback_host();
-    let [old, new] = certificates(&host);
+    let [old, new] = create_two_authorities(&host);
     let folders = [&new, &old].map(|folder| tls_folder(folder, &host));
     let group = Group::start("kvserver", &host, 7000, &["--tls", &folders[1]]);
     let both = folders

@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use crate::KvClerk;
 
 /// The value of a lock's key while nobody holds the lock.
-const FREE: &str = "";
+const UNLOCKED_VALUE: &str = "";
 
 /// How long to wait before checking again whether a lock is free.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -32,12 +32,13 @@ impl Lock {
     pub async fn acquire(&mut self, clerk: &mut impl KvClerk) {
         loop {
             // A lock that has never been used has no key, which counts as free at version 0.
-            let (holder, version) = clerk.get(&self.name).await.unwrap_or((FREE.into(), 0));
+            let (holder, version) =
+                clerk.get(&self.name).await.unwrap_or((UNLOCKED_VALUE.into(), 0));
             if holder == self.id {
                 // Our previous Put took effect, but its reply was lost.
                 return;
             }
-            if holder != FREE {
+            if holder != UNLOCKED_VALUE {
                 sleep(POLL_INTERVAL).await;
             } else if clerk.put(&self.name, &self.id, version).await.is_ok() {
                 return;
@@ -52,7 +53,7 @@ impl Lock {
         {
             // While the lock is held, only its holder writes the key, so even `Maybe` means that
             // this Put took effect.
-            clerk.put(&self.name, FREE, version).await.ok();
+            clerk.put(&self.name, UNLOCKED_VALUE, version).await.ok();
         }
     }
 }

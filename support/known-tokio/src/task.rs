@@ -10,7 +10,7 @@ use real::runtime::Handle;
 #[doc(no_inline)]
 pub use real::task::*;
 
-use crate::tasks::started;
+use crate::tasks::track_spawned_task;
 
 /// Spawns a task, which is attributed to the server that spawns it.
 #[track_caller]
@@ -19,7 +19,7 @@ where
     F: Future + Send + 'static,
     F::Output: Send + 'static,
 {
-    real::spawn(started(erase_type(future)))
+    real::spawn(track_spawned_task(erase_type(future)))
 }
 
 /// Boxes the future, so that all futures with the same output have one type. The compiler generates
@@ -44,7 +44,7 @@ where
     F: Future + 'static,
     F::Output: 'static,
 {
-    real::task::spawn_local(started(future))
+    real::task::spawn_local(track_spawned_task(future))
 }
 
 /// A set of tasks that are awaited together. All other methods are tokio's own, through [`Deref`].
@@ -65,7 +65,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + Send + 'static,
         T: Send,
     {
-        self.0.spawn(started(erase_type(task)))
+        self.0.spawn(track_spawned_task(erase_type(task)))
     }
 
     /// Spawns a task in this set on the given runtime.
@@ -75,7 +75,7 @@ impl<T: 'static> JoinSet<T> {
         F: Future<Output = T> + Send + 'static,
         T: Send,
     {
-        self.0.spawn_on(started(erase_type(task)), handle)
+        self.0.spawn_on(track_spawned_task(erase_type(task)), handle)
     }
 
     /// Spawns a task in this set that stays on this thread.
@@ -84,7 +84,7 @@ impl<T: 'static> JoinSet<T> {
     where
         F: Future<Output = T> + 'static,
     {
-        self.0.spawn_local(started(task))
+        self.0.spawn_local(track_spawned_task(task))
     }
 
     /// Spawns a task in this set on the given `LocalSet`.
@@ -93,7 +93,7 @@ impl<T: 'static> JoinSet<T> {
     where
         F: Future<Output = T> + 'static,
     {
-        self.0.spawn_local_on(started(task), local_set)
+        self.0.spawn_local_on(track_spawned_task(task), local_set)
     }
 
     /// Waits for all tasks and returns their outputs.
@@ -133,12 +133,12 @@ impl<T> DerefMut for JoinSet<T> {
 
 impl<T: Send + 'static, F: Future<Output = T> + Send + 'static> Extend<F> for JoinSet<T> {
     fn extend<I: IntoIterator<Item = F>>(&mut self, tasks: I) {
-        self.0.extend(tasks.into_iter().map(started));
+        self.0.extend(tasks.into_iter().map(track_spawned_task));
     }
 }
 
 impl<T: Send + 'static, F: Future<Output = T> + Send + 'static> FromIterator<F> for JoinSet<T> {
     fn from_iter<I: IntoIterator<Item = F>>(tasks: I) -> Self {
-        Self(tasks.into_iter().map(started).collect())
+        Self(tasks.into_iter().map(track_spawned_task).collect())
     }
 }

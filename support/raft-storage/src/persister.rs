@@ -218,7 +218,7 @@ impl Persister {
             }
             #[cfg(feature = "disk")]
             if let Some(disk) = &self.disk {
-                disk.put(change);
+                disk.queue_change(change);
             }
             stored.watcher.clone()
         };
@@ -243,7 +243,7 @@ impl Persister {
     pub async fn prepared(&self, snapshot: Bytes) -> Option<Bytes> {
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
-            return disk.put_snapshot(snapshot).await.ok();
+            return disk.queue_snapshot(snapshot).await.ok();
         }
         Some(snapshot)
     }
@@ -314,7 +314,7 @@ impl Persister {
         let stored = self.lock();
         #[cfg(feature = "disk")]
         if let Some(disk) = &self.disk {
-            return stored.saves - disk.waiting_saves();
+            return stored.saves - disk.pending_save_count();
         }
         stored.saves
     }

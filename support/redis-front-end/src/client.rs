@@ -69,7 +69,7 @@ impl Client {
     /// Updates the connection's state for a command, and returns the work that remains.
     pub(crate) fn handle(&mut self, parsed: Result<Command, ErrorReply>) -> CommandAction {
         let task = match parsed {
-            Ok(Command::Connection(name, args)) => self.connection_command(name, &args),
+            Ok(Command::Connection(name, args)) => self.handle_connection_command(name, &args),
             Ok(Command::Data(step, format)) => Ok(CommandAction::Data(step, format)),
             Ok(Command::Immediate(answer)) if self.transaction.is_some() => {
                 Ok(CommandAction::Reply(self.queue(QueuedCommand::Immediate(answer))))
@@ -115,7 +115,7 @@ impl Client {
         Frame::Simple("QUEUED")
     }
 
-    fn connection_command(
+    fn handle_connection_command(
         &mut self,
         name: &str,
         args: &[String],
@@ -152,17 +152,17 @@ impl Client {
                 "ERR {} is not supported in a transaction",
                 name.to_uppercase()
             ))),
-            "hello" => self.hello(args).map(CommandAction::Reply),
+            "hello" => self.handle_hello(args).map(CommandAction::Reply),
             "readonly" | "readwrite" => {
                 self.reads_anywhere = name == "readonly";
                 Ok(CommandAction::Reply(Frame::OK))
             }
-            _ => self.client_command(args).map(CommandAction::Reply),
+            _ => self.handle_client_command(args).map(CommandAction::Reply),
         }
     }
 
     /// Handles `CLIENT`.
-    fn client_command(&mut self, args: &[String]) -> Result<Frame, ErrorReply> {
+    fn handle_client_command(&mut self, args: &[String]) -> Result<Frame, ErrorReply> {
         let (command, args) = args.split_first().ok_or("ERR empty command")?;
         match (command.to_ascii_lowercase().as_str(), args) {
             ("setinfo", [_, _]) => Ok(Frame::OK),
@@ -179,7 +179,7 @@ impl Client {
     }
 
     /// Handles `HELLO`, which selects the protocol version and may set the client's name.
-    fn hello(&mut self, args: &[String]) -> Result<Frame, ErrorReply> {
+    fn handle_hello(&mut self, args: &[String]) -> Result<Frame, ErrorReply> {
         let (mut version, mut name) = (self.version, None);
         let mut rest = args;
         if let [number, options @ ..] = rest {

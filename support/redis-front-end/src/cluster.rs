@@ -61,7 +61,7 @@ pub(crate) async fn groups_with_leaders<S: Store>(
 pub(crate) fn cluster_slots_reply(groups: &[Group]) -> Frame {
     let ranges = groups.iter().flat_map(|group| {
         let servers = || {
-            master_first(group).filter_map(|server| {
+            servers_with_master_first(group).filter_map(|server| {
                 let (host, port) = redis_address(server)?;
                 Some(Frame::Array(vec![
                     Frame::bulk(host),
@@ -83,7 +83,7 @@ pub(crate) fn cluster_shards_reply(groups: &[Group]) -> Frame {
     let groups = groups.iter().map(|group| {
         let bounds = group.slots.iter().flat_map(|slots| [*slots.start(), *slots.end()]);
         let bounds = bounds.map(|slot| Frame::Integer(slot.into())).collect();
-        let servers = master_first(group).enumerate();
+        let servers = servers_with_master_first(group).enumerate();
         let servers =
             servers.filter_map(|(position, node)| describe_server(node, position == 0)).collect();
         Frame::map([("slots", Frame::Array(bounds)), ("nodes", Frame::Array(servers))])
@@ -161,7 +161,7 @@ fn master(group: &Group) -> Option<&Node> {
 }
 
 /// Returns the group's servers, with the master first.
-fn master_first(group: &Group) -> impl Iterator<Item = &Node> {
+fn servers_with_master_first(group: &Group) -> impl Iterator<Item = &Node> {
     let master = master(group);
     let is_master = move |server: &&Node| master.is_some_and(|master| master.name == server.name);
     master.into_iter().chain(group.servers.iter().filter(move |server| !is_master(server)))

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use crate::{Condition, ErrorReply, Frame, Step, cluster, command_table, glob, global, text};
 
 /// Tells the user where the supported commands are listed.
-const SEE_DOCS: &str = "see the table of commands in docs/src/real-cluster.md";
+const SEE_DOCS_HINT: &str = "see the table of commands in docs/src/real-cluster.md";
 
 /// Expiry would require all servers to agree on the time, but log entries have no timestamps.
 const NO_EXPIRY_HINT: &str = "keys do not expire on this server, so delete them explicitly";
@@ -129,7 +129,7 @@ fn unknown_command(name: &str) -> ErrorReply {
         }
         _ => "it is not supported",
     };
-    ErrorReply(format!("ERR unknown command '{}': {reason}; {SEE_DOCS}", name.escape_debug()))
+    ErrorReply(format!("ERR unknown command '{}': {reason}; {SEE_DOCS_HINT}", name.escape_debug()))
 }
 
 /// Parses a command that reads or writes the keys in its arguments.
@@ -197,7 +197,7 @@ fn parse_set(
             (b"GET", _) => give_old = true,
             (b"KEEPTTL", _) => {}
             (b"EX" | b"PX" | b"EXAT" | b"PXAT", _) => {
-                return Err(ErrorReply(format!("ERR {NO_EXPIRY_HINT}; {SEE_DOCS}")));
+                return Err(ErrorReply(format!("ERR {NO_EXPIRY_HINT}; {SEE_DOCS_HINT}")));
             }
             _ => return Err("ERR syntax error: SET accepts only GET and one of NX and XX".into()),
         }

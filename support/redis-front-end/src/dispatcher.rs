@@ -31,7 +31,7 @@ pub const READ_TIMEOUT: Duration = Duration::from_secs(4);
 /// The additional time that a write gets for each megabyte.
 const TIME_PER_MEGABYTE: Duration = Duration::from_millis(500);
 /// The reply to a write that was not executed for lack of space.
-const STORE_FULL: &str =
+const STORE_FULL_ERROR: &str =
     "OOM this store is full: its keys and values have reached --store-bytes-max";
 
 /// The settings that affect Redis clients.
@@ -116,7 +116,7 @@ impl<S: Store> Dispatcher<S> {
         match task {
             CommandAction::Reply(answer) => (Vec::new(), Reply::Ready(answer)),
             CommandAction::Global(command) => {
-                (Vec::new(), Reply::Alone(Box::pin(self.global_command(command, since))))
+                (Vec::new(), Reply::Alone(Box::pin(self.execute_global_command(command, since))))
             }
             CommandAction::Data(mut step, format) if client.is_in_transaction() => {
                 let reply = match self.route(slice::from_mut(&mut step), arrival) {
@@ -249,7 +249,7 @@ impl<S: Store> Dispatcher<S> {
             if seems_full {
                 match self.is_full(&batch.routing_key, new_bytes, deadline).await {
                     Some(false) => {}
-                    Some(true) => return Frame::Error(STORE_FULL.into()),
+                    Some(true) => return Frame::Error(STORE_FULL_ERROR.into()),
                     None => return Frame::Error(NOT_EXECUTED_ERROR.into()),
                 }
             }

@@ -18,7 +18,7 @@ use crate::{
 const SLOT_BITS: u32 = 16;
 
 impl<S: Store> Dispatcher<S> {
-    pub(crate) async fn global_command(
+    pub(crate) async fn execute_global_command(
         &self,
         global_command: GlobalCommand,
         since: Instant,
@@ -307,7 +307,7 @@ mod tests {
         let (dispatcher, mut cursor) = (dispatcher(0), 0);
         for keys in [vec![Frame::bulk("k")], Vec::new(), Vec::new(), Vec::new()] {
             let Frame::Array(answer) = dispatcher
-                .global_command(GlobalCommand::Scan(cursor, "k*".into()), Instant::now())
+                .execute_global_command(GlobalCommand::Scan(cursor, "k*".into()), Instant::now())
                 .await
             else {
                 panic!("expected an array")
@@ -319,7 +319,10 @@ mod tests {
         assert_eq!(cursor, 0, "the scan must end with cursor 0");
         // This cursor points into a shard that another group owns.
         dispatcher
-            .global_command(GlobalCommand::Scan((1 << SLOT_BITS) + 7, "*".into()), Instant::now())
+            .execute_global_command(
+                GlobalCommand::Scan((1 << SLOT_BITS) + 7, "*".into()),
+                Instant::now(),
+            )
             .await;
         let received = dispatcher.store.received.lock().expect("not poisoned").clone();
         let expected = [("a", 0), ("a", 5), ("c", 0), ("d", 0), ("c", 0)]
@@ -333,7 +336,7 @@ mod tests {
         let mut dispatcher = dispatcher(0);
         let info = async |dispatcher: &Dispatcher<ShardedStore>, section: &str| {
             let answer = dispatcher
-                .global_command(GlobalCommand::Info(vec![section.into()]), Instant::now())
+                .execute_global_command(GlobalCommand::Info(vec![section.into()]), Instant::now())
                 .await;
             let Frame::Bulk(answer) = answer else { panic!("expected a bulk string") };
             answer

@@ -104,7 +104,7 @@ impl<S: StateMachine> Backend<S> for Durable {
         let Some((client, serial)) = S::call(&command) else {
             return append(server, command).map(|(_, answer)| answer);
         };
-        let first_attempt = self.pending_calls().entry_of(client, serial);
+        let first_attempt = self.pending_calls().index_and_term_of(client, serial);
         if let Some(answer) =
             first_attempt.and_then(|entry| server.waiting().redirect_result_to_retry(entry))
         {
@@ -140,7 +140,7 @@ struct PendingCalls {
 
 impl PendingCalls {
     /// Returns the index and term of a call's entry.
-    fn entry_of(&self, client: ClientId, serial: Serial) -> Option<(Index, Term)> {
+    fn index_and_term_of(&self, client: ClientId, serial: Serial) -> Option<(Index, Term)> {
         self.latest.get(&client).filter(|(last, _)| *last == serial).map(|(_, entry)| *entry)
     }
 

@@ -450,5 +450,8 @@ fn applying_an_older_call_keeps_the_clients_newer_one() {
     calls.insert(7, 1, (4, 1));
     calls.insert(7, 2, (5, 1));
     calls.forget_up_to(4);
-    assert_eq!((calls.entry_of(7, 1), calls.entry_of(7, 2)), (None, Some((5, 1))));
+    assert_eq!(
+        (calls.index_and_term_of(7, 1), calls.index_and_term_of(7, 2)),
+        (None, Some((5, 1)))
+    );
 }

@@ -116,7 +116,7 @@ impl Values {
     }
 
     /// Returns the length of a value in bytes, as a Redis client sees it.
-    pub(crate) fn length(&self, key: &str) -> usize {
+    pub(crate) fn value_length(&self, key: &str) -> usize {
         let hash = hash_of(key);
         self.buckets.get(&(hash % BUCKETS)).map_or(0, |bucket| {
             bucket.get(hash, key).map_or(0, |value| value.len() - bucket.two_byte_chars(hash, key))

@@ -299,7 +299,7 @@ impl Recovery {
         self.record = self.record.marked_as_recovering();
         self.unsaved = Some(self.record);
         (self.floor, self.has_reached_floor) = (None, false);
-        self.next_round();
+        self.begin_next_round();
         self.previous = None;
     }
 
@@ -311,7 +311,7 @@ impl Recovery {
                 Membership::Empty => self.become_founder(),
                 Membership::Founder => self.become_member(),
                 Membership::Recovering | Membership::Member => {
-                    let second = self.next_round();
+                    let second = self.begin_next_round();
                     if let Some(first) = self.previous.replace(second.clone()) {
                         self.recover(&first, &second, core, now);
                     }
@@ -366,7 +366,7 @@ impl Recovery {
     }
 
     /// Begins a new round of questions, and returns the answers from the round that has ended.
-    fn next_round(&mut self) -> Vec<Answer> {
+    fn begin_next_round(&mut self) -> Vec<Answer> {
         self.round += 1;
         self.peers.iter_mut().filter_map(|peer| peer.answer.take()).collect()
     }
@@ -426,7 +426,7 @@ impl Recovery {
     /// majority of the servers have empty directories.
     fn become_founder(&mut self) {
         let first_server = self.peers[0].answer;
-        let answers = self.next_round();
+        let answers = self.begin_next_round();
         let empty = 1 + answers
             .iter()
             .filter(|answer| answer.record.membership == Membership::Empty)
@@ -460,7 +460,7 @@ impl Recovery {
         }
         if self.is_round_complete() {
             self.unsaved = Some(Record { membership: Membership::Member, ..self.record });
-            self.next_round();
+            self.begin_next_round();
         }
     }
 }

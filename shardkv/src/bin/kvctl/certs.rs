@@ -51,7 +51,7 @@ pub(crate) fn run(Arguments { folder, hosts }: &Arguments) -> anyhow::Result<()>
     for host in hosts {
         let own_key = KeyPair::generate()?;
         let mut certificate = CertificateParams::new(vec![bare_host_name(host).to_owned()])?;
-        certificate.distinguished_name = subject(bare_host_name(host));
+        certificate.distinguished_name = certificate_subject(bare_host_name(host));
         // Strict clients, such as Python 3.13, reject certificates without this extension.
         certificate.use_authority_key_identifier_extension = true;
         let certificate = certificate.signed_by(&own_key, &issuer)?;
@@ -70,7 +70,7 @@ fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     authority.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
-    authority.distinguished_name = subject("the labs' cluster");
+    authority.distinguished_name = certificate_subject("the labs' cluster");
     let file = folder.join(AUTHORITY_FILE);
     // Never overwrite the authority's certificate, because servers may already trust that
     // authority, whose private key may be stored elsewhere.
@@ -87,7 +87,7 @@ fn make_authority(folder: &Path) -> anyhow::Result<KeyPair> {
 }
 
 /// Returns the subject name of a certificate. A common name is limited to 64 characters.
-fn subject(name: &str) -> DistinguishedName {
+fn certificate_subject(name: &str) -> DistinguishedName {
     let mut subject = DistinguishedName::new();
     subject.push(DnType::CommonName, name.chars().take(64).collect::<String>());
     subject

@@ -142,7 +142,7 @@ pub(crate) async fn run(arguments: Arguments, connection: ConnectionArgs) -> any
             ));
         }
     }
-    println!("{}", instructions(&arguments, &connection, groups));
+    println!("{}", usage_instructions(&arguments, &connection, groups));
     let ended = async {
         let mut any_succeeded = false;
         while let Some(ended) = tasks.join_next().await {
@@ -223,7 +223,11 @@ async fn join_groups_on_first_run(party: &Party, host: &str) -> anyhow::Result<(
 }
 
 /// Returns the text that shows the user how to try out the running cluster.
-fn instructions(arguments: &Arguments, connection: &ConnectionArgs, groups: &[Group]) -> String {
+fn usage_instructions(
+    arguments: &Arguments,
+    connection: &ConnectionArgs,
+    groups: &[Group],
+) -> String {
     let host = &arguments.host;
     let kvctl = env::current_exe().unwrap_or_else(|_| "kvctl".into());
     let port = groups.iter().find_map(|group| group.first_redis_port).unwrap_or_default();

@@ -134,7 +134,7 @@ fn has_only_invalid_addresses(servers: &[String]) -> bool {
 /// Returns the most recent addresses of a group, even if it has left.
 async fn last_known_addresses(history: &mut History, newest: &Config, gid: Gid) -> Vec<String> {
     for num in (1..=newest.num).rev() {
-        if let Some(servers) = history.at(num).await.groups.get(&gid) {
+        if let Some(servers) = history.fetch_config(num).await.groups.get(&gid) {
             return servers.clone();
         }
     }
@@ -180,7 +180,7 @@ mod tests {
             Config { num, groups, ..Config::default() }
         };
         let configs = [(1, &["old:1"][..]), (2, &[]), (3, &["new:1"]), (4, &[])].map(config);
-        let mut history = History::known(configs.clone());
+        let mut history = History::from_configs(configs.clone());
         assert_eq!(last_known_addresses(&mut history, &configs[3], 1).await, ["new:1"]);
     }
 }

@@ -24,7 +24,7 @@ impl History {
     }
 
     /// Returns configuration `num`, and fetches it from the controller if it is not cached.
-    pub(crate) async fn at(&mut self, num: ConfigNum) -> &Config {
+    pub(crate) async fn fetch_config(&mut self, num: ConfigNum) -> &Config {
         if !self.configs.contains_key(&num) {
             self.configs.insert(num, self.clerk.query(num).await);
         }
@@ -32,10 +32,14 @@ impl History {
     }
 
     /// Returns the last owner of the shard before configuration `num`.
-    pub(crate) async fn before(&mut self, shard: usize, num: ConfigNum) -> Option<Ownership> {
+    pub(crate) async fn last_owner_before(
+        &mut self,
+        shard: usize,
+        num: ConfigNum,
+    ) -> Option<Ownership> {
         let mut ownership: Option<Ownership> = None;
         for since in (1..num).rev() {
-            let gid = self.at(since).await.shards[shard];
+            let gid = self.fetch_config(since).await.shards[shard];
             if gid == NO_GROUP {
                 continue;
             }
@@ -51,7 +55,7 @@ impl History {
 #[cfg(test)]
 impl History {
     /// Creates a cache that contains these configurations and has no controller.
-    pub(crate) fn known(configs: impl IntoIterator<Item = Config>) -> History {
+    pub(crate) fn from_configs(configs: impl IntoIterator<Item = Config>) -> History {
         let configs = configs.into_iter().map(|config| (config.num, config)).collect();
         History { clerk: Clerk::new(&[]), configs }
     }
@@ -67,13 +71,13 @@ mod tests {
     #[tokio::test]
     async fn a_period_without_an_owner_is_skipped() {
         let owners = [NO_GROUP, 1, 1, NO_GROUP, 1, 2, NO_GROUP].into_iter();
-        let mut history = History::known(owners.zip(0..).map(|(gid, num)| Config {
+        let mut history = History::from_configs(owners.zip(0..).map(|(gid, num)| Config {
             num,
             shards: [gid; N_SHARDS],
             ..Config::default()
         }));
         for (num, expected) in [(7, Some((2, 5))), (5, Some((1, 1))), (1, None)] {
-            let ownership = history.before(0, num).await;
+            let ownership = history.last_owner_before(0, num).await;
             assert_eq!(
                 ownership.map(|ownership| (ownership.gid, ownership.since)),
                 expected,

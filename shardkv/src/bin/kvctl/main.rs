@@ -176,7 +176,7 @@ impl ConnectionArgs {
         let addresses = self.entry_addresses();
         let done = tokio::select! {
             done = idle_timeout(self.time_limit(), work) => done,
-            problem = probe::permanent_failure(&party, addresses) => anyhow::bail!("none of the addresses can be used:{problem}"),
+            problem = probe::wait_for_permanent_failure(&party, addresses) => anyhow::bail!("none of the addresses can be used:{problem}"),
         };
         if let Some(done) = done {
             return done;

@@ -27,7 +27,7 @@ pub(crate) async fn check_group(
     let end = Instant::now() + time_limit;
     loop {
         let found = probe::probe_all(party, servers).await;
-        if let Some(problem) = permanent_problem(gid, servers, &found) {
+        if let Some(problem) = find_permanent_problem(gid, servers, &found) {
             return Err(Usage(format!("{problem}. Nothing was changed")).into());
         }
         let answered = found.iter().flatten().count();
@@ -49,7 +49,7 @@ pub(crate) async fn check_group(
 
 /// Returns a description of the first problem that waiting cannot fix, such as an address that
 /// belongs to another group's server.
-fn permanent_problem(gid: Gid, servers: &[String], found: &[ProbeResult]) -> Option<String> {
+fn find_permanent_problem(gid: Gid, servers: &[String], found: &[ProbeResult]) -> Option<String> {
     let mut names = HashMap::new();
     servers.iter().zip(found).find_map(|(address, found)| match found {
         Ok(name) => {
@@ -77,7 +77,7 @@ mod tests {
     fn duplicate_and_foreign_servers_are_rejected() {
         let servers = ["a:1", "b:1"].map(str::to_owned);
         let found = |names: [&str; 2]| {
-            permanent_problem(2, &servers, &names.map(|name| Ok(name.to_owned())))
+            find_permanent_problem(2, &servers, &names.map(|name| Ok(name.to_owned())))
         };
         assert_eq!(found(["group-2-0", "group-2-1"]), None);
         for names in [["group-2-0"; 2], ["group-2-0", "group-20-1"]] {

@@ -40,7 +40,7 @@ pub(crate) fn describe(addresses: &[String], found: &[ProbeResult]) -> String {
 
 /// Probes the addresses, and returns the reasons if every address fails permanently. Otherwise,
 /// never returns.
-pub(crate) async fn permanent_failure(party: &Party, addresses: &[String]) -> String {
+pub(crate) async fn wait_for_permanent_failure(party: &Party, addresses: &[String]) -> String {
     let found = probe_all(party, addresses).await;
     if !found.is_empty() && found.iter().all(|found| found.as_ref().is_err_and(is_permanent)) {
         return describe(addresses, &found);
@@ -61,9 +61,9 @@ mod tests {
         let busy = TcpListener::bind("127.0.0.1:0").await.expect("a free port");
         let addresses =
             ["nonsense".to_owned(), busy.local_addr().expect("the socket is bound").to_string()];
-        let why = permanent_failure(&party, &addresses[..1]).await;
+        let why = wait_for_permanent_failure(&party, &addresses[..1]).await;
         assert!(why.contains("nonsense"), "{why}");
-        timeout(10 * TIMEOUT, permanent_failure(&party, &addresses))
+        timeout(10 * TIMEOUT, wait_for_permanent_failure(&party, &addresses))
             .await
             .expect_err("the slow server may still answer");
     }

@@ -27,20 +27,21 @@ pub(crate) async fn recover_shards(
     for shard in 0..N_SHARDS {
         // Find the group that owned the shard after group `gone`, and the configuration that
         // assigned the shard to it.
-        let (mut destination, mut ownership) = (None, history.before(shard, newest + 1).await);
+        let (mut destination, mut ownership) =
+            (None, history.last_owner_before(shard, newest + 1).await);
         while let Some(Ownership { gid, since }) = ownership
             && gid != gone
         {
             destination = ownership;
-            ownership = history.before(shard, since).await;
+            ownership = history.last_owner_before(shard, since).await;
         }
         let (Some(destination), Some(ownership)) = (destination, ownership) else { continue };
         let wanted = HandOver { shard, num: destination.since };
         let destinations = GroupClient::for_owner(history, directory, destination).await;
-        if !destinations.awaits_shard(wanted).await {
+        if !destinations.is_waiting_for_shard(wanted).await {
             continue;
         }
-        let previous = history.before(shard, ownership.since).await;
+        let previous = history.last_owner_before(shard, ownership.since).await;
         report.push(match previous {
             None => {
                 destinations.send_shard_data(wanted, encoded_empty_shard()).await;
@@ -82,7 +83,7 @@ impl GroupClient {
         directory: &Directory,
         ownership: Ownership,
     ) -> GroupClient {
-        let config = history.at(ownership.since).await;
+        let config = history.fetch_config(ownership.since).await;
         let ends = config.groups[&ownership.gid].iter().map(|address| directory.end(address));
         let ends: Vec<_> = ends.collect();
         GroupClient {
@@ -99,7 +100,7 @@ impl GroupClient {
     }
 
     /// Returns whether this group is still waiting for the transfer's data.
-    async fn awaits_shard(&self, id: HandOver) -> bool {
+    async fn is_waiting_for_shard(&self, id: HandOver) -> bool {
         let ask = async |server: TransferServiceClient<TransferEnd>| {
             server.awaits(context::current(), id).await
         };

@@ -121,7 +121,7 @@ async fn collect_status(
         lines.extend(group);
     }
     let mut history = History::new(clerk);
-    let waiting = waiting::find(&mut history, directory, &newest, &leading);
+    let waiting = waiting::find_unserved_shards(&mut history, directory, &newest, &leading);
     let waiting = tokio::time::timeout(connection.time_limit(), waiting).await.unwrap_or_default();
     for (line, owner) in lines.iter_mut().zip(owners) {
         line.waiting = waiting.iter().filter(|waiting| waiting.owner == owner).cloned().collect();

@@ -50,7 +50,7 @@ impl UnservedShard {
 }
 
 /// Returns all shards that are not being served. `leading` holds the groups that have a leader.
-pub(crate) async fn find(
+pub(crate) async fn find_unserved_shards(
     history: &mut History,
     directory: &Directory,
     newest: &Config,
@@ -104,8 +104,8 @@ async fn group_blocking_transfer(
     leading: &BTreeSet<Gid>,
     id: HandOver,
 ) -> (Gid, bool) {
-    let destination = history.at(id.num).await.shards[id.shard];
-    let source = history.before(id.shard, id.num).await;
+    let destination = history.fetch_config(id.num).await.shards[id.shard];
+    let source = history.last_owner_before(id.shard, id.num).await;
     for (gid, num) in
         [Some((destination, id.num)), source.map(|ownership| (ownership.gid, ownership.since))]
             .into_iter()
@@ -114,7 +114,7 @@ async fn group_blocking_transfer(
         if leading.contains(&gid) {
             continue;
         }
-        let config = history.at(num).await;
+        let config = history.fetch_config(num).await;
         let ends: Vec<End> = config
             .groups
             .get(&gid)

@@ -58,17 +58,18 @@ pub(super) fn available_client_commands() -> Vec<(&'static str, bool, Command)> 
     if let Some(folder) = install_once("go-redis", &["sh", "-c", build, &source, GO_MODULE]) {
         programs.push(("go-redis", false, Command::new(folder.join("client"))));
     }
-    if succeeds(Command::new("ruby").args(["-e", "require 'redis'"])) {
+    if try_run_command(Command::new("ruby").args(["-e", "require 'redis'"])) {
         programs.push(("redis-rb", false, start("ruby", "redis.rb")));
     }
-    if succeeds(Command::new("php").args(["-r", "exit(extension_loaded('redis') ? 0 : 1);"])) {
+    if try_run_command(Command::new("php").args(["-r", "exit(extension_loaded('redis') ? 0 : 1);"]))
+    {
         programs.push(("phpredis", true, start("php", "phpredis.php")));
     }
     programs
 }
 
 /// Runs a command and returns whether it succeeded. A failure is reported as a skipped client.
-fn succeeds(command: &mut Command) -> bool {
+fn try_run_command(command: &mut Command) -> bool {
     let succeeds = command
         .stdout(Stdio::null())
         .stderr(Stdio::null())
@@ -96,7 +97,8 @@ fn install_once(name: &str, command: &[&str]) -> Option<PathBuf> {
         return Some(folder);
     }
     fs::create_dir_all(&folder).expect("a folder");
-    let is_installed = succeeds(Command::new(command[0]).args(&command[1..]).current_dir(&folder));
+    let is_installed =
+        try_run_command(Command::new(command[0]).args(&command[1..]).current_dir(&folder));
     is_installed.then(|| fs::write(marker, command_line).expect("a file"))?;
     Some(folder)
 }

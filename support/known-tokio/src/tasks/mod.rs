@@ -123,7 +123,7 @@ pub fn watched<F: Future>(future: F) -> Watched<F> {
 
 /// Tracks a spawned task. If the server or client that owns the task is unknown, the task takes the
 /// owner of the client end through which it makes its first RPC.
-pub(crate) fn started<F: Future>(future: F) -> Watched<F> {
+pub(crate) fn track_spawned_task<F: Future>(future: F) -> Watched<F> {
     Watched { future, owner: owner(), learns: true, key: None }
 }
 
@@ -133,7 +133,8 @@ pub fn watched_call<F: Future>(
     future: F,
     end_owner: impl FnOnce() -> Option<Arc<str>>,
 ) -> Watched<F> {
-    let owner = if IS_TRACKING.load(Ordering::Relaxed) { owner_or(end_owner) } else { None };
+    let owner =
+        if IS_TRACKING.load(Ordering::Relaxed) { current_owner_or_else(end_owner) } else { None };
     Watched { future, owner, learns: false, key: None }
 }
 
@@ -148,7 +149,7 @@ fn owner() -> TaskOwner {
 
 /// Returns this thread's owner, or else the result of `end_owner`. A task that may learn its owner
 /// keeps that result.
-fn owner_or(end_owner: impl FnOnce() -> TaskOwner) -> TaskOwner {
+fn current_owner_or_else(end_owner: impl FnOnce() -> TaskOwner) -> TaskOwner {
     owner().or_else(|| {
         let end_owner = end_owner();
         if MAY_LEARN_OWNER.get() {

@@ -17,11 +17,11 @@ const BYTES_PER_PROGRESS_REPORT: u64 = 64 << 20;
 /// partly, and in any order.**
 pub(super) trait Folder: Send {
     /// Returns the names of all files.
-    fn names(&self) -> io::Result<Vec<String>>;
+    fn file_names(&self) -> io::Result<Vec<String>>;
     /// Returns the contents of a file.
     fn read(&self, name: &str) -> io::Result<Vec<u8>>;
-    /// Like [`File::mapped`], but opens the file by name.
-    fn mapped(&self, _name: &str) -> Option<Bytes> {
+    /// Like [`File::map_into_memory`], but opens the file by name.
+    fn map_into_memory(&self, _name: &str) -> Option<Bytes> {
         None
     }
     /// Creates an empty file.
@@ -47,7 +47,7 @@ pub(super) trait File: Send {
     }
     /// Maps the file into memory, which the operating system can reclaim when it needs to. Returns
     /// `None` if the file cannot be mapped.
-    fn mapped(&self) -> Option<Bytes> {
+    fn map_into_memory(&self) -> Option<Bytes> {
         None
     }
 }
@@ -88,7 +88,7 @@ impl RealFolder {
 }
 
 impl Folder for RealFolder {
-    fn names(&self) -> io::Result<Vec<String>> {
+    fn file_names(&self) -> io::Result<Vec<String>> {
         let entries = fs::read_dir(&self.path)?;
         entries.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
     }
@@ -106,8 +106,8 @@ impl Folder for RealFolder {
         Ok(bytes)
     }
 
-    fn mapped(&self, name: &str) -> Option<Bytes> {
-        fs::File::open(self.path.join(name)).ok()?.mapped()
+    fn map_into_memory(&self, name: &str) -> Option<Bytes> {
+        fs::File::open(self.path.join(name)).ok()?.map_into_memory()
     }
 
     fn create(&mut self, name: &str) -> io::Result<Box<dyn File>> {
@@ -150,7 +150,7 @@ impl File for fs::File {
 
     /// The mapping stays valid after the file has been deleted.
     #[expect(unsafe_code, reason = "memory mapping has no safe interface")]
-    fn mapped(&self) -> Option<Bytes> {
+    fn map_into_memory(&self) -> Option<Bytes> {
         // SAFETY: the file does not change while it is mapped, because the directory is locked and
         // a finished snapshot is never modified.
         unsafe { Mmap::map(self) }.ok().map(|map| Bytes::from_owner(DroppedInBackground(Some(map))))

@@ -88,7 +88,7 @@ impl ForgetfulFolder {
 }
 
 impl Folder for ForgetfulFolder {
-    fn names(&self) -> io::Result<Vec<String>> {
+    fn file_names(&self) -> io::Result<Vec<String>> {
         Ok(self.names.keys().cloned().collect())
     }
 
@@ -128,7 +128,7 @@ impl Folder for ForgetfulFolder {
 
     fn sync(&mut self) -> io::Result<()> {
         self.power.count_operation()?;
-        for name in self.names()? {
+        for name in self.file_names()? {
             self.make_name_durable(&name)?;
         }
         for entry in fs::read_dir(&self.path)? {

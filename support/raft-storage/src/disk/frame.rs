@@ -44,7 +44,7 @@ const HEAD_BYTES: usize = MAGIC.len() + 8;
 const FRAME_HEADER_BYTES: usize = 8 + 4 + 4;
 
 /// Returns whether this file has a newer format version than ours.
-pub(super) fn is_newer(file: &[u8]) -> bool {
+pub(super) fn has_newer_format(file: &[u8]) -> bool {
     let version = file
         .strip_prefix(b"raft log v")
         .map(|rest| rest.iter().take(9).take_while(|byte| byte.is_ascii_digit()));

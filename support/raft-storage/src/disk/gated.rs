@@ -92,8 +92,8 @@ struct GatedFolder(RealFolder, Arc<Gate>);
 struct GatedFile(Box<dyn File>, Arc<Gate>);
 
 impl Folder for GatedFolder {
-    fn names(&self) -> io::Result<Vec<String>> {
-        self.0.names()
+    fn file_names(&self) -> io::Result<Vec<String>> {
+        self.0.file_names()
     }
     fn read(&self, name: &str) -> io::Result<Vec<u8>> {
         self.0.read(name)

@@ -80,7 +80,7 @@ pub(super) struct RecoveredData {
 
 /// Reads the newest log, its snapshot and the note, without changing any file.
 pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<RecoveredData, Reason> {
-    let names = folder.names().map_err(|source| Reason::io("read the directory", source))?;
+    let names = folder.file_names().map_err(|source| Reason::io("read the directory", source))?;
     let Some(number) = names.iter().filter_map(|name| parse_file_number(name, "log")).max() else {
         if let Some(name) = names
             .iter()
@@ -104,7 +104,7 @@ pub(super) fn read(folder: &dyn Folder, owner: &str) -> Result<RecoveredData, Re
         what,
     };
     let bytes = read_file(folder, &log)?;
-    if frame::is_newer(&bytes) {
+    if frame::has_newer_format(&bytes) {
         let why = "it was written by a newer version of this program, so use that version";
         return Err(Reason::io(
             format!("read {log}"),
@@ -153,7 +153,7 @@ fn read_snapshot(folder: &dyn Folder, file: SnapshotFile) -> Result<Bytes, Reaso
     if bytes.len() as u64 != file.bytes || crc32fast::hash(&bytes) != file.crc {
         return Err(Reason::Damaged { file: name, offset: 0, what: "is damaged" });
     }
-    Ok(folder.mapped(&name).unwrap_or(bytes))
+    Ok(folder.map_into_memory(&name).unwrap_or(bytes))
 }
 
 impl Journal {
@@ -282,7 +282,7 @@ impl Journal {
 
     /// Returns the snapshot that is being written, if any. Once complete, it is mapped from its
     /// file.
-    pub(super) fn sliced_snapshot(&self) -> Option<Bytes> {
+    pub(super) fn snapshot_being_written(&self) -> Option<Bytes> {
         self.sliced.as_ref().map(SlicedSnapshot::bytes)
     }
 
@@ -318,7 +318,7 @@ impl Journal {
         let snapshot = self.label.snapshot.map(|file| file.number);
         let sliced =
             self.sliced.as_ref().map(|sliced| temporary_name(&snapshot_name(sliced.number())));
-        for name in self.folder.names()? {
+        for name in self.folder.file_names()? {
             let is_old = parse_file_number(&name, "log")
                 .is_some_and(|number| number != self.number)
                 || parse_file_number(&name, "snapshot")

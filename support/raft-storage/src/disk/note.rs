@@ -58,7 +58,7 @@ impl Persister {
         // Hold the lock, so that this write cannot overwrite a newer note.
         let written = {
             let stored = self.lock();
-            stored.note.is_replaceable.then(|| disk.put_note(stored.note.bytes.clone()))
+            stored.note.is_replaceable.then(|| disk.queue_note(stored.note.bytes.clone()))
         };
         wait_until_note_is_durable(written).await;
     }
@@ -66,7 +66,7 @@ impl Persister {
     /// Reads the note in `directory` without changing any file. `None` if it cannot be read.
     pub fn note_in(directory: &Path) -> Option<Bytes> {
         let folder = RealFolder::new(directory);
-        Some(journal::read_note(&folder, &folder.names().ok()?).ok()?.1)
+        Some(journal::read_note(&folder, &folder.file_names().ok()?).ok()?.1)
     }
 
     /// Returns whether the storage may lack changes that were once durable.
@@ -94,7 +94,7 @@ impl Persister {
     pub fn save_note(&self, note: Bytes) -> impl Future<Output = ()> + Send + use<> {
         let mut stored = self.lock();
         stored.note.bytes = note.clone();
-        wait_until_note_is_durable(self.disk.as_ref().map(|disk| disk.put_note(note)))
+        wait_until_note_is_durable(self.disk.as_ref().map(|disk| disk.queue_note(note)))
     }
 }
 

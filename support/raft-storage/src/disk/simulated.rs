@@ -188,7 +188,7 @@ impl SimulatedFolder {
 }
 
 impl Folder for SimulatedFolder {
-    fn names(&self) -> io::Result<Vec<String>> {
+    fn file_names(&self) -> io::Result<Vec<String>> {
         Ok(self.names.keys().cloned().collect())
     }
 

@@ -56,7 +56,7 @@ impl SlicedSnapshot {
         self.crc.update(slice);
         self.written += slice.len();
         if self.written == self.bytes.len()
-            && let Some(mapped) = self.file.mapped()
+            && let Some(mapped) = self.file.map_into_memory()
         {
             drop_in_background(mem::replace(&mut self.bytes, mapped));
         }

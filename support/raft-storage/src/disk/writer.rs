@@ -133,7 +133,7 @@ impl Disk {
 
     /// Queues a change. Call this with the persister's lock held, so that the disk sees the changes
     /// in the same order as the in-memory state.
-    pub(crate) fn put(&self, change: Change) {
+    pub(crate) fn queue_change(&self, change: Change) {
         let mut waiting = self.queue.lock();
         waiting.changes.push(change);
         waiting.saves += 1;
@@ -144,7 +144,7 @@ impl Disk {
     /// Queues a snapshot, which is written in slices between other saves. Once it is durable, the
     /// channel returns it, mapped from its file. The channel is closed if a newer snapshot replaces
     /// it.
-    pub(crate) fn put_snapshot(&self, snapshot: Bytes) -> oneshot::Receiver<Bytes> {
+    pub(crate) fn queue_snapshot(&self, snapshot: Bytes) -> oneshot::Receiver<Bytes> {
         let (done, written) = oneshot::channel();
         self.queue.lock().snapshot = Some((snapshot, done));
         self.queue.wake();
@@ -152,7 +152,7 @@ impl Disk {
     }
 
     /// Queues a note that replaces the previous one. The channel reports when it is durable.
-    pub(super) fn put_note(&self, note: Bytes) -> oneshot::Receiver<()> {
+    pub(super) fn queue_note(&self, note: Bytes) -> oneshot::Receiver<()> {
         let (done, written) = oneshot::channel();
         let mut waiting = self.queue.lock();
         waiting.note = Some(note);
@@ -173,7 +173,7 @@ impl Disk {
     }
 
     /// Returns the number of saves that are not durable yet.
-    pub(crate) fn waiting_saves(&self) -> u64 {
+    pub(crate) fn pending_save_count(&self) -> u64 {
         let waiting = self.queue.lock();
         waiting.saves - waiting.durable
     }
@@ -324,7 +324,7 @@ impl Writer {
         }
         let is_last = self.journal.write_slice()?;
         Ok(if is_last {
-            self.snapshot_done.take().zip(self.journal.sliced_snapshot())
+            self.snapshot_done.take().zip(self.journal.snapshot_being_written())
         } else {
             None
         })

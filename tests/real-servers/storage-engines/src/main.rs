@@ -79,7 +79,7 @@ fn measure_saves(
         if next.is_multiple_of(RETAINED_RECORDS)
             || *next / RETAINED_RECORDS > (*next - batch) / RETAINED_RECORDS
         {
-            store.forget(next.saturating_sub(RETAINED_RECORDS))?;
+            store.discard_records_before(next.saturating_sub(RETAINED_RECORDS))?;
         }
         measured.records += batch;
     }

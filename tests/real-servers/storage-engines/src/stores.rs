@@ -12,7 +12,7 @@ pub(crate) trait Store {
     /// Saves a header and these records, which all have the same contents, and makes them durable.
     fn save(&mut self, numbers: Range<u64>, record: &[u8]) -> anyhow::Result<()>;
     /// Discards the records before number `first`.
-    fn forget(&mut self, first: u64) -> anyhow::Result<()>;
+    fn discard_records_before(&mut self, first: u64) -> anyhow::Result<()>;
 }
 
 /// Placeholder contents for the header that every save writes.
@@ -48,7 +48,7 @@ impl Store for PersisterStore {
         Ok(())
     }
 
-    fn forget(&mut self, first: u64) -> anyhow::Result<()> {
+    fn discard_records_before(&mut self, first: u64) -> anyhow::Result<()> {
         let state = self.persister.raft_state();
         self.first = first;
         self.persister.save(self.change(state.first + state.records.len() as u64, Vec::new()));
@@ -80,7 +80,7 @@ impl Store for Redb {
         Ok(change.commit()?)
     }
 
-    fn forget(&mut self, first: u64) -> anyhow::Result<()> {
+    fn discard_records_before(&mut self, first: u64) -> anyhow::Result<()> {
         let change = self.0.begin_write()?;
         {
             let mut table = change.open_table(RECORDS_TABLE)?;
@@ -122,7 +122,7 @@ impl Store for Fjall {
         Ok(self.database.persist(PersistMode::SyncData)?)
     }
 
-    fn forget(&mut self, first: u64) -> anyhow::Result<()> {
+    fn discard_records_before(&mut self, first: u64) -> anyhow::Result<()> {
         let mut change = self.database.batch();
         for number in self.first..first {
             change.remove(&self.records, number.to_be_bytes());

@@ -46,7 +46,7 @@ impl Request {
         let lines = (0..count).map(|_| {
             let (line, keys) =
                 (COMMAND_TEMPLATES.choose(rng).expect("there are lines"), ["a", "b"]);
-            instantiate(
+            fill_in_template(
                 line,
                 &hash_tag,
                 if rng.random() { keys } else { [keys[1], keys[0]] },
@@ -57,8 +57,8 @@ impl Request {
     }
 
     /// Returns a request that reads both keys.
-    pub fn read_both(hash_tag: String) -> Request {
-        Request { lines: vec![instantiate("MGET K L", &hash_tag, ["a", "b"], 0)], hash_tag }
+    pub fn read_both_keys(hash_tag: String) -> Request {
+        Request { lines: vec![fill_in_template("MGET K L", &hash_tag, ["a", "b"], 0)], hash_tag }
     }
 
     /// Returns whether the request leaves the keys unchanged.
@@ -69,7 +69,7 @@ impl Request {
 
 /// Returns the command for a template, with `K`, `L` and `N` replaced by the two keys and the
 /// number.
-fn instantiate(line: &str, hash_tag: &str, [key, other]: [&str; 2], number: u64) -> String {
+fn fill_in_template(line: &str, hash_tag: &str, [key, other]: [&str; 2], number: u64) -> String {
     let words = line.split(' ').map(|word| match word {
         "K" => format!("{{{hash_tag}}}{key}"),
         "L" => format!("{{{hash_tag}}}{other}"),
@@ -102,7 +102,7 @@ impl Model for Redis {
         answer: &Option<BytesFrame>,
     ) -> Option<ValuesByKey> {
         let mut keys = keys.clone();
-        if answer.as_ref().is_some_and(is_refused) {
+        if answer.as_ref().is_some_and(is_refusal) {
             return Some(keys);
         }
         let mut answers: Vec<_> =
@@ -117,7 +117,7 @@ impl Model for Redis {
     }
 
     fn only_reads(&self, request: &Request, answer: &Option<BytesFrame>) -> bool {
-        request.is_read() || answer.as_ref().is_some_and(is_refused)
+        request.is_read() || answer.as_ref().is_some_and(is_refusal)
     }
 
     fn describe_operation(&self, request: &Request, answer: &Option<BytesFrame>) -> String {
@@ -134,7 +134,7 @@ impl Model for Redis {
 }
 
 /// Returns whether the server reports that it has not executed the request.
-pub fn is_refused(answer: &BytesFrame) -> bool {
+pub fn is_refusal(answer: &BytesFrame) -> bool {
     matches!(answer, BytesFrame::Error(text) if text.starts_with("CLUSTERDOWN "))
 }
 
@@ -218,7 +218,7 @@ mod tests {
     /// Checks a history with a single request, which consists of `lines` and was answered with
     /// `answer`.
     fn check_single_request(lines: &[&str], answer: BytesFrame) -> Verdict {
-        let lines = lines.iter().map(|line| instantiate(line, "x", ["a", "b"], 7)).collect();
+        let lines = lines.iter().map(|line| fill_in_template(line, "x", ["a", "b"], 7)).collect();
         let (input, output) = (Request { hash_tag: "x".into(), lines }, Some(answer));
         check(
             &Redis,
@@ -268,7 +268,7 @@ mod tests {
                     client: 0,
                     input: Request {
                         hash_tag: "x".into(),
-                        lines: vec![instantiate(line, "x", ["a", "b"], 7)],
+                        lines: vec![fill_in_template(line, "x", ["a", "b"], 7)],
                     },
                     output: Some(answer),
                     call: 2 * index,

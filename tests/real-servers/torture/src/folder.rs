@@ -13,7 +13,7 @@ const CARGO_TARGET_MARKER_FILE: &str = "CACHEDIR.TAG";
 /// # Errors
 /// Returns an error if the folder cannot be created, or contains other files. Those files are left
 /// untouched.
-pub fn make_empty(folder: &Path) -> io::Result<()> {
+pub fn create_or_clear(folder: &Path) -> io::Result<()> {
     if folder.exists() {
         let is_empty = folder.read_dir()?.next().is_none();
         let is_built = folder
@@ -57,15 +57,17 @@ mod tests {
         let above = std::env::temp_dir().join(format!("make-empty-{}", std::process::id()));
         let (folder, old) = (above.join("run"), above.join("run/old"));
         fs::create_dir_all(&folder).unwrap();
-        make_empty(&folder).unwrap();
+        create_or_clear(&folder).unwrap();
         fs::write(&old, "").unwrap();
-        make_empty(&folder).unwrap();
+        create_or_clear(&folder).unwrap();
         assert!(!old.exists());
         fs::write(above.join("thesis"), "mine").unwrap();
-        assert!(make_empty(&above).unwrap_err().to_string().contains("not from an earlier run"));
+        assert!(
+            create_or_clear(&above).unwrap_err().to_string().contains("not from an earlier run")
+        );
         assert_eq!(fs::read_to_string(above.join("thesis")).unwrap(), "mine");
         fs::write(above.join(CARGO_TARGET_MARKER_FILE), "").unwrap();
-        make_empty(&above).unwrap();
+        create_or_clear(&above).unwrap();
         assert!(!folder.exists());
         fs::remove_dir_all(above).unwrap();
     }

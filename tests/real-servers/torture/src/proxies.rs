@@ -51,23 +51,23 @@ impl Proxies {
     }
 
     /// Sets the state of all links.
-    pub fn set_all(&self, state: LinkState) {
+    pub fn set_all_links(&self, state: LinkState) {
         self.links.iter().flatten().for_each(|link| link.send_modify(|now| *now = state));
     }
 
     /// Limits the bandwidth of each connection in each direction. 0 means unlimited.
-    pub fn limit(&self, bytes_per_second: u64) {
+    pub fn limit_bandwidth(&self, bytes_per_second: u64) {
         self.bytes_per_second.store(bytes_per_second, Ordering::Relaxed);
     }
 
     /// Sets the state of all links to a server.
-    pub fn set_to(&self, server: usize, state: LinkState) {
+    pub fn set_incoming_links(&self, server: usize, state: LinkState) {
         self.links.iter().for_each(|from| from[server].send_modify(|now| *now = state));
     }
 
     /// Sets the state of all links from and to a server.
-    pub fn set_around(&self, server: usize, state: LinkState) {
-        self.set_to(server, state);
+    pub fn set_links_of_server(&self, server: usize, state: LinkState) {
+        self.set_incoming_links(server, state);
         self.links[server].iter().for_each(|to| to.send_modify(|now| *now = state));
     }
 

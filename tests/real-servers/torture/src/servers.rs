@@ -58,7 +58,8 @@ impl Servers {
         count: usize,
         proxies: Option<&Arc<Proxies>>,
     ) -> anyhow::Result<Servers> {
-        let addresses = (0..count).map(|_| free_address()).collect::<anyhow::Result<Vec<_>>>()?;
+        let addresses =
+            (0..count).map(|_| find_free_address()).collect::<anyhow::Result<Vec<_>>>()?;
         let mut peers = Vec::new();
         for from in 0..=count {
             let mut view = Vec::new();
@@ -103,12 +104,12 @@ impl Servers {
     }
 
     /// Returns a server's data directory.
-    pub fn data(&self, server: usize) -> PathBuf {
+    pub fn data_directory(&self, server: usize) -> PathBuf {
         self.folder.join(format!("{}-{server}", self.name))
     }
 
     /// Returns the path of a server's log file.
-    pub fn log(&self, server: usize) -> PathBuf {
+    pub fn log_path(&self, server: usize) -> PathBuf {
         self.folder.join(format!("{}-{server}.log", self.name))
     }
 
@@ -130,7 +131,7 @@ impl Servers {
         variables: &[(&str, String)],
     ) -> anyhow::Result<()> {
         assert!(self.running[server].is_none(), "server {server} is already running");
-        let log = fs::OpenOptions::new().append(true).create(true).open(self.log(server))?;
+        let log = fs::OpenOptions::new().append(true).create(true).open(self.log_path(server))?;
         let child = Command::new(&self.program)
             .args([
                 "--cluster",
@@ -141,7 +142,7 @@ impl Servers {
                 &self.peers[server],
             ])
             .args(["--listen", &self.addresses[server].to_string(), "--data"])
-            .arg(self.data(server))
+            .arg(self.data_directory(server))
             .args(self.redis.get(server).map(|address| format!("--redis={address}")))
             .args(&self.arguments)
             .args(flags)
@@ -203,7 +204,7 @@ impl Servers {
             bail!(
                 "{}-{server} exited unexpectedly ({status}); see {}",
                 self.name,
-                self.log(server).display()
+                self.log_path(server).display()
             );
         }
         Ok(())
@@ -252,7 +253,7 @@ impl Drop for Servers {
 
 /// Returns an address with a free port. The port is below the ephemeral range, so that no outgoing
 /// connection takes it while its server is being restarted.
-pub fn free_address() -> anyhow::Result<SocketAddr> {
+pub fn find_free_address() -> anyhow::Result<SocketAddr> {
     let ports = std::iter::repeat_with(|| rand::random_range(10_000..32_000));
     let mut addresses = ports.take(1000).map(|port| SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
     addresses.find(|address| TcpListener::bind(address).is_ok()).context("no port is free")

@@ -148,7 +148,7 @@ impl<'a> Simulation<'a> {
     pub(super) fn run(&mut self, time: Time) {
         let end = self.now + time;
         while self.now < end {
-            self.next_event();
+            self.run_next_event();
         }
     }
 
@@ -195,7 +195,7 @@ impl<'a> Simulation<'a> {
     }
 
     /// Runs the next event, or the next timer if that is earlier.
-    fn next_event(&mut self) {
+    fn run_next_event(&mut self) {
         let deadline = |(me, machine): (ServerId, &Machine)| {
             Some((machine.up.as_ref()?.0.next_deadline(), me))
         };

@@ -406,7 +406,7 @@ fn random_change(persister: &Persister, sliced: &mut SlicedSnapshot, rng: &mut S
 
 /// Returns the result of an operation, or `None` after the power failure. Panics on any other
 /// error.
-fn unless_power_failed<T>(outcome: std::io::Result<T>) -> Option<T> {
+fn none_if_power_failed<T>(outcome: std::io::Result<T>) -> Option<T> {
     let is_gone = |error: &std::io::Error| error.to_string() == "the power is gone";
     outcome.inspect_err(|error| assert!(is_gone(error), "unexpected journal error: {error}")).ok()
 }
@@ -447,14 +447,14 @@ fn durable_saves_survive_power_failures() {
                 }
                 if sliced.is_none() && rng.random() {
                     let snapshot = Bytes::from(format!("sliced {}", rng.random::<u32>()));
-                    sliced = Some(disk.put_snapshot(snapshot));
+                    sliced = Some(disk.queue_snapshot(snapshot));
                 }
                 let written = writer.write_next().expect("the queue is not closed");
-                if unless_power_failed(written).is_none() {
+                if none_if_power_failed(written).is_none() {
                     break;
                 }
                 durable = states.len() - 1;
-                match unless_power_failed(writer.write_slice()) {
+                match none_if_power_failed(writer.write_slice()) {
                     Some(done) => report_snapshot(done),
                     None => break,
                 }

@@ -32,7 +32,7 @@ fn power_failure_outcomes(write: impl Fn(&mut ForgetfulFolder, &mut dyn File)) -
             format!("{name}: {}", String::from_utf8(bytes).expect("text"))
         };
         after
-            .names()
+            .file_names()
             .expect("the power stays on")
             .into_iter()
             .map(show)

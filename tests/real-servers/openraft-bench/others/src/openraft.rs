@@ -34,7 +34,7 @@ use channel::{Call, Channel};
 
 const SERVERS: u64 = 3;
 
-type Server = Raft<Types, Map>;
+type Server = Raft<Types, MapStateMachine>;
 type Servers = Arc<Mutex<BTreeMap<u64, (Server, Channel)>>>;
 
 /// How much work the store does for a put.
@@ -83,7 +83,7 @@ async fn start(clients: usize, work: Work) -> Group {
     let servers = Servers::default();
     for id in 0..SERVERS {
         let log = Log { work, stored: Arc::default() };
-        let map = Map { work, state: Arc::default() };
+        let map = MapStateMachine { work, state: Arc::default() };
         let network = Network { work, servers: servers.clone() };
         let server =
             Raft::new(id, config.clone(), network, log, map).await.expect("a server starts");
@@ -256,7 +256,7 @@ impl RaftLogStorage<Types> for Log {
 
 /// The state machine.
 #[derive(Clone, Debug)]
-struct Map {
+struct MapStateMachine {
     work: Work,
     state: Arc<Mutex<State>>,
 }
@@ -282,7 +282,7 @@ impl State {
     }
 }
 
-impl RaftStateMachine<Types> for Map {
+impl RaftStateMachine<Types> for MapStateMachine {
     type SnapshotData = ();
     type SnapshotBuilder = Self;
 
@@ -329,7 +329,7 @@ impl RaftStateMachine<Types> for Map {
     }
 }
 
-impl RaftSnapshotBuilder<Types> for Map {
+impl RaftSnapshotBuilder<Types> for MapStateMachine {
     type SnapshotData = ();
 
     async fn build_snapshot(&mut self) -> io::Result<SnapshotOf<Types, ()>> {

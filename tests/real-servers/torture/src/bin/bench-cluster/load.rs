@@ -55,7 +55,7 @@ impl AddAssign for Measurement {
 
 impl Measurement {
     /// Returns the number of calls per second.
-    pub(crate) fn per_second(&self) -> f64 {
+    pub(crate) fn calls_per_second(&self) -> f64 {
         self.micros.len() as f64 / self.time.as_secs_f64()
     }
 

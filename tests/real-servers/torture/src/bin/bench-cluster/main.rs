@@ -16,7 +16,7 @@ use std::{
 
 use anyhow::Context;
 use clap::Parser;
-use torture::servers::{Servers, free_address};
+use torture::servers::{Servers, find_free_address};
 
 use crate::{
     etcd::Etcd,
@@ -66,7 +66,7 @@ fn main() -> ExitCode {
 
 async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let out = &arguments.out;
-    torture::folder::make_empty(out)?;
+    torture::folder::create_or_clear(out)?;
     if !arguments.recovery.is_empty() {
         return recovery::measure(&arguments.server, out, &arguments.recovery).await;
     }
@@ -76,7 +76,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<()> {
     let mut ours = Servers::new("kv", &arguments.server, out, SERVERS, None).await?;
     (0..SERVERS).try_for_each(|server| ours.start(server, &[]))?;
     let addresses = (0..SERVERS)
-        .map(|_| Ok((free_address()?, free_address()?)))
+        .map(|_| Ok((find_free_address()?, find_free_address()?)))
         .collect::<anyhow::Result<Vec<_>>>()?;
     let mut etcd = Etcd::start(out, &addresses)?;
     until_there_is_a_leader(&ours, &etcd).await?;
@@ -129,11 +129,11 @@ async fn print_comparison(
         other += load::measure(&SystemUnderTest::Etcd(leader), kind, clients, time).await?;
         other.written += bytes_written_to_disk(&etcd.pids())? - before;
     }
-    let ratio = this.per_second() / other.per_second();
+    let ratio = this.calls_per_second() / other.calls_per_second();
     println!(
         "| {kind:?} | {clients} | {:.0} | {:.0} | {ratio:.2} | {} | {} |",
-        this.per_second(),
-        other.per_second(),
+        this.calls_per_second(),
+        other.calls_per_second(),
         this.format_latency_percentiles(),
         other.format_latency_percentiles()
     );

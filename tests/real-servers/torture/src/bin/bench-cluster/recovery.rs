@@ -21,7 +21,7 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
         fill_store(&servers, filled..keys).await?;
         filled = keys;
         servers.kill(0)?;
-        let files = fs::read_dir(servers.data(0))?;
+        let files = fs::read_dir(servers.data_directory(0))?;
         let bytes: u64 =
             files.map(|file| Ok(file?.metadata()?.len())).sum::<anyhow::Result<u64>>()?;
         let since = Instant::now();

@@ -23,7 +23,7 @@ use tokio::{
     task::JoinSet,
     time::sleep,
 };
-use torture::servers::{Servers, free_address};
+use torture::servers::{Servers, find_free_address};
 
 use crate::SERVERS;
 
@@ -48,7 +48,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// longest latencies.
 pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow::Result<()> {
     let mut servers = Servers::new("waits", server, out, SERVERS, None).await?;
-    servers.redis = (0..SERVERS).map(|_| free_address()).collect::<anyhow::Result<_>>()?;
+    servers.redis = (0..SERVERS).map(|_| find_free_address()).collect::<anyhow::Result<_>>()?;
     servers.arguments.push(format!("--log-bytes-max={LOG_BYTES_MAX}"));
     (0..SERVERS).try_for_each(|server| servers.start(server, &[]))?;
     servers.wait_until_recovered().await?;
@@ -62,8 +62,9 @@ pub(crate) async fn measure(server: &Path, out: &Path, keys: &[usize]) -> anyhow
         fill_store(&servers, filled..keys).await?;
         filled = keys;
         let (at_snapshot, ()) =
-            longest_wait(&servers, keys, wait_for_new_snapshots(&servers)).await?;
-        let (next_to_long, long) = longest_wait(&servers, keys, set_long_values(&servers)).await?;
+            measure_slowest_put_during(&servers, keys, wait_for_new_snapshots(&servers)).await?;
+        let (next_to_long, long) =
+            measure_slowest_put_during(&servers, keys, set_long_values(&servers)).await?;
         println!("| {keys} | {at_snapshot:.0?} | {next_to_long:.2?} | {long:.2?} |");
     }
     Ok(())
@@ -88,7 +89,7 @@ async fn fill_store(servers: &Servers, numbers: Range<usize>) -> anyhow::Result<
 
 /// Runs clients that write until `meanwhile` completes. Returns the latency of the slowest put, and
 /// the result of `meanwhile`.
-async fn longest_wait<T>(
+async fn measure_slowest_put_during<T>(
     servers: &Servers,
     keys: usize,
     meanwhile: impl Future<Output = anyhow::Result<T>>,

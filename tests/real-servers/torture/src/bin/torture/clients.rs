@@ -76,7 +76,7 @@ impl Recorder {
     }
 
     /// Prints an event, with the time and the number of answered calls.
-    pub(crate) fn log(&self, since: Instant, what: &str) {
+    pub(crate) fn print_event(&self, since: Instant, what: &str) {
         println!(
             "{:7.1} s  {:8} answers  {what}",
             since.elapsed().as_secs_f64(),

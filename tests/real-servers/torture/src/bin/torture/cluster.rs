@@ -8,7 +8,7 @@ use shardctrler::Gid;
 use shardkv::real_server::AnyClerk;
 use torture::{
     proxies::Proxies,
-    servers::{Servers, free_address},
+    servers::{Servers, find_free_address},
 };
 
 use crate::{clients::Recorder, clock, nemesis::Nemesis};
@@ -34,7 +34,8 @@ pub(crate) async fn prepare_groups(
             Servers::new(name, &programs.join(program), out, SERVERS, Some(&proxies)).await?;
         servers.arguments = arguments;
         if program != "ctrlerd" {
-            servers.redis = (0..SERVERS).map(|_| free_address()).collect::<anyhow::Result<_>>()?;
+            servers.redis =
+                (0..SERVERS).map(|_| find_free_address()).collect::<anyhow::Result<_>>()?;
         }
         let (recorder, faketime) = (recorder.clone(), clock::find_libfaketime());
         anyhow::Ok(Nemesis {

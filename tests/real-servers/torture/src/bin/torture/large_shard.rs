@@ -57,8 +57,8 @@ impl LargeShardMover {
                 return Ok(());
             }
             self.put_all_keys(|key| unique_large_value(round, key)).await;
-            self.recorder.log(self.since, "a shard with 100 MB moves over a slow network");
-            self.proxies.iter().for_each(|proxies| proxies.limit(BYTES_PER_SECOND));
+            self.recorder.print_event(self.since, "a shard with 100 MB moves over a slow network");
+            self.proxies.iter().for_each(|proxies| proxies.limit_bandwidth(BYTES_PER_SECOND));
             self.move_shard_to_other_group().await?;
             for key in 0..KEY_COUNT {
                 let found = self.execute(Command::Get { key: key_name(key) }).await;
@@ -69,8 +69,8 @@ impl LargeShardMover {
                     key_name(key)
                 );
             }
-            self.recorder.log(self.since, "all 100 MB have arrived");
-            self.proxies.iter().for_each(|proxies| proxies.limit(0));
+            self.recorder.print_event(self.since, "all 100 MB have arrived");
+            self.proxies.iter().for_each(|proxies| proxies.limit_bandwidth(0));
             self.put_all_keys(|_| String::new()).await;
         }
         Ok(())

@@ -104,7 +104,7 @@ async fn run(arguments: &Arguments) -> anyhow::Result<bool> {
     if clock::find_libfaketime().is_none() {
         println!("clocks will not jump: this machine has no libfaketime");
     }
-    torture::folder::make_empty(out)?;
+    torture::folder::create_or_clear(out)?;
     let (recorder, since) = (Arc::<Recorder>::default(), Instant::now());
     let mut groups =
         cluster::prepare_groups(*lab, programs, out, (*seed, &recorder, since)).await?;

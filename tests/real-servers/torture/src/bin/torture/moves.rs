@@ -57,7 +57,7 @@ pub(crate) async fn run(
             clerk.move_shard(shard, gid).await?;
             format!("shard {shard} moves to group {gid}")
         };
-        recorder.log(since, &text);
+        recorder.print_event(since, &text);
         if absent.len() < groups.len() {
             recorder.wait_for_progress().await;
         }

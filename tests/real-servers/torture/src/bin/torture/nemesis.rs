@@ -68,7 +68,7 @@ impl Drop for Nemesis {
 impl Nemesis {
     /// Injects one fault after the other until `time` has passed.
     pub(crate) async fn run(mut self, time: Duration) -> anyhow::Result<Nemesis> {
-        for step in schedule::steps(self.seed, self.servers.count()) {
+        for step in schedule::random_steps(self.seed, self.servers.count()) {
             tokio::time::sleep(step.quiet).await;
             if step.quiet >= LONG_QUIET_PERIOD {
                 self.recorder.wait_for_progress().await;
@@ -76,7 +76,7 @@ impl Nemesis {
             if self.since.elapsed() >= time {
                 break;
             }
-            self.recorder.log(self.since, &format!("{}: {step}", self.servers.name));
+            self.recorder.print_event(self.since, &format!("{}: {step}", self.servers.name));
             self.run_step(step).await?;
         }
         self.servers.wait_until_recovered().await?;
@@ -108,7 +108,7 @@ impl Nemesis {
 
     /// Returns the path of the file from which libfaketime reads the server's clock offset.
     fn clock_file(&self, server: usize) -> PathBuf {
-        self.servers.data(server).with_extension("clock")
+        self.servers.data_directory(server).with_extension("clock")
     }
 
     /// Sets the offset of a server's wall clock, such as `+5h`.
@@ -162,9 +162,9 @@ impl Nemesis {
                 tokio::time::sleep(step.lasts).await;
                 self.servers.signal(server, Signal::SIGCONT)?;
             }
-            Fault::Isolate => self.proxies.set_around(server, LinkState::Cut),
-            Fault::Deafen => self.proxies.set_to(server, LinkState::Cut),
-            Fault::Slow => self.proxies.set_all(LinkState::Slow(SLOW_NETWORK_DELAY_MAX)),
+            Fault::Isolate => self.proxies.set_links_of_server(server, LinkState::Cut),
+            Fault::Deafen => self.proxies.set_incoming_links(server, LinkState::Cut),
+            Fault::Slow => self.proxies.set_all_links(LinkState::Slow(SLOW_NETWORK_DELAY_MAX)),
             Fault::ClockJumps => {
                 self.set_clock(server, "+5h")?;
                 tokio::time::sleep(step.lasts).await;
@@ -172,11 +172,11 @@ impl Nemesis {
             }
             Fault::DiskFull => self.fail_disk(server, "full").await?,
             Fault::SyncFails => self.fail_disk(server, "sync").await?,
-            Fault::Usurp => self.usurp(server, step.lasts).await?,
+            Fault::Usurp => self.inject_usurp_fault(server, step.lasts).await?,
             Fault::NewDisk => {
                 self.servers.wait_until_recovered().await?;
                 self.servers.kill(server)?;
-                fs::remove_dir_all(self.servers.data(server))?;
+                fs::remove_dir_all(self.servers.data_directory(server))?;
                 tokio::time::sleep(step.lasts).await;
                 self.start(server)?;
             }
@@ -184,7 +184,7 @@ impl Nemesis {
         }
         if matches!(step.fault, Fault::Isolate | Fault::Deafen | Fault::Slow) {
             tokio::time::sleep(step.lasts).await;
-            self.proxies.set_all(LinkState::Open);
+            self.proxies.set_all_links(LinkState::Open);
         }
         Ok(())
     }
@@ -192,7 +192,7 @@ impl Nemesis {
     /// Makes a server's disk fail and waits for the server to exit. Then repairs the disk and
     /// restarts the server.
     async fn fail_disk(&mut self, server: usize, fault: &str) -> anyhow::Result<()> {
-        let file = self.servers.data(server).join("fault");
+        let file = self.servers.data_directory(server).join("fault");
         fs::write(&file, fault)?;
         match tokio::time::timeout(DELAY_BEFORE_FORCED_WRITE, self.servers.wait_for_exit(server))
             .await
@@ -201,9 +201,9 @@ impl Nemesis {
             Err(_) => {
                 // An idle server writes nothing. Cutting it off forces a new term, which it must
                 // save.
-                self.proxies.set_around(server, LinkState::Cut);
+                self.proxies.set_links_of_server(server, LinkState::Cut);
                 tokio::time::sleep(ELECTION_TIMEOUT_MAX).await;
-                self.proxies.set_all(LinkState::Open);
+                self.proxies.set_all_links(LinkState::Open);
                 self.servers.wait_for_exit(server).await?;
             }
         }
@@ -214,7 +214,7 @@ impl Nemesis {
     /// Injects [`Fault::OldCopy`] by swapping the server's data directory with an older copy. The
     /// next such fault restores the directory that this one has swapped out.
     async fn restore_old_copy(&mut self, server: usize, lasts: Duration) -> anyhow::Result<()> {
-        let data = self.servers.data(server);
+        let data = self.servers.data_directory(server);
         let (old, new) = (data.with_extension("old"), data.with_extension("new"));
         if !old.exists() {
             self.servers.kill(server)?;
@@ -234,18 +234,22 @@ impl Nemesis {
     }
 
     /// Injects [`Fault::Usurp`].
-    async fn usurp(&mut self, mut leader: usize, lasts: Duration) -> anyhow::Result<()> {
+    async fn inject_usurp_fault(
+        &mut self,
+        mut leader: usize,
+        lasts: Duration,
+    ) -> anyhow::Result<()> {
         leader = self.servers.leader().await.unwrap_or(leader);
         let count = self.servers.count();
         let (behind, ahead) = ((leader + 1) % count, (leader + 2) % count);
-        self.proxies.set_around(behind, LinkState::Cut);
+        self.proxies.set_links_of_server(behind, LinkState::Cut);
         tokio::time::sleep(FOLLOWER_LAG).await;
         self.servers.kill(leader)?;
-        self.proxies.set_all(LinkState::Open);
-        self.proxies.set_around(ahead, LinkState::Cut);
+        self.proxies.set_all_links(LinkState::Open);
+        self.proxies.set_links_of_server(ahead, LinkState::Cut);
         self.start(leader)?;
         tokio::time::sleep(lasts + Duration::from_secs(1)).await;
-        self.proxies.set_all(LinkState::Open);
+        self.proxies.set_all_links(LinkState::Open);
         Ok(())
     }
 }

@@ -17,7 +17,7 @@ use tokio::{
     net::TcpStream,
     time::{sleep, timeout},
 };
-use torture::commands::{Request, is_refused};
+use torture::commands::{Request, is_refusal};
 
 use crate::clients::{CALL_TIMEOUT, KEY_LIFETIME, KEYS, Recorder, THINK_TIME_MAX};
 
@@ -66,7 +66,7 @@ impl RedisClient {
             hash_tag.bytes().map(usize::from).sum::<usize>() % programs == self.number
         };
         for hash_tag in hash_tags.into_iter().filter(is_ours).collect::<Vec<_>>() {
-            while !self.call(Request::read_both(hash_tag.clone()), true).await {}
+            while !self.call(Request::read_both_keys(hash_tag.clone()), true).await {}
         }
     }
 
@@ -86,7 +86,7 @@ impl RedisClient {
             self.stream = Some(stream);
             if !matches!(&answer, BytesFrame::Error(text) if text.starts_with("UNCERTAIN ")) {
                 let ret = self.recorder.next_timestamp(self.since);
-                let is_done = !is_refused(&answer);
+                let is_done = !is_refusal(&answer);
                 if is_done {
                     self.recorder.count_answer();
                 }

@@ -70,7 +70,7 @@ impl fmt::Display for Step {
 }
 
 /// Returns the endless schedule for a seed.
-pub(crate) fn steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
+pub(crate) fn random_steps(seed: u64, servers: usize) -> impl Iterator<Item = Step> {
     /// Each fault, with its relative frequency.
     const FAULTS: [(Fault, u32); 12] = [
         (Fault::Kill, 8),
