@@ -132,10 +132,11 @@ impl Grader {
 /// trace. Symbolic links are not followed, because the code under test can write to the folder
 /// `own`.
 fn diagram(own: &Path, planned: &PlannedTest, seed: u64) -> Option<String> {
-    let name = trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK);
+    let name =
+        trace::file_name(planned.case.part, planned.case.name, seed, trace::SHRUNK_TRACE_SUFFIX);
     let file = Path::new("lab").join(name);
     file_in(own, &file, TRACE_BYTES_MAX)?;
-    trace::diagram::page(&Trace::read(&own.join(file)).ok()?, None).ok()
+    trace::diagram::render_page(&Trace::read(&own.join(file)).ok()?, None).ok()
 }
 
 /// Returns the tests that lost points in a run that students may see, each with the run's seed and

@@ -14,7 +14,7 @@ use nix::sys::{
     time::TimeValLike,
 };
 use protocol::{
-    Clock, FailureKind, Kind, NO_THREADS, Play, RunSpec, SearchOrder, TraceMode,
+    Clock, FailureKind, Kind, Play, RunSpec, SearchOrder, THREADS_FORBIDDEN_MESSAGE, TraceMode,
     course::{MY_TESTS, is_my_test},
 };
 use runner::{bar::Bar, child, machine::lack_of, order::order, suites};
@@ -385,7 +385,7 @@ fn cpu_time() -> io::Result<Duration> {
 
 /// Returns whether a run failed because a server tried to start a thread.
 fn failed_to_start_thread(run: &RunGrade) -> bool {
-    run.failure.as_ref().is_some_and(|failure| failure.message.contains(NO_THREADS))
+    run.failure.as_ref().is_some_and(|failure| failure.message.contains(THREADS_FORBIDDEN_MESSAGE))
 }
 
 /// Builds the specification of a run.

@@ -267,5 +267,5 @@ impl TestGrade {
 /// the framework failed, or if the run was still making progress when it timed out, since its speed
 /// also depends on the machine.
 pub(super) fn is_inconclusive(failure: &Failure) -> bool {
-    failure.kind.is_fault() || failure.kind == FailureKind::Slow
+    failure.kind.is_framework_or_machine_fault() || failure.kind == FailureKind::Slow
 }

@@ -75,7 +75,7 @@ pub fn step(options: &Options) -> io::Result<u8> {
 fn read_part_result(out: &Path, name: &str) -> Result<Part> {
     let file = out.join(CLASSROOM_JSON);
     let classroom: Classroom =
-        read_report(&file, &format!("; run `lab grade … --out {}` first", shell::path(out)))?;
+        read_report(&file, &format!("; run `lab grade … --out {}` first", shell::quote_path(out)))?;
     let names: Vec<String> = classroom.parts.iter().map(|part| part.part.clone()).collect();
     let found = classroom.parts.into_iter().find(|part| part.part == name);
     found.ok_or_else(|| {

@@ -337,7 +337,7 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
         }
         Style::Blank => format!("your task is to design and write part {parts}"),
     };
-    let make = format!("make -C {}", shell::path(dir));
+    let make = format!("make -C {}", shell::quote_path(dir));
     let mut text = format!("{}: {task}\n", dir.display());
     // Suggest `make reuse` as a separate command and not as part of the test command. It discards
     // the handout's build, and users run the test command repeatedly.
@@ -346,7 +346,7 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     {
         text += &format!(
             "to halve the time of the first build, run this once: {make} reuse FROM={}\n",
-            shell::path(&reference)
+            shell::quote_path(&reference)
         );
     }
     Ok(text + &format!("read {}, then run: {make} test-{first}\n", dir.join(TASK_PAGE).display()))

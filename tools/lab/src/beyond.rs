@@ -9,7 +9,7 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::other_solutions};
+use protocol::{Clock, Failure, FailureKind, Kind, TestCase, shell::make_variables_of_this_run};
 use runner::{select, suites};
 use trace::{Trace, history::diagnose};
 
@@ -179,14 +179,14 @@ impl ExtraTestResults {
             text += &format!(
                 "    make test-{} TEST={name} SEED={seed}{}\n",
                 case.part,
-                other_solutions()
+                make_variables_of_this_run()
             );
         }
         if !others.is_empty() {
             let names: Vec<&str> = others.iter().map(|found| found.case.name).collect();
             text += &format!(
                 "  also failed: {}\n",
-                trace::cut(&names.join(", "), FAILED_NAMES_CHARS_MAX)
+                trace::truncate_with_ellipsis(&names.join(", "), FAILED_NAMES_CHARS_MAX)
             );
         }
         if is_green { text + &self.skipped_tests_text() } else { text }

@@ -45,7 +45,7 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
     let built = suites::in_folder(&folder);
     let Some(test) = &args.test else {
         for suite in &built {
-            line(&format!("{} debug TEST SEED", shell::path(&folder.join(&suite.name))))?;
+            line(&format!("{} debug TEST SEED", shell::quote_path(&folder.join(&suite.name))))?;
         }
         return Ok(PASSED);
     };
@@ -64,8 +64,12 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
     let program = folder.join(suite.map_or("", |suite| &suite.name));
     if args.build_only {
         let (part, name) = (case.part, case.name);
-        return line(&format!("{} debug '{part}/{name}' {}", shell::path(&program), args.seed))
-            .map(|()| PASSED);
+        return line(&format!(
+            "{} debug '{part}/{name}' {}",
+            shell::quote_path(&program),
+            args.seed
+        ))
+        .map(|()| PASSED);
     }
     exec_debugger(&program, &case, args.seed, &root)
 }

@@ -167,7 +167,7 @@ fn differing_line(
 /// trace.
 fn format_trace_line(line: Option<Vec<u8>>) -> String {
     let Some(line) = line else { return "(no more events)".to_owned() };
-    trace::cut(&String::from_utf8_lossy(&line), EVENT_CHARS_MAX)
+    trace::truncate_with_ellipsis(&String::from_utf8_lossy(&line), EVENT_CHARS_MAX)
 }
 
 #[cfg(test)]

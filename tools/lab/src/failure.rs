@@ -10,8 +10,9 @@ use runner::{
     replace::may_replace,
 };
 use trace::{
-    Trace, cut,
+    Trace,
     history::{Diagnosis, diagnose},
+    truncate_with_ellipsis,
 };
 
 use super::{last_events, plan::Job, replay, report::Outcome};
@@ -101,7 +102,8 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
         screen.split_inclusive('\n').take_while(|line| !line.starts_with(' ')).collect();
     // For an apply error, the heading already contains the message, as in the course's tests.
     let message = screen.lines().nth(lines(&heading)).filter(|_| lines(&heading) == 1);
-    let mut message = message.map_or_else(String::new, |line| cut(line, 2 * WRAP_COLUMN) + "\n");
+    let mut message = message
+        .map_or_else(String::new, |line| truncate_with_ellipsis(line, 2 * WRAP_COLUMN) + "\n");
     let verdicts = failure.message.lines().skip(1).filter(|line| is_lab_1_verdict_line(line));
     message.extend(verdicts.map(|line| indented(line, 8)));
     let cause = diagnosis.and_then(|diagnosis| diagnosis.cause).map(|cause| cause_text(&cause));
@@ -118,8 +120,10 @@ fn suggested_commands(
 ) -> Vec<(&'static str, String)> {
     let clock = outcome.record.clock;
     let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
-    let look =
-        ("look", file.map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::path(file))));
+    let look = (
+        "look",
+        file.map(|file| format!("make logs FILE={} ARGS=--first-bad", shell::quote_path(file))),
+    );
     let debug = ("debug", replay::debug_command(job, clock, failure));
     let [first, second] = if is_diagnosed { [look, debug] } else { [debug, look] };
     let play = replay::play_command(job, clock, failure);
@@ -141,9 +145,9 @@ fn suggested_commands(
 /// cannot be written. That is not an error, because the short report is still printed.
 fn save_full_report(job: &Job, text: &str) -> Option<PathBuf> {
     let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
-    let file = trace::folder().join(name).with_extension("txt");
+    let file = trace::failed_runs_folder().join(name).with_extension("txt");
     may_replace(&file, "--- FAIL: ").or_else(|_| may_replace(&file, "apply error: ")).ok()?;
-    fs::create_dir_all(trace::folder()).and_then(|()| fs::write(&file, text)).ok()?;
+    fs::create_dir_all(trace::failed_runs_folder()).and_then(|()| fs::write(&file, text)).ok()?;
     Some(file)
 }
 
@@ -170,14 +174,13 @@ pub(super) fn cause_text(cause: &str) -> String {
 /// Returns the parts of a failure that belong on the screen, in about `room` lines.
 fn shorten_for_screen(failure: &Failure, diagnosis: Option<&Diagnosis>, room: usize) -> Failure {
     let mut short = Failure { message: shortened_message(&failure.message), ..failure.clone() };
-    short.step = cut(&failure.step, 2 * WRAP_COLUMN);
+    short.step = truncate_with_ellipsis(&failure.step, 2 * WRAP_COLUMN);
     if let Some(diagnosis) = diagnosis {
         // A diagnosis is more precise than the guessed causes and the servers' states, so omit
         // those.
-        let lines = short
-            .message
-            .lines()
-            .filter(|line| diagnosis.cause.is_none() || !line.starts_with(Failure::GUESS));
+        let lines = short.message.lines().filter(|line| {
+            diagnosis.cause.is_none() || !line.starts_with(Failure::POSSIBLE_CAUSE_PREFIX)
+        });
         short.message = lines.take(room.saturating_sub(2).max(4)).collect::<Vec<_>>().join("\n");
         short.places.retain(|line| is_blocked_at(line, &diagnosis.blocked));
         short.places.truncate(SOURCE_LOCATIONS_MAX);
@@ -233,7 +236,7 @@ fn shortened_message(message: &str) -> String {
             lines[*at].chars().count() > CHARS_AROUND_DIFFERENCE.0 + CHARS_AROUND_DIFFERENCE.1
         });
         for at in [at - 1, at + 1].into_iter().filter(|_| is_long) {
-            let rest = cut(
+            let rest = truncate_with_ellipsis(
                 &lines[at].chars().skip(skipped).collect::<String>(),
                 CHARS_AROUND_DIFFERENCE.0 + CHARS_AROUND_DIFFERENCE.1,
             );
@@ -247,7 +250,11 @@ fn shortened_message(message: &str) -> String {
         lines.truncate(MESSAGE_LINES_MAX - 1);
         lines.push(format!("({hidden} more lines are in the full report)"));
     }
-    lines.iter().map(|line| cut(line, MESSAGE_WIDTH)).collect::<Vec<_>>().join("\n")
+    lines
+        .iter()
+        .map(|line| truncate_with_ellipsis(line, MESSAGE_WIDTH))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Returns a one-line report, for use when there are too many failures.

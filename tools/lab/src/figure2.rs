@@ -167,8 +167,8 @@ fn summary_line(rows: &[RuleResults]) -> String {
 /// Writes the page next to the traces. Returns a line with its path, or with the reason why it
 /// could not be written.
 fn save_page(rows: &[RuleResults]) -> String {
-    let file = trace::folder().join("figure2.html");
-    match fs::create_dir_all(trace::folder())
+    let file = trace::failed_runs_folder().join("figure2.html");
+    match fs::create_dir_all(trace::failed_runs_folder())
         .and_then(|()| fs::write(&file, page::page(rows, &summary_line(rows))))
     {
         Ok(()) => format!("page: {}\n", file.display()),

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use protocol::shell;
-use trace::{Event, Trace, What, history::Line, invariants::suspect};
+use trace::{Event, EventKind, Trace, history::Line, invariants::suspect};
 
 /// The message with which Lab 2's tests report that there is no leader.
 const NO_LEADER_MESSAGE: &str = "expected one leader, got none";
@@ -43,15 +43,14 @@ pub(super) fn why_command_if_no_leader(trace: &Trace, file: &Path, report: &str)
     // not the leader.
     let is_connected = |server: &&String| {
         let mut own =
-            trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::what);
-        own.find(|what| matches!(what, What::Connects | What::Disconnects))
-            != Some(What::Disconnects)
+            trace.events.iter().rev().filter(|event| event.server() == **server).map(Event::kind);
+        own.find(|what| matches!(what, EventKind::Connects | EventKind::Disconnects))
+            != Some(EventKind::Disconnects)
     };
-    let server =
-        servers.iter().find(is_connected).or(servers.first()).filter(|_| {
-            report.contains(NO_LEADER_MESSAGE) && !report.contains(referee::NOT_CHECKED)
-        });
-    server.map(|server| format!("make why SERVER={server} FILE={}", shell::path(file)))
+    let server = servers.iter().find(is_connected).or(servers.first()).filter(|_| {
+        report.contains(NO_LEADER_MESSAGE) && !report.contains(referee::RULES_NOT_CHECKED_PHRASE)
+    });
+    server.map(|server| format!("make why SERVER={server} FILE={}", shell::quote_path(file)))
 }
 
 /// Formats the history of the key that the failure is about. Returns `None` if there is no such
@@ -71,11 +70,12 @@ fn key_history(trace: &Trace) -> Option<String> {
 
 /// Describes the first event that violates an invariant. The test may have failed much later.
 pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
-    let found =
-        suspect::first_bad(trace).filter(|found| trace.events[found.event].topic() != "TEST");
+    let found = suspect::find_first_bad_event(trace)
+        .filter(|found| trace.events[found.event].topic() != "TEST");
     // Skip a client's result that is not linearizable, because the failure message already
     // describes it.
-    let found = found.filter(|found| suspect::misfit(trace).as_ref() != Some(found));
+    let found =
+        found.filter(|found| suspect::find_non_linearizable_answer(trace).as_ref() != Some(found));
     found.map_or_else(String::new, |found| {
         // If the invariant was checked during the run, the report already contains this violation.
         // Compare only the start of the text, because the two may quote different parts of a long
@@ -86,14 +86,14 @@ pub(super) fn first_violation(trace: &Trace, report: &str) -> String {
         let seconds = trace.events[found.event].micros() as f64 / 1e6;
         format!(
             "    first wrong event, at {seconds:.3} s: {}\n",
-            trace::cut(&found.why, 3 * LINE_CHARS_MAX)
+            trace::truncate_with_ellipsis(&found.why, 3 * LINE_CHARS_MAX)
         )
     })
 }
 
 /// Formats the last `count` events of `server`, not counting network messages, under a heading.
 fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
-    let of_server = |event: &&Event| event.server() == server && !event.is_of_message();
+    let of_server = |event: &&Event| event.server() == server && !event.is_message_step();
     let mut events: Vec<&Event> = trace.events.iter().rev().filter(of_server).take(count).collect();
     // Show nothing if the server has no events after time 0, because its status line in the report
     // is enough.
@@ -102,7 +102,7 @@ fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
     }
     // If the server restarted shortly before these events, show the restart in place of the oldest
     // event, because it explains the others.
-    let is_start = |event: &&Event| of_server(event) && event.what() == What::Starts;
+    let is_start = |event: &&Event| of_server(event) && event.kind() == EventKind::Starts;
     let oldest = events.last_mut().expect("there is one");
     if let Some(start) = trace.events.iter().rfind(is_start)
         && start.micros() > 0
@@ -116,7 +116,8 @@ fn format_last_events(trace: &Trace, server: &str, count: usize) -> String {
     let lines = events.into_iter().map(format_event_line).collect::<String>();
     // A `LogEnds` event records a change in `status()`, which is sampled only when there is a
     // message. Its time may therefore be later than the change.
-    let is_late = |event: &Event| of_server(&event) && matches!(event.what(), What::LogEnds { .. });
+    let is_late =
+        |event: &Event| of_server(&event) && matches!(event.kind(), EventKind::LogEnds { .. });
     let when = if trace.events.iter().any(is_late) {
         " (each time is that of the server's next message, so an event may have happened earlier)"
     } else {
@@ -176,9 +177,12 @@ mod tests {
         fs::write(&file, TRACE_HEADER.to_owned() + trace).expect("a file can be written");
         let trace = Trace::read(&file).expect("a trace");
         let why = |report: &str| why_command_if_no_leader(&trace, &file, report);
-        let command = format!("make why SERVER=1 FILE={}", shell::path(&file));
+        let command = format!("make why SERVER=1 FILE={}", shell::quote_path(&file));
         assert_eq!(why("checks.rs:48: expected one leader, got none"), Some(command));
-        assert_eq!(why(&format!("expected one leader, got none\n{}", referee::NOT_CHECKED)), None);
+        assert_eq!(
+            why(&format!("expected one leader, got none\n{}", referee::RULES_NOT_CHECKED_PHRASE)),
+            None
+        );
         assert_eq!(why("one(4) failed to reach agreement"), None);
     }
 }

@@ -190,7 +190,7 @@ impl<W: Write> Reporter for GoTestReporter<W> {
     fn close(&mut self, totals: &Totals) -> io::Result<()> {
         self.write_remaining_output()?;
         if self.failures > 1 {
-            let files = trace::folder().join("PART-TEST-SEED.txt");
+            let files = trace::failed_runs_folder().join("PART-TEST-SEED.txt");
             writeln!(
                 self.out,
                 "only the first failure is explained above; each failure has a full report in {}",

@@ -4,7 +4,7 @@
 use protocol::{
     Clock, Failure, FailureKind, Kind, TestCase, TraceMode,
     course::{self, Edition},
-    shell::{self, other_solutions},
+    shell::{self, make_variables_of_this_run},
 };
 use runner::{child::Ended, failure::is_to_be_written};
 
@@ -16,9 +16,9 @@ pub(super) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
     let clock = if clock == Clock::Real && !job.case.real_clock { " CLOCK=real" } else { "" };
     let check = if twice { " CHECK=1" } else { "" };
     let (part, pattern, raft) =
-        (job.case.part, hints::unique_pattern(&job.case), other_solutions());
+        (job.case.part, hints::unique_pattern(&job.case), make_variables_of_this_run());
     let arguments = match job.schedule {
-        Some(file) => format!(" ARGS='--schedule {}'", shell::path(file)),
+        Some(file) => format!(" ARGS='--schedule {}'", shell::quote_path(file)),
         None if job.strict && !job.case.kind.is_strict() => " ARGS=--strict".to_owned(),
         None => String::new(),
     };
@@ -30,7 +30,9 @@ pub(super) fn replay_command(job: &Job, clock: Clock, twice: bool) -> String {
 pub(super) fn debug_command(job: &Job, clock: Clock, failure: &Failure) -> Option<String> {
     let is_stuck =
         matches!(failure.kind, FailureKind::Hang | FailureKind::Deadlock | FailureKind::Panic);
-    let same = clock == Clock::Virtual && job.schedule.is_none() && other_solutions().is_empty();
+    let same = clock == Clock::Virtual
+        && job.schedule.is_none()
+        && make_variables_of_this_run().is_empty();
     let (part, name) = (job.case.part, job.case.name);
     (is_stuck && same && !is_to_be_written(failure))
         .then(|| format!("make debug TEST={part}/{name} SEED={}", job.seed))
@@ -44,7 +46,7 @@ pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option
             "make play TEST={} SEED={}{}",
             hints::unique_pattern(&job.case),
             job.seed,
-            other_solutions()
+            make_variables_of_this_run()
         )
     })
 }
@@ -53,10 +55,11 @@ pub(super) fn play_command(job: &Job, clock: Clock, failure: &Failure) -> Option
 /// shard move. That finds most causes in seconds, and in fewer steps than shrinking the run of a
 /// whole test would leave.
 pub(super) fn explore_command(job: &Job, failure: &Failure) -> Option<String> {
-    let is_relevant =
-        job.case.part == "4B" && !failure.kind.is_fault() && !is_to_be_written(failure);
+    let is_relevant = job.case.part == "4B"
+        && !failure.kind.is_framework_or_machine_fault()
+        && !is_to_be_written(failure);
     (is_relevant && job.case.kind != Kind::World)
-        .then(|| format!("make explore-4B{}", other_solutions()))
+        .then(|| format!("make explore-4B{}", make_variables_of_this_run()))
 }
 
 /// Returns the command that shrinks the run, if it can be shrunk.
@@ -66,7 +69,7 @@ pub(super) fn shrink_command(job: &Job, clock: Clock, failure: &Failure) -> Opti
             "make shrink TEST={} SEED={}{}",
             hints::unique_pattern(&job.case),
             job.seed,
-            other_solutions()
+            make_variables_of_this_run()
         )
     })
 }
@@ -77,7 +80,9 @@ pub(super) fn can_be_shrunk(job: &Job, clock: Clock, failure: &Failure) -> bool 
     let has_network = course::lab_of(job.case.part).programs.is_empty()
         && !["labgob", "labrpc"].contains(&job.case.part);
     let has_random_faults = clock == Clock::Virtual && job.schedule.is_none();
-    let is_quick = !failure.kind.is_fault() && !is_hang(failure) && !is_to_be_written(failure);
+    let is_quick = !failure.kind.is_framework_or_machine_fault()
+        && !is_hang(failure)
+        && !is_to_be_written(failure);
     has_network && has_random_faults && is_quick
 }
 
@@ -94,7 +99,9 @@ pub(super) async fn rerun_failure_with_tracing(
 ) {
     let Some(failure) = &outcome.record.failure else { return };
     // On the real clock, a second run would be different.
-    if job.case.clock(session.plan.clock) == Clock::Real || failure.kind.is_fault() {
+    if job.case.clock(session.plan.clock) == Clock::Real
+        || failure.kind.is_framework_or_machine_fault()
+    {
         return;
     }
     // Do not repeat a run that was too slow. The repetition would be just as slow, and its trace
@@ -116,7 +123,7 @@ pub(super) async fn rerun_failure_with_tracing(
     let lost = output
         .text()
         .lines()
-        .find_map(|line| line.strip_prefix(trace::NOT_WHOLE).map(str::to_owned));
+        .find_map(|line| line.strip_prefix(trace::INCOMPLETE_TRACE_PREFIX).map(str::to_owned));
     outcome.notes.extend(lost.map(|why| {
         format!("the trace is incomplete, because its last events could not be written: {why}")
     }));
@@ -143,7 +150,7 @@ pub(super) async fn rerun_failure_with_tracing(
 
 /// Returns whether the run was stopped for taking too long.
 pub(super) fn is_hang(failure: &Failure) -> bool {
-    failure.kind.is_by_the_guard()
+    failure.kind.is_detected_by_watchdog()
 }
 
 /// Describes how the repeated run (`second`, which is `None` if it passed) differs from the first

@@ -75,7 +75,12 @@ impl Outcome {
     /// Returns whether the test framework or the machine is at fault, rather than the code under
     /// test.
     fn is_framework_or_machine_fault(&self) -> bool {
-        self.fault || self.record.failure.as_ref().is_some_and(|failure| failure.kind.is_fault())
+        self.fault
+            || self
+                .record
+                .failure
+                .as_ref()
+                .is_some_and(|failure| failure.kind.is_framework_or_machine_fault())
     }
 }
 

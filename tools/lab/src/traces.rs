@@ -25,7 +25,7 @@ pub(super) struct TraceFileAllocator {
 impl TraceFileAllocator {
     pub(super) fn new() -> Self {
         Self {
-            folder: trace::folder(),
+            folder: trace::failed_runs_folder(),
             left: AtomicUsize::new(TRACES_MAX),
             first: AtomicU64::new(u64::MAX),
         }

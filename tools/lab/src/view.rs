@@ -11,7 +11,7 @@ use runner::{
     output,
     replace::{VIEW_PAGE, may_replace},
 };
-use trace::{Trace, What, history_page, view_page};
+use trace::{EventKind, Trace, history_page_path, view_page_path};
 
 use super::cli;
 
@@ -31,7 +31,7 @@ pub(super) fn view(args: &cli::ViewArgs) -> io::Result<u8> {
 pub(super) fn write_diagram(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Result<()> {
     let history = history.map(|history| link_path(page, history));
     may_replace(page, VIEW_PAGE)?;
-    let text = trace::diagram::page(trace, history)?;
+    let text = trace::diagram::render_page(trace, history)?;
     fs::write(page, text)
         .map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
 }
@@ -39,18 +39,18 @@ pub(super) fn write_diagram(trace: &Trace, page: &Path, history: Option<&Path>) 
 /// If the trace `file` has a page with its clients' history, writes the trace's diagram next to
 /// that page. Returns `None` if there is no history page.
 pub(super) fn write_diagram_if_history_page_exists(file: &Path) -> Option<io::Result<()>> {
-    if !history_page(file).exists() {
+    if !history_page_path(file).exists() {
         return None;
     }
     let trace = Trace::read(file).ok()?;
     let history = history_page_of_trace(file, &trace)?;
-    Some(write_diagram(&trace, &view_page(file), Some(&history)))
+    Some(write_diagram(&trace, &view_page_path(file), Some(&history)))
 }
 
 /// Reads the trace, writes its diagram, and prints the path of the page.
 fn write_requested_diagram(args: &cli::ViewArgs) -> io::Result<u8> {
     let file = &trace_to_show(args);
-    let page = args.out.clone().unwrap_or_else(|| view_page(file));
+    let page = args.out.clone().unwrap_or_else(|| view_page_path(file));
     let trace = Trace::read(file)
         .map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
     if same_file(file, &page) {
@@ -68,7 +68,7 @@ fn write_requested_diagram(args: &cli::ViewArgs) -> io::Result<u8> {
 /// Returns the path of the trace to show. If `lab shrink` has since saved a smaller version of the
 /// run, that version is chosen, unless `--whole` is given.
 fn trace_to_show(args: &cli::ViewArgs) -> PathBuf {
-    let (whole, small) = (&args.file, trace::shrunk(&args.file));
+    let (whole, small) = (&args.file, trace::shrunk_trace_path(&args.file));
     let written = |file: &Path| fs::metadata(file).and_then(|file| file.modified()).ok();
     if args.whole
         || written(&small).is_none_or(|small| written(whole).is_none_or(|whole| small < whole))
@@ -85,9 +85,9 @@ fn trace_to_show(args: &cli::ViewArgs) -> PathBuf {
 
 /// Returns this trace's history page, ignoring a page that an earlier run has left there.
 fn history_page_of_trace(file: &Path, trace: &Trace) -> Option<PathBuf> {
-    let page = history_page(file);
+    let page = history_page_path(file);
     let is_from_this_run =
-        trace.events.iter().any(|event| matches!(event.what(), What::NotLinearizable { .. }));
+        trace.events.iter().any(|event| matches!(event.kind(), EventKind::NotLinearizable { .. }));
     (is_from_this_run && page.exists()).then_some(page)
 }
 

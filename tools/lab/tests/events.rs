@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use protocol::Kind;
 use test_support::{Lab, cases, text};
-use trace::{TOPICS, Trace, What};
+use trace::{EventKind, TOPICS, Trace};
 
 /// Decodes every event of one run of each part. Together, the runs must cover all topics.
 #[test]
@@ -23,7 +23,7 @@ fn every_event_of_every_part_can_be_decoded() {
             Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
         assert!(trace.broken.is_empty() && !trace.events.is_empty(), "{name}: {:?}", trace.broken);
         for event in &trace.events {
-            assert_ne!(event.what(), What::Other, "{name}: {:?}", event.fields);
+            assert_ne!(event.kind(), EventKind::Other, "{name}: {:?}", event.fields);
             topics.insert(event.topic().to_owned());
         }
     }
@@ -51,7 +51,7 @@ fn a_client_appends_its_own_number() {
             Trace::read(&lab.folder.path().join("run.jsonl")).expect("it has just been written");
         let mut appends = 0;
         for event in &trace.events {
-            if let What::Calls { client, value, .. } = event.what()
+            if let EventKind::Calls { client, value, .. } = event.kind()
                 && let Some((number, _)) =
                     value.strip_prefix("x ").and_then(|rest| rest.split_once(' '))
             {

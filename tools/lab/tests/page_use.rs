@@ -178,7 +178,7 @@ fn two_minutes_of_failed_elections_are_folded_into_a_few_lines() {
     );
     let script = "
         note('fold', view.fold);
-        fit();
+        showWholeRun();
         draw();
         note('folds', foldsDrawn.length);
         note('visible', document.body.dataset.marksVisible);

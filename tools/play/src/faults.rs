@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use trace::{Event, Message, Messages, Name, Trace, What};
+use trace::{Event, EventKind, Message, Messages, Name, Trace};
 
 /// If the same kind of event keeps repeating, its faults are offered once per interval of this many
 /// milliseconds.
@@ -31,7 +31,7 @@ pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     // All events of one millisecond happen before any fault can be injected.
     for tick in order.chunk_by(|one, other| millisecond(one) == millisecond(other)) {
         for event in tick {
-            match messages.of(event) {
+            match messages.message_of_event(event) {
                 Some(message) => {
                     faults.offer_message_faults(event, message, millisecond(order[message.sent]));
                 }
@@ -97,11 +97,11 @@ impl<'a> FaultCollector<'a> {
     fn update_server_state(&mut self, event: &'a Event) {
         let Some(server) = event.text(Name::Server) else { return };
         let known = self.servers.entry(server).or_default();
-        match event.what() {
-            What::Crashes => *known = ServerState { is_down: true, ..ServerState::default() },
-            What::Starts => known.is_down = false,
-            What::Disconnects => known.is_cut = true,
-            What::Connects => known.is_cut = false,
+        match event.kind() {
+            EventKind::Crashes => *known = ServerState { is_down: true, ..ServerState::default() },
+            EventKind::Starts => known.is_down = false,
+            EventKind::Disconnects => known.is_cut = true,
+            EventKind::Connects => known.is_cut = false,
             _ => known.leads = event.text(Name::Role).map_or(known.leads, |role| role == "leader"),
         }
         // Offer all faults again, because they may have different consequences in the new state.

@@ -3,7 +3,7 @@
 use std::{io, path::Path, sync::Arc};
 
 use ::watch::Saved;
-use protocol::shell::other_solutions;
+use protocol::shell::make_variables_of_this_run;
 use runner::{build, output::note, workspace};
 use serde::Serialize;
 use tokio::{sync::watch, task::spawn_blocking};
@@ -53,7 +53,8 @@ impl ProgramRebuilder {
     /// workspace, or if a variable such as `RAFT=` selects another solution, which is built in a
     /// copy.
     pub(crate) async fn rebuild_on_every_save(&self) {
-        let Some(root) = workspace::find().filter(|_| other_solutions().is_empty()) else {
+        let Some(root) = workspace::find().filter(|_| make_variables_of_this_run().is_empty())
+        else {
             return std::future::pending().await;
         };
         if let Err(error) = self.watch(&root).await {

@@ -45,7 +45,7 @@ pub(crate) fn page(
         ("/*SCRIPT*/", &script),
         ("/*RUNS*/", runs),
     ];
-    Ok(trace::diagram::assemble(TEMPLATE, &parts))
+    Ok(trace::diagram::fill_page_template(TEMPLATE, &parts))
 }
 
 /// Returns the response that the page receives for a new schedule.

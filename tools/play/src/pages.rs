@@ -152,8 +152,8 @@ impl<'a> ExtendableRun<'a> {
         };
         let mut faults = if added.left > 0 { faults_to_offer(&trace, command) } else { Vec::new() };
         faults.retain(is_next);
-        let mut news =
-            json!({ "answer": answer, "data": trace::diagram::one_of_several(&trace, said)? });
+        let data = trace::diagram::page_data_with_shared_contents(&trace, said)?;
+        let mut news = json!({ "answer": answer, "data": data });
         // Reset the measured wall time, so that the same sources always produce the same page.
         news["answer"]["milliseconds"] = 0.into();
         let has_text = added.step.is_some_and(|step| !step.text.is_empty());

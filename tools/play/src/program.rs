@@ -211,11 +211,11 @@ impl Program {
 
     /// Executes a run from its beginning, following the requested schedule.
     pub(crate) async fn run(&self, request: &RunRequest) -> io::Result<Answer> {
-        if let Err(error) = Schedule::read(&request.schedule) {
+        if let Err(error) = Schedule::parse(&request.schedule) {
             return Ok(Answer { error: Some((error.line, error.why)), ..Answer::default() });
         }
         let (answer, trace) = self.run_and_return_trace(request).await?;
-        Ok(Answer { data: trace::diagram::json(&trace, None)?, ..answer })
+        Ok(Answer { data: trace::diagram::page_data_as_json(&trace, None)?, ..answer })
     }
 
     /// Like `run` for a valid schedule, but returns the trace instead of filling in

@@ -8,7 +8,7 @@ use std::{
 
 use nix::{sys::stat::Mode, unistd::mkfifo};
 use tokio::task::{JoinHandle, spawn_blocking};
-use trace::{Refusal, Trace};
+use trace::{Trace, TraceReadError};
 
 /// A trace that is still being written.
 pub(crate) struct TraceReader {
@@ -16,7 +16,7 @@ pub(crate) struct TraceReader {
     pub(crate) file: PathBuf,
     /// While this handle is open, the reader sees no end of file.
     open: File,
-    trace: JoinHandle<Result<Trace, Refusal>>,
+    trace: JoinHandle<Result<Trace, TraceReadError>>,
 }
 
 impl TraceReader {
@@ -27,7 +27,7 @@ impl TraceReader {
         // is opened.
         let open = File::options().read(true).write(true).open(&file)?;
         let text = BufReader::new(File::open(&file)?);
-        Ok(TraceReader { file, open, trace: spawn_blocking(|| Trace::hear(text)) })
+        Ok(TraceReader { file, open, trace: spawn_blocking(|| Trace::from_reader(text)) })
     }
 
     /// Returns the whole trace. Call this once the run is over.

@@ -27,11 +27,11 @@ pub(crate) struct Step {
 impl Step {
     /// Returns the time of the step's earliest line, in milliseconds on the run's clock.
     pub(crate) fn start_time_ms(&self) -> u64 {
-        let schedule = Schedule::read(&self.schedule).unwrap_or_default();
+        let schedule = Schedule::parse(&self.schedule).unwrap_or_default();
         let moments = schedule
             .decisions()
             .iter()
-            .filter_map(|decision| Some(decision.moment()?.1.as_millis()));
+            .filter_map(|decision| Some(decision.subject_and_time()?.1.as_millis()));
         moments.min().and_then(|moment| u64::try_from(moment).ok()).unwrap_or(0)
     }
 }

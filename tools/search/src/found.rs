@@ -8,7 +8,7 @@ use std::{
 use protocol::{
     FailureKind, Play, TestCase, TraceMode, course,
     schedule::{Decision, Schedule, Verb},
-    shell::{self, other_solutions},
+    shell::{self, make_variables_of_this_run},
 };
 use runner::{
     child::Ended,
@@ -67,7 +67,12 @@ pub(crate) async fn replay_and_save(
     found: &Found,
     traced: Option<&Path>,
 ) -> io::Result<FailureReport> {
-    let events = trace::folder().join(trace::file_name(case.part, case.name, seed, trace::SHRUNK));
+    let events = trace::failed_runs_folder().join(trace::file_name(
+        case.part,
+        case.name,
+        seed,
+        trace::SHRUNK_TRACE_SUFFIX,
+    ));
     let schedule = events.with_extension("schedule");
     let (replay, message) =
         (replay_command(case, seed, &schedule), first_line(&found.failure.message));
@@ -89,7 +94,7 @@ pub(crate) async fn replay_and_save(
     let trace = Trace::read(&events).ok();
     let cause = trace.as_ref().map(trace::history::cause).unwrap_or_default();
     // The search wrote this schedule, so it is valid.
-    let listed = Schedule::read(&found.schedule).unwrap_or_default();
+    let listed = Schedule::parse(&found.schedule).unwrap_or_default();
     let (decisions, delays) = decisions_to_show(&listed);
     Ok(FailureReport {
         part: case.part,
@@ -99,7 +104,7 @@ pub(crate) async fn replay_and_save(
         decisions,
         delays,
         is_unfinished: false,
-        without_test_faults: listed.only_listed_faults(),
+        without_test_faults: listed.has_only_listed_faults(),
         summary: trace.as_ref().map(summary).unwrap_or_default(),
         cause: cause.lines().map(str::to_owned).collect(),
         events,
@@ -190,7 +195,7 @@ impl FailureReport {
             let (part, test, seed) = (self.part, self.test, self.seed);
             text += &format!(
                 "    to shrink it further: make shrink TEST={part}/{test} SEED={seed} SECONDS=300{}",
-                other_solutions()
+                make_variables_of_this_run()
             );
             if course::lab_of(part).is_playable() {
                 text += &format!(
@@ -218,7 +223,7 @@ impl FailureReport {
         text + &format!(
             "    replay: {}\n    page: make view FILE={}",
             self.replay,
-            shell::path(&self.events)
+            shell::quote_path(&self.events)
         )
     }
 }
@@ -260,16 +265,21 @@ fn shortened(message: &str) -> String {
             None => lines.push(line.to_owned()),
         }
     }
-    lines.iter().take(lines_max).map(|line| trace::cut(line, width)).collect::<Vec<_>>().join("\n")
+    lines
+        .iter()
+        .take(lines_max)
+        .map(|line| trace::truncate_with_ellipsis(line, width))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 fn replay_command(case: &TestCase, seed: u64, schedule: &Path) -> String {
     let pattern = select::pattern(case, &suites::cases());
-    let schedule = shell::path(schedule);
+    let schedule = shell::quote_path(schedule);
     format!(
         "make test-{} TEST={pattern} SEED={seed} ARGS='--schedule {schedule}'{}",
         case.part,
-        other_solutions()
+        make_variables_of_this_run()
     )
 }
 
@@ -317,7 +327,7 @@ mod tests {
     /// The test's own server faults are worded differently from other decisions.
     #[test]
     fn a_fault_of_the_test_is_explained() {
-        let explained = |line| describe_decision(&Decision::read(line).expect("a decision"));
+        let explained = |line| describe_decision(&Decision::parse(line).expect("a decision"));
         assert_eq!(
             explained("cut 2 of 0: happens"),
             "cut 2 of 0: happens (the test itself causes cut 2 of server 0)"

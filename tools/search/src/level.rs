@@ -90,7 +90,9 @@ impl SearchLevel<'_> {
         fs::write(file, "")?;
         let ended = self.run(Play::Schedule(file.to_owned()), Limits::default()).await;
         match ended.record.failure {
-            Some(failure) if failure.kind.is_fault() => Err(io::Error::other(failure.message)),
+            Some(failure) if failure.kind.is_framework_or_machine_fault() => {
+                Err(io::Error::other(failure.message))
+            }
             failure => {
                 let found = failure.map(|failure| Found { schedule: String::new(), failure });
                 let mut sections = ended.record.sections.iter();

@@ -10,7 +10,7 @@ use std::{
 use futures::future::join_all;
 use protocol::{
     Failure, FailureKind, Play, TestCase, TraceMode,
-    schedule::{Decision, Schedule, Shrinking, Verb},
+    schedule::{Decision, ListShrinker, Schedule, Verb},
 };
 use runner::{
     exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
@@ -59,7 +59,7 @@ pub(crate) async fn shrink(args: &cli::Shrink) -> io::Result<u8> {
         note(&format!("{} passes with SEED={}: there is nothing to shrink", case.name, args.seed));
         return Ok(PASSED);
     };
-    if failure.kind.is_fault() {
+    if failure.kind.is_framework_or_machine_fault() {
         note(&format!("error: {}", failure.message));
         return Ok(HARNESS_FAULT);
     }
@@ -125,7 +125,7 @@ impl<'a> Shrinker<'a> {
             wall_seconds,
             folder,
             recorded,
-            with_test_faults: is_independent_of_test(&failure) || recorded.only_listed_faults(),
+            with_test_faults: is_independent_of_test(&failure) || recorded.has_only_listed_faults(),
             failure,
             runs: std::cell::Cell::new(1),
             // This stays true until every fault has been tried.
@@ -173,15 +173,15 @@ impl<'a> Shrinker<'a> {
         all: Vec<Decision>,
         others: &[Decision],
     ) -> io::Result<(Vec<Decision>, bool)> {
-        let mut shrinking = Shrinking::new(all);
+        let mut shrinking = ListShrinker::new(all);
         loop {
             let candidates = shrinking.candidates(self.jobs);
             if candidates.is_empty() || self.is_out_of_time() {
-                return Ok((shrinking.kept().to_vec(), candidates.is_empty()));
+                return Ok((shrinking.shortest_list().to_vec(), candidates.is_empty()));
             }
             let whole: Vec<_> = candidates.iter().map(|few| [&few[..], others].concat()).collect();
             let first = self.first_equivalent_failure(&whole).await?;
-            shrinking.learn(candidates.len(), first);
+            shrinking.record_outcome(candidates.len(), first);
         }
     }
 

@@ -6,7 +6,10 @@ use std::{
 };
 
 use protocol::schedule::{Decision, Schedule, Verb};
-use trace::{Event, Messages, Sentence, Trace, Weight, What, history, paper_name, seconds};
+use trace::{
+    Event, EventKind, Messages, Sentence, Trace, Weight, format_micros_as_seconds, history,
+    paper_style_server_name,
+};
 
 /// The maximum number of lines in a summary.
 const LINES_MAX: usize = 25;
@@ -47,17 +50,21 @@ pub(crate) fn summary(trace: &Trace) -> Vec<String> {
     lines.sort_by_key(|(place, _)| *place);
     texts.extend(lines.into_iter().map(|(_, line)| (line.event.micros(), line.sentence.text)));
     texts.sort_by_key(|(micros, _)| *micros);
-    texts.into_iter().map(|(micros, text)| format!("{:>10}  {text}", seconds(micros))).collect()
+    texts
+        .into_iter()
+        .map(|(micros, text)| format!("{:>10}  {text}", format_micros_as_seconds(micros)))
+        .collect()
 }
 
 /// Returns the candidate lines of the summary, for all events from the start of the test to its
 /// failure.
 fn lines(trace: &Trace) -> Vec<SummaryLine<'_>> {
     // The run that wrote the trace could parse this schedule, so it is valid.
-    let schedule = Schedule::read(&trace.header.schedule.join("\n")).unwrap_or_default();
+    let schedule = Schedule::parse(&trace.header.schedule.join("\n")).unwrap_or_default();
     let (faults, messages, mut outages) =
         (faults(&schedule), Messages::new(&trace.events), Outages::default());
-    let begin = trace.events.iter().position(|event| matches!(event.what(), What::Begins { .. }));
+    let begin =
+        trace.events.iter().position(|event| matches!(event.kind(), EventKind::Begins { .. }));
     let mut lines = Vec::new();
     for (place, event) in trace.events.iter().enumerate() {
         if outages.changes_state(event)
@@ -65,9 +72,13 @@ fn lines(trace: &Trace) -> Vec<SummaryLine<'_>> {
             && let Some(sentence) =
                 describe_message_faults(&faults, &messages, event).or_else(|| event.sentence())
         {
-            lines.push(SummaryLine { event, sentence, servers: vec![paper_name(event.server())] });
+            lines.push(SummaryLine {
+                event,
+                sentence,
+                servers: vec![paper_style_server_name(event.server())],
+            });
         }
-        if matches!(event.what(), What::Fails { .. }) {
+        if matches!(event.kind(), EventKind::Fails { .. }) {
             break;
         }
     }
@@ -129,12 +140,14 @@ impl<'a> Outages<'a> {
     /// connected, and disconnect servers that they crash.
     fn changes_state(&mut self, event: &'a Event) -> bool {
         let server = event.server();
-        match event.what() {
-            What::Crashes => _ = self.down.insert(server),
-            What::Starts if self.down.remove(server) => _ = self.cut.remove(server),
-            What::Starts => return false,
-            What::Disconnects => return !self.down.contains(server) && self.cut.insert(server),
-            What::Connects => return self.cut.remove(server),
+        match event.kind() {
+            EventKind::Crashes => _ = self.down.insert(server),
+            EventKind::Starts if self.down.remove(server) => _ = self.cut.remove(server),
+            EventKind::Starts => return false,
+            EventKind::Disconnects => {
+                return !self.down.contains(server) && self.cut.insert(server);
+            }
+            EventKind::Connects => return self.cut.remove(server),
             _ => {}
         }
         true
@@ -161,10 +174,10 @@ fn describe_message_faults(
     messages: &Messages<'_>,
     event: &Event,
 ) -> Option<Sentence> {
-    let message = messages.of(event)?;
-    let (about, answer) = match event.what() {
-        What::Sends { .. } => (message.name(), ""),
-        What::Replies { .. } => (format!("reply to {}", message.name()), "the answer to "),
+    let message = messages.message_of_event(event)?;
+    let (about, answer) = match event.kind() {
+        EventKind::Sends { .. } => (message.name(), ""),
+        EventKind::Replies { .. } => (format!("reply to {}", message.name()), "the answer to "),
         _ => return None,
     };
     let mut description = faults.get(&*about)?.clone();
@@ -173,7 +186,7 @@ fn describe_message_faults(
         description.retain(|fault| !fault.starts_with(DELAYED_PHRASE));
     }
     let (method, [from, to]) =
-        (camel_case(message.method), [message.from, message.to].map(paper_name));
+        (camel_case(message.method), [message.from, message.to].map(paper_style_server_name));
     let text = format!("{answer}{method} from {from} to {to} {}", description.join(" and "));
     Some(Sentence { text, plural: None, weight: Weight::Fault, is_series: false })
 }

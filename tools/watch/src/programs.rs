@@ -108,7 +108,7 @@ pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> i
 pub(super) fn why_skipped(run: &Run, output: &Output) -> Option<String> {
     let (_part, test) = run.test.split_once('/')?;
     let report = String::from_utf8_lossy(&output.stdout);
-    report.lines().find_map(|line| Section::why_skipped_in(line, test)).map(str::to_owned)
+    report.lines().find_map(|line| Section::skip_reason_in_line(line, test)).map(str::to_owned)
 }
 
 /// Returns the warning in the report of a run that passed, followed by its replay command.

@@ -47,7 +47,7 @@ impl Caller {
 /// Adds a long value to the trace in full, because call and return events keep only the last
 /// characters of a value.
 fn record_long_value_in_full(sim: &Sim, key: &str, value: &str) {
-    if value.len() >= trace::VALUE_CHARACTERS {
+    if value.len() >= trace::RECORDED_VALUE_CHARACTERS_MAX {
         sim.record_payload(Payload::Value { key }, value.as_bytes());
     }
 }

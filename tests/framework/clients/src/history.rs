@@ -9,7 +9,7 @@ use linearizability::{
 };
 use protocol::FailureKind;
 use simulator::{Lock, Sim};
-use trace::view_page;
+use trace::view_page_path;
 
 use super::moments::Timestamps;
 
@@ -211,7 +211,7 @@ impl<M: Model> Log<M> {
         micros: Vec<u64>,
     ) {
         let page = sim.history_page();
-        let view = sim.trace_file().map(|trace| view_page(&trace));
+        let view = sim.trace_file().map(|trace| view_page_path(&trace));
         let view = view.and_then(|view| Some(view.file_name()?.to_string_lossy().into_owned()));
         let (run, replay) = (sim.run_in_words(), sim.replay_line());
         let caption = Caption { title: title.to_owned(), run, replay, micros, view };

@@ -8,7 +8,7 @@ use std::{
 use labgob::fields::Contents;
 use labrpc::Listener;
 use raft::Persister;
-use referee::Replicated;
+use referee::SentLogEntries;
 use simulator::{Lock, Payload, Sim};
 
 use crate::watched::Referee;
@@ -103,7 +103,7 @@ impl PayloadRecorder {
 
     /// Records the entries and the commit index in a leader's request, unless the trace already
     /// contains them.
-    fn record_entries(&self, leader: usize, request: Replicated) {
+    fn record_entries(&self, leader: usize, request: SentLogEntries) {
         let (server, mut recorded) = (&self.server_name(leader), self.recorded.lock());
         if request.prev.0 < 0 {
             recorded.index_offset = 1;
@@ -142,7 +142,7 @@ struct PayloadRecordingListener {
 impl Listener for PayloadRecordingListener {
     fn asks(&self, call: u64, request: &dyn Contents) {
         self.inner.asks(call, request);
-        if let Some(request) = Replicated::read(request) {
+        if let Some(request) = SentLogEntries::read(request) {
             self.payloads.record_entries(self.from, request);
         }
     }

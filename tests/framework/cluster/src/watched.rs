@@ -7,7 +7,7 @@ use labgob::fields::Contents;
 use labrpc::Listener;
 use protocol::{Clock, Sentence};
 use raft::Status;
-use referee::{Rule, Seen, Standing};
+use referee::{Observation, Rule, Standing};
 use simulator::{Lock, Sim};
 
 use crate::changes;
@@ -47,10 +47,12 @@ impl Referee {
         // reflects only how busy the machine is.
         if sim.clock() == Clock::Virtual {
             let asked = pure.clone();
-            sim.checks().explain_by(move |now| Some(asked.try_lock()?.explain(now)?.to_string()));
+            sim.checks().explain_by(move |now| {
+                Some(asked.try_lock()?.likely_cause_of_failure(now)?.to_string())
+            });
         }
         let asked = pure.clone();
-        sim.checks().advise_by(move || asked.try_lock()?.not_understood());
+        sim.checks().advise_by(move || asked.try_lock()?.unrecognized_messages_advice());
         let counted = pure.clone();
         sim.checks().count_by(move || rule_statistics(&counted.lock()));
         Referee { pure, sim: sim.clone(), states }
@@ -65,7 +67,7 @@ impl Referee {
 
     /// Reports that `server` has crashed. `is_stored` is whether its storage holds any saved state.
     pub(crate) fn observe_crash(&self, server: usize, is_stored: bool) {
-        self.check_observation(Seen::Crashes { server, is_stored });
+        self.check_observation(Observation::Crashes { server, is_stored });
     }
 
     /// Reports that `server` has started. `look` reads its status from now on.
@@ -74,7 +76,7 @@ impl Referee {
             let state = &mut self.states.lock()[server];
             (state.look, state.last, state.inferred) = (look, None, None);
         }
-        self.check_observation(Seen::Starts { server });
+        self.check_observation(Observation::Starts { server });
         // Record the state that a restarted server has read from storage, without waiting for its
         // first message.
         if self.pure.lock().incarnation(server) > 0 {
@@ -84,23 +86,23 @@ impl Referee {
 
     /// Reports that `server` claims to be the leader of `term`.
     pub(crate) fn observe_leader_claim(&self, server: usize, term: u64) {
-        self.check_observation(Seen::Leads { server, term });
+        self.check_observation(Observation::Leads { server, term });
     }
 
     /// Reports that the service on `server` has received the command at `index` from Raft.
     pub(crate) fn observe_applied_command(&self, server: usize, index: u64, command: &[u8]) {
-        self.check_observation(Seen::Applies { server, index, command });
+        self.check_observation(Observation::Applies { server, index, command });
     }
 
     /// Reports that the service on `server` starts from its own snapshot, which ends at `index`.
     pub(crate) fn observe_start_from_snapshot(&self, server: usize, index: u64) {
-        self.check_observation(Seen::Restores { server, index });
+        self.check_observation(Observation::Restores { server, index });
     }
 
     /// Reports that the service on `server` has received a leader's snapshot, which ends at
     /// `index`.
     pub(crate) fn observe_installed_snapshot(&self, server: usize, index: u64) {
-        self.check_observation(Seen::Resets { server, index });
+        self.check_observation(Observation::Resets { server, index });
     }
 
     /// Returns the last index in a server's snapshot, if the server reports its status.
@@ -139,10 +141,10 @@ impl Referee {
     }
 
     /// Passes an observation to the referee, and reports a warning if it violates a rule.
-    fn check_observation(&self, seen: Seen<'_>) {
+    fn check_observation(&self, seen: Observation<'_>) {
         let found = self.pure.lock().observe(self.sim.now(), seen);
         if let Some(finding) = found {
-            self.sim.checks().found(finding.rule.place(), finding.to_string());
+            self.sim.checks().found(finding.rule.place_in_figure(), finding.to_string());
         }
     }
 }
@@ -152,9 +154,9 @@ impl Referee {
 fn rule_statistics(referee: &referee::Referee) -> Vec<Sentence> {
     let sentence = |&rule: &Rule| Sentence {
         place: rule.to_string(),
-        says: rule.says().to_owned(),
-        kept: referee.kept(rule),
-        broken: referee.broken() == Some(rule),
+        says: rule.requirement().to_owned(),
+        kept: referee.times_obeyed(rule),
+        broken: referee.first_broken_rule() == Some(rule),
     };
     Rule::ALL.iter().map(sentence).collect()
 }
@@ -171,17 +173,17 @@ impl Listener for LinkListener {
     fn asks(&self, call: u64, request: &dyn Contents) {
         let LinkListener { from, to, incarnation, .. } = *self;
         self.referee.trace_current_status(from);
-        self.referee.check_observation(Seen::Asks { call, from, to, incarnation, request });
+        self.referee.check_observation(Observation::Asks { call, from, to, incarnation, request });
         self.referee.trace_role_from_messages(from);
     }
 
     fn arrives(&self, call: u64) {
-        self.referee.check_observation(Seen::Arrives { call, to: self.to });
+        self.referee.check_observation(Observation::Arrives { call, to: self.to });
     }
 
     fn answers(&self, call: u64, reply: &dyn Contents, _: bool) {
         self.referee.trace_current_status(self.to);
-        self.referee.check_observation(Seen::Answers { call, reply });
+        self.referee.check_observation(Observation::Answers { call, reply });
         self.referee.trace_role_from_messages(self.to);
     }
 
@@ -193,7 +195,7 @@ impl Listener for LinkListener {
     }
 
     fn returns(&self, call: u64) {
-        self.referee.check_observation(Seen::Returns { call });
+        self.referee.check_observation(Observation::Returns { call });
         self.referee.trace_role_from_messages(self.from);
     }
 }

@@ -37,7 +37,8 @@ pub use run::{
 
 /// Part of the failure message when a server in an isolated run tries to start a thread. Each
 /// server has only one thread, so that the seed determines the run.
-pub const NO_THREADS: &str = "a server that runs in its own process cannot start threads";
+pub const THREADS_FORBIDDEN_MESSAGE: &str =
+    "a server that runs in its own process cannot start threads";
 
 /// The argument that makes a suite perform one run. Its standard input is then a socket connected
 /// to its parent.

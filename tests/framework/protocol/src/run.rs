@@ -200,13 +200,13 @@ impl Section {
     }
 
     /// Returns why `test` was skipped, if this line of its printed report says so.
-    pub fn why_skipped_in<'a>(line: &'a str, test: &str) -> Option<&'a str> {
+    pub fn skip_reason_in_line<'a>(line: &'a str, test: &str) -> Option<&'a str> {
         line.strip_prefix(SKIPPED_LINE_PREFIX)?.strip_prefix(test)?.strip_prefix(": ")
     }
 
     /// Returns why the section was skipped, or `None` if it ran.
     pub fn why_skipped(&self) -> Option<&str> {
-        Self::why_skipped_in(&self.line, &self.title)
+        Self::skip_reason_in_line(&self.line, &self.title)
     }
 }
 
@@ -245,13 +245,13 @@ pub enum FailureKind {
 
 impl FailureKind {
     /// Returns whether the framework or the machine is at fault, rather than the code under test.
-    pub fn is_fault(self) -> bool {
+    pub fn is_framework_or_machine_fault(self) -> bool {
         matches!(self, Self::Harness | Self::Machine)
     }
 
     /// Returns whether this kind of failure is detected by a watchdog, so that the point at which
     /// it ends a run depends on the machine. All other failures depend only on the seed.
-    pub fn is_by_the_guard(self) -> bool {
+    pub fn is_detected_by_watchdog(self) -> bool {
         matches!(self, Self::Hang | Self::Slow)
     }
 }
@@ -282,14 +282,16 @@ pub struct Failure {
 impl Failure {
     /// The prefix of the line in a failure's message that reports a warning from before the
     /// failure.
-    pub const EARLIER: &str = "earlier in this run: ";
+    pub const EARLIER_WARNING_PREFIX: &str = "earlier in this run: ";
     /// The prefix of the line in a failure's message that suggests a possible, unproven cause.
-    pub const GUESS: &str = "possibly related: ";
+    pub const POSSIBLE_CAUSE_PREFIX: &str = "possibly related: ";
 
     /// Returns the line of the message that may explain the failure, including its prefix.
     pub fn explanation(&self) -> Option<&str> {
-        let explains =
-            |line: &&str| line.starts_with(Self::EARLIER) || line.starts_with(Self::GUESS);
+        let explains = |line: &&str| {
+            line.starts_with(Self::EARLIER_WARNING_PREFIX)
+                || line.starts_with(Self::POSSIBLE_CAUSE_PREFIX)
+        };
         self.message.lines().nth(1).filter(explains)
     }
 
@@ -377,7 +379,7 @@ mod tests {
         let which = |is_it: fn(FailureKind) -> bool| {
             all.into_iter().filter(|kind| is_it(*kind)).collect::<Vec<_>>()
         };
-        assert_eq!(which(FailureKind::is_fault), [Harness, Machine]);
-        assert_eq!(which(FailureKind::is_by_the_guard), [Hang, Slow]);
+        assert_eq!(which(FailureKind::is_framework_or_machine_fault), [Harness, Machine]);
+        assert_eq!(which(FailureKind::is_detected_by_watchdog), [Hang, Slow]);
     }
 }

@@ -9,7 +9,7 @@ const UNQUOTED_PUNCTUATION: &str = "/._-+:,@%";
 
 /// Returns the value as one shell word, quoted if necessary.
 #[must_use]
-pub fn word(value: &str) -> String {
+pub fn quote_word(value: &str) -> String {
     let is_plain = |c: char| c.is_alphanumeric() || UNQUOTED_PUNCTUATION.contains(c);
     if !value.is_empty() && value.chars().all(is_plain) {
         return value.to_owned();
@@ -19,15 +19,15 @@ pub fn word(value: &str) -> String {
 
 /// Returns the path as one shell word. Bytes that are not valid UTF-8 are replaced.
 #[must_use]
-pub fn path(path: &Path) -> String {
-    word(&path.to_string_lossy())
+pub fn quote_path(path: &Path) -> String {
+    quote_word(&path.to_string_lossy())
 }
 
 /// Returns the variables to append to a printed `make` command if this run uses another solution,
 /// isolated processes or simulated disks. Otherwise returns an empty string. `make` passes
 /// `RAFT=folder` and the other variables to its programs in the environment.
 #[must_use]
-pub fn other_solutions() -> String {
+pub fn make_variables_of_this_run() -> String {
     format_make_variables(|name| env::var(name).ok())
 }
 
@@ -35,7 +35,7 @@ pub fn other_solutions() -> String {
 /// for which `given` returns a non-empty value.
 fn format_make_variables(given: impl Fn(&str) -> Option<String>) -> String {
     let variable = |name: String| {
-        Some(format!(" {name}={}", word(&given(&name).filter(|value| !value.is_empty())?)))
+        Some(format!(" {name}={}", quote_word(&given(&name).filter(|value| !value.is_empty())?)))
     };
     let crates = course::replaceable().map(|lab| lab.solution.to_uppercase());
     crates.chain(["ISOLATE", "DISK"].map(String::from)).filter_map(variable).collect()
@@ -59,7 +59,7 @@ mod tests {
             "a\nb",
             "#x",
         ] {
-            let typed = format!("printf %s {}", word(value));
+            let typed = format!("printf %s {}", quote_word(value));
             let output =
                 Command::new("sh").args(["-c", &typed]).output().expect("there is a shell");
             assert_eq!(String::from_utf8_lossy(&output.stdout), value, "{typed}");
@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn paths_without_special_characters_are_not_quoted() {
         assert_eq!(
-            path(Path::new("target/lab/2A-TestReElection2A-7.jsonl")),
+            quote_path(Path::new("target/lab/2A-TestReElection2A-7.jsonl")),
             "target/lab/2A-TestReElection2A-7.jsonl"
         );
     }

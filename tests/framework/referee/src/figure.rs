@@ -23,7 +23,7 @@ macro_rules! rules {
 
             /// Returns where the rule is in its figure: the title of the box and the rule's number
             /// in that box, such as `AppendEntries 2`.
-            pub fn place(self) -> &'static str {
+            pub fn place_in_figure(self) -> &'static str {
                 match self { $(Rule::$rule => $place,)* }
             }
 
@@ -33,7 +33,7 @@ macro_rules! rules {
             }
 
             /// Returns what the rule requires.
-            pub fn says(self) -> &'static str {
+            pub fn requirement(self) -> &'static str {
                 match self { $(Rule::$rule => $says,)* }
             }
         }
@@ -97,6 +97,6 @@ impl ObeyedCounts {
 
 impl fmt::Display for Rule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Figure {}, {}; {}", self.figure(), self.place(), self.section())
+        write!(f, "Figure {}, {}; {}", self.figure(), self.place_in_figure(), self.section())
     }
 }

@@ -47,18 +47,18 @@ pub use figure::Rule;
 use group::Group;
 use messages::{LogPosition, Reply, Request};
 use names::FieldNameCache;
-pub use replicated::Replicated;
-pub use said::Said;
+pub use replicated::SentLogEntries;
+pub use said::RecordedMessage;
 use server::StateBeforeRequest;
-pub use spread::{Replication, Spread};
+pub use spread::{AppendEntriesExchange, ReplicationProgress};
 pub use standing::{Ballot, Standing};
 use timers::TimerReset;
 use understood::MessageCoverage;
-pub use understood::NOT_CHECKED;
+pub use understood::RULES_NOT_CHECKED_PHRASE;
 
 /// An event in a group of servers. Servers are identified by their numbers.
 #[derive(Clone, Copy)]
-pub enum Seen<'a> {
+pub enum Observation<'a> {
     /// A server has sent a request.
     Asks {
         /// The call's ID, which all later events of this call share.
@@ -226,13 +226,13 @@ impl Referee {
     }
 
     /// Returns how often servers obeyed `rule` in a situation where it applied.
-    pub fn kept(&self, rule: Rule) -> u32 {
+    pub fn times_obeyed(&self, rule: Rule) -> u32 {
         if self.coverage.may_miss_requests() { 0 } else { self.group.obeyed.count(rule) }
     }
 
     /// Returns a message for the student if requests or fields were not recognized. In that case
     /// some or all rules are not checked.
-    pub fn not_understood(&self) -> Option<String> {
+    pub fn unrecognized_messages_advice(&self) -> Option<String> {
         let hidden = || {
             self.has_entries_without_commands().then(understood::note_on_entries_without_commands)
         };
@@ -247,24 +247,28 @@ impl Referee {
 
     /// Returns whether Figure 2's two requests and their replies are fully readable. The solution
     /// may have additional requests.
-    pub fn reads_figure_2(&self) -> bool {
+    pub fn can_read_figure_2_messages(&self) -> bool {
         self.coverage.is_fully_readable()
     }
 
     /// Returns the first rule that was found to be broken.
-    pub fn broken(&self) -> Option<Rule> {
+    pub fn first_broken_rule(&self) -> Option<Rule> {
         self.broken
     }
 
     /// Processes an event that happened at time `at`. Returns a finding if the event breaks a rule.
-    pub fn observe(&mut self, at: Duration, seen: Seen<'_>) -> Option<Finding> {
+    pub fn observe(&mut self, at: Duration, seen: Observation<'_>) -> Option<Finding> {
         let Violation { rule, alternative, why } = match seen {
             // Messages from a crashed incarnation are never delivered.
-            Seen::Asks { from, incarnation, .. } if incarnation != self.incarnation(from) => None,
-            Seen::Asks { call, from, to, request, .. } => {
+            Observation::Asks { from, incarnation, .. }
+                if incarnation != self.incarnation(from) =>
+            {
+                None
+            }
+            Observation::Asks { call, from, to, request, .. } => {
                 self.record_sent_request(call, (from, to), request, at)
             }
-            Seen::Arrives { call, to } => {
+            Observation::Arrives { call, to } => {
                 match self.calls.get(&call) {
                     Some(_) => self.record_request_arrival(call, at),
                     // The referee no longer remembers this call, so the request's effect on the
@@ -273,8 +277,8 @@ impl Referee {
                 }
                 None
             }
-            Seen::Answers { call, reply } => self.record_and_check_reply(call, reply, at),
-            Seen::Returns { call } => {
+            Observation::Answers { call, reply } => self.record_and_check_reply(call, reply, at),
+            Observation::Returns { call } => {
                 // Keep the call, because its request may arrive again after the reply.
                 match self.calls.get(&call) {
                     // On real threads, a reply may leave at the moment when its server crashes.
@@ -286,25 +290,27 @@ impl Referee {
                 }
                 None
             }
-            Seen::Crashes { server, is_stored } => {
+            Observation::Crashes { server, is_stored } => {
                 self.group.record_crash(server, is_stored);
                 self.group.servers[server].crashed_at = Some(at);
                 None
             }
-            Seen::Starts { server } => {
+            Observation::Starts { server } => {
                 timers::record_timer_reset(&mut self.group, server, TimerReset::Started, at);
                 None
             }
-            Seen::Leads { server, term } => leaders::check_elected(&mut self.group, server, term),
-            Seen::Restores { server, index } => {
+            Observation::Leads { server, term } => {
+                leaders::check_elected(&mut self.group, server, term)
+            }
+            Observation::Restores { server, index } => {
                 let last = self.group.to_log_index(index)?;
                 self.group.servers[server].applied.record_apply(last, at);
                 None
             }
-            Seen::Resets { server, index } => {
+            Observation::Resets { server, index } => {
                 install_snapshot::check_applied_snapshot(&mut self.group, server, index, at)
             }
-            Seen::Applies { server, index, command } => {
+            Observation::Applies { server, index, command } => {
                 all_servers::check_applied_entry(&mut self.group, server, index, at).or_else(|| {
                     all_servers::check_applied_command(&mut self.group, server, index, command)
                 })
@@ -317,7 +323,7 @@ impl Referee {
 
     /// Returns the suspicious behaviour that best explains a test's failure at time `at`. The
     /// result is a hint and not proof.
-    pub fn explain(&mut self, at: Duration) -> Option<Finding> {
+    pub fn likely_cause_of_failure(&mut self, at: Duration) -> Option<Finding> {
         request_vote::note_unexplained_refusals(&mut self.group);
         timers::find_missing_elections(&mut self.group, at);
         all_servers::find_unapplied_entries(&mut self.group, at);

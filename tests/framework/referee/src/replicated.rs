@@ -10,7 +10,7 @@ use crate::{
 /// What an AppendEntries request shows of the leader's log. Indexes are in the solution's own
 /// numbering.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Replicated {
+pub struct SentLogEntries {
     /// The leader's term.
     pub term: u64,
     /// The index and the term of the entry before the new ones.
@@ -21,7 +21,7 @@ pub struct Replicated {
     pub entries: Vec<(u64, Vec<u8>)>,
 }
 
-impl Replicated {
+impl SentLogEntries {
     /// Reads a request. Returns `None` unless it has the fields of Figure 2's AppendEntries.
     pub fn read(request: &dyn Contents) -> Option<Self> {
         let mut names = FieldNameCache::default();
@@ -34,7 +34,7 @@ impl Replicated {
         let mut reader = CommandBytesReader { names, depth: 0, list: None, commands: Vec::new() };
         request.read(&mut reader);
         let entries = entries.iter().map(|entry| entry.term).zip(reader.commands).collect();
-        Some(Replicated { term, prev: (prev.index, prev.term), commit, entries })
+        Some(SentLogEntries { term, prev: (prev.index, prev.term), commit, entries })
     }
 }
 
@@ -110,8 +110,8 @@ mod tests {
             leader_commit: 5,
         };
         let entries = vec![(2, b"put".to_vec()), (3, Vec::new())];
-        let expected = Replicated { term: 3, prev: (7, 1), commit: 5, entries };
-        assert_eq!(Replicated::read(&request), Some(expected));
-        assert_eq!(Replicated::read(&entry(1, b"")), None);
+        let expected = SentLogEntries { term: 3, prev: (7, 1), commit: 5, entries };
+        assert_eq!(SentLogEntries::read(&request), Some(expected));
+        assert_eq!(SentLogEntries::read(&entry(1, b"")), None);
     }
 }

@@ -131,7 +131,7 @@ pub(crate) fn check_reply(
 ) -> Option<Violation> {
     group.has_readable_votes |= reply.vote.is_some();
     if reply.vote != Some(true) {
-        examine_refusal(group, call, (term, last?), (before, reply), at);
+        examine_vote_refusal(group, call, (term, last?), (before, reply), at);
         return None;
     }
     group.servers[call.to].record_term(term, at);
@@ -147,7 +147,7 @@ pub(crate) fn check_reply(
 
 /// Examines a voter's refusal to grant its vote. The refusal is suspicious if the candidate's term
 /// is new to the voter and the voter's log is not more up to date than the candidate's.
-fn examine_refusal(
+fn examine_vote_refusal(
     group: &mut Group,
     call: &Call,
     (term, last): (u64, LogPosition),

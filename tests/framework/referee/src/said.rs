@@ -12,14 +12,14 @@ const RECORDED_LIST_ELEMENTS_MAX: u64 = 6;
 
 /// A message of a recorded run.
 #[derive(Clone, Copy, Debug)]
-pub struct Said<'a> {
+pub struct RecordedMessage<'a> {
     /// Service and method of the request, such as `RaftService.request_vote`.
     pub method: &'a str,
     /// The message's contents, such as `term=3 candidate_id=1`.
     pub text: &'a str,
 }
 
-impl Contents for Said<'_> {
+impl Contents for RecordedMessage<'_> {
     fn read(&self, reader: &mut dyn Reader) {
         reader.begin(intern(self.method.rsplit('.').next().unwrap_or_default()), false);
         let (mut open, mut rest) = (1, self.text.trim_start());
@@ -171,7 +171,7 @@ mod tests {
             };
             let call = Call::AppendEntries { args };
             let text = in_words(&call);
-            let said = Said { method: "Service.append_entries", text: &text };
+            let said = RecordedMessage { method: "Service.append_entries", text: &text };
             [
                 read_request(&call, &mut FieldNameCache::default()),
                 read_request(&said, &mut FieldNameCache::default()),
@@ -186,7 +186,8 @@ mod tests {
             matches!(replayed, Some(Request::Append { entries: None, count: Some(9), .. })),
             "{replayed:?}"
         );
-        let answer = Said { method: "", text: "conflict(term=1) term=7 vote_granted=false" };
+        let answer =
+            RecordedMessage { method: "", text: "conflict(term=1) term=7 vote_granted=false" };
         let answer = read_reply(&answer, &mut FieldNameCache::default());
         assert_eq!((answer.term, answer.vote), (Some(7), Some(false)));
     }
@@ -208,7 +209,7 @@ mod tests {
             "term=1 )) [",
             "a\"b\"c",
         ] {
-            read_request(&Said { method: "x", text }, &mut FieldNameCache::default());
+            read_request(&RecordedMessage { method: "x", text }, &mut FieldNameCache::default());
         }
     }
 }

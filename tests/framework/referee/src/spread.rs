@@ -4,7 +4,7 @@ use crate::Referee;
 
 /// What a leader's messages show about an entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Spread {
+pub struct ReplicationProgress {
     /// Whether the leader has sent the entry, or a request whose previous entry is this entry or a
     /// later one.
     pub is_sent: bool,
@@ -18,7 +18,7 @@ pub struct Spread {
 /// A leader's request and the reply of a follower in the same term. Indexes are numbered as in the
 /// messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Replication {
+pub struct AppendEntriesExchange {
     /// The receiver.
     pub follower: usize,
     /// The term of both servers.
@@ -34,12 +34,12 @@ pub struct Replication {
 impl Referee {
     /// Describes this call, if it is an AppendEntries request (including a heartbeat) with a
     /// readable reply.
-    pub fn replication(&self, call: u64) -> Option<Replication> {
+    pub fn append_entries_exchange(&self, call: u64) -> Option<AppendEntriesExchange> {
         let call = self.calls.get(&call)?;
         let (append, reply) = (call.append_entries_fields()?, call.reply?);
         let term = reply.term.filter(|term| *term == append.term)?;
         let is_accepted = reply.success.or(reply.is_free_of_conflict.then_some(true))?;
-        Some(Replication {
+        Some(AppendEntriesExchange {
             follower: call.to,
             term,
             prev: append.prev?.index,
@@ -50,7 +50,7 @@ impl Referee {
 
     /// Returns whether messages show which entries are committed. They do if commit indexes and
     /// entry indexes are comparable, or if no leader has sent anything yet.
-    pub fn shows_commits(&self) -> bool {
+    pub fn can_infer_commits(&self) -> bool {
         let indices = &self.group.indices;
         let is_comparable =
             indices.commit_indices_agree() && !self.group.has_entries_without_commands;
@@ -59,7 +59,7 @@ impl Referee {
 
     /// Returns the last entry that a server has certainly committed since it started. The index is
     /// the service's, which starts at 1.
-    pub fn committed(&self, server: usize) -> Option<u64> {
+    pub fn last_committed_index(&self, server: usize) -> Option<u64> {
         let before_first =
             self.group.to_log_index(0).filter(|_| self.group.indices.commit_indices_agree())?;
         let committed = self.group.servers[server].applied.commit_index()?;
@@ -68,11 +68,11 @@ impl Referee {
 
     /// Returns how far this leader has replicated the entry that services know as `index`. Returns
     /// `None` if no message shows how entries are numbered.
-    pub fn spread(&self, leader: usize, index: u64) -> Option<Spread> {
+    pub fn replication_progress(&self, leader: usize, index: u64) -> Option<ReplicationProgress> {
         let entry = self.group.to_log_index(index)?;
         let server = &self.group.servers[leader];
         let has = |(other, last): (usize, &i64)| other == leader || *last >= entry;
-        Some(Spread {
+        Some(ReplicationProgress {
             is_sent: server.sent.is_some_and(|last| last >= entry),
             term: server.log.term(entry),
             accepted: server.campaign.matched.iter().enumerate().map(has).collect(),

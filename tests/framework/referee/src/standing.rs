@@ -122,7 +122,7 @@ impl Referee {
 
     /// Returns whether this call's request, and its reply if there is one, are messages that the
     /// paper defines.
-    pub fn is_known(&self, call: u64) -> bool {
+    pub fn is_defined_by_paper(&self, call: u64) -> bool {
         let is_known = |call: &Call| {
             !matches!(call.request, Some(Request::Question) | None)
                 && call.reply.is_none_or(|reply| reply.term.is_some())

@@ -49,7 +49,7 @@ impl RefereedGroup {
     }
 
     /// Passes an event to the referee, and keeps the finding if there is one.
-    fn observe(&mut self, seen: Seen<'_>) {
+    fn observe(&mut self, seen: Observation<'_>) {
         self.found.extend(self.referee.observe(Duration::from_millis(self.calls), seen));
     }
 
@@ -58,14 +58,14 @@ impl RefereedGroup {
         self.calls += 1;
         let call = self.calls;
         let incarnation = self.referee.incarnation(from);
-        self.observe(Seen::Asks {
+        self.observe(Observation::Asks {
             call,
             from,
             to,
             incarnation,
             request: &MessageWithRenamedFields(request, self.hidden),
         });
-        self.observe(Seen::Arrives { call, to });
+        self.observe(Observation::Arrives { call, to });
         call
     }
 
@@ -78,8 +78,11 @@ impl RefereedGroup {
         reply: &impl Serialize,
     ) {
         let call = self.deliver_request(from, to, request);
-        self.observe(Seen::Answers { call, reply: &MessageWithRenamedFields(reply, self.hidden) });
-        self.observe(Seen::Returns { call });
+        self.observe(Observation::Answers {
+            call,
+            reply: &MessageWithRenamedFields(reply, self.hidden),
+        });
+        self.observe(Observation::Returns { call });
     }
 
     /// Lets `from`, with an empty log, request the vote of `to`, which replies with `vote_granted`.
@@ -106,7 +109,7 @@ fn a_server_votes_once_a_term() {
     watched.exchange_vote(1, 2, 3, false);
     watched.exchange_vote(1, 2, 4, true);
     assert_eq!(watched.found, []);
-    watched.observe(Seen::Crashes { server: 2, is_stored: true });
+    watched.observe(Observation::Crashes { server: 2, is_stored: true });
     watched.exchange_vote(0, 2, 4, true);
     let message = watched.found[0].to_string();
     assert_eq!(
@@ -119,7 +122,7 @@ fn a_server_votes_once_a_term() {
     assert_eq!(watched.broken_rules(), [Rule::VoteOnce], "a candidate has voted for itself");
     let mut watched = RefereedGroup::new();
     watched.exchange_vote(0, 2, 3, true);
-    watched.observe(Seen::Crashes { server: 2, is_stored: false });
+    watched.observe(Observation::Crashes { server: 2, is_stored: false });
     watched.exchange_vote(1, 2, 3, true);
     assert_eq!(watched.found, [], "before Lab 2C nothing is stored");
 }
@@ -187,11 +190,11 @@ impl RefereedGroup {
     }
 
     fn apply(&mut self, server: usize, index: u64, command: u8) {
-        self.observe(Seen::Applies { server, index, command: &[command] });
+        self.observe(Observation::Applies { server, index, command: &[command] });
     }
 
     fn crash(&mut self, server: usize) {
-        self.observe(Seen::Crashes { server, is_stored: true });
+        self.observe(Observation::Crashes { server, is_stored: true });
     }
 }
 
@@ -249,10 +252,13 @@ fn a_pre_vote_may_be_answered_late() {
     let late = run.deliver_request(0, 2, &question);
     run.exchange(0, 1, &question, &granted);
     let vote = run.deliver_request(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
-    run.observe(Seen::Answers { call: late, reply: &&granted });
-    run.observe(Seen::Returns { call: late });
-    run.observe(Seen::Answers { call: vote, reply: &&Voted { term: 1, vote_granted: true } });
-    run.observe(Seen::Returns { call: vote });
+    run.observe(Observation::Answers { call: late, reply: &&granted });
+    run.observe(Observation::Returns { call: late });
+    run.observe(Observation::Answers {
+        call: vote,
+        reply: &&Voted { term: 1, vote_granted: true },
+    });
+    run.observe(Observation::Returns { call: vote });
     run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[1], 0), true);
     run.apply(0, 1, 0);
     assert_eq!(run.found, []);
@@ -268,7 +274,7 @@ fn a_request_may_arrive_after_its_reply() {
     run.elect(0, 1, (0, 0));
     run.exchange_append_entries(0, 1, &append_request(1, (0, 0), &[], 0), true);
     let call = run.calls;
-    run.observe(Seen::Arrives { call, to: 1 });
+    run.observe(Observation::Arrives { call, to: 1 });
     run.elect(1, 2, (0, 0));
     run.exchange_append_entries(1, 0, &append_request(2, (0, 0), &[2, 2], 0), true);
     run.elect(0, 3, (2, 2));

@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The phrase by which a report says that some or all of a solution's messages were unreadable.
-pub const NOT_CHECKED: &str = "of Figure 2 were not checked";
+pub const RULES_NOT_CHECKED_PHRASE: &str = "of Figure 2 were not checked";
 
 /// The advice for a solution whose requests or fields have unrecognized names.
 const RENAME_FIELDS_ADVICE: &str = "Name the fields of requests, replies and entries as Figure 2 does, or rename them with an attribute such as #[serde(rename = \"prev_log_index\")]";
@@ -22,7 +22,7 @@ const ONE_WAY_REPLIES_ADVICE: &str = "The checks need each answer to be the retu
 /// Returns the note for a solution whose log has entries without a command.
 pub(crate) fn note_on_entries_without_commands() -> String {
     format!(
-        "the rules {NOT_CHECKED} where they concern applied entries, because a leader has sent an entry without a command. \
+        "the rules {RULES_NOT_CHECKED_PHRASE} where they concern applied entries, because a leader has sent an entry without a command. \
          In this lab a leader appends no entry of its own, such as a no-op"
     )
 }
@@ -175,6 +175,7 @@ impl MessageCoverage {
         let remedy =
             if self.may_miss_replies() { ONE_WAY_REPLIES_ADVICE } else { RENAME_FIELDS_ADVICE };
         let rules = if self.may_miss_requests() { "the rules" } else { "some rules" };
-        (!all.is_empty()).then(|| format!("{rules} {NOT_CHECKED}. Not recognised: {all}. {remedy}"))
+        (!all.is_empty())
+            .then(|| format!("{rules} {RULES_NOT_CHECKED_PHRASE}. Not recognised: {all}. {remedy}"))
     }
 }

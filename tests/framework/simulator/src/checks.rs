@@ -17,7 +17,7 @@ use protocol::Sentence;
 use tokio::sync::Notify;
 use trace::{
     Fields, Name,
-    invariants::{Invariants, Saves, Seen, Violation},
+    invariants::{Invariants, SaveCountReader, Seen, Violation},
 };
 
 /// The checks of one run. Clones share the same state.
@@ -100,7 +100,7 @@ impl Checks {
     /// Checks what `get_state` has returned on `server`.
     pub fn state(&self, server: &str, term: u64, is_leader: bool) {
         let second_leader =
-            is_leader.then(|| lock(&self.shared.invariants).confirmed_leader(server, term));
+            is_leader.then(|| lock(&self.shared.invariants).check_confirmed_leader(server, term));
         if let Some(found) = second_leader.flatten() {
             self.fail(found.into());
         }
@@ -109,7 +109,7 @@ impl Checks {
 
     /// Checks a state that the optional method `watch_state` has reported.
     pub fn reported_state(&self, server: &str, term: u64, is_leader: bool) {
-        let found = lock(&self.shared.invariants).state(server, term, is_leader);
+        let found = lock(&self.shared.invariants).check_reported_state(server, term, is_leader);
         if let Some(found) = found {
             self.warn(found.into());
         }
@@ -118,8 +118,8 @@ impl Checks {
     /// Registers the storage that `server` uses from now on. `saves` returns how many saves that
     /// storage has received.
     pub fn storage(&self, server: &str, saves: impl Fn() -> Seen + Send + Sync + 'static) {
-        let saves: Saves = Arc::new(saves);
-        lock(&self.shared.invariants).storage(server, saves);
+        let saves: SaveCountReader = Arc::new(saves);
+        lock(&self.shared.invariants).register_storage(server, saves);
     }
 
     /// Reports a warning: `rule` is broken, but the course's tests do not check it. `message` is

@@ -315,7 +315,9 @@ impl Sim {
     pub(crate) fn note_violation(&self) {
         if let Some(broken) = self.shared.checks.take_violation() {
             let message = match self.shared.checks.warning() {
-                Some(warning) => format!("{}\n{}{warning}", broken.message, Failure::EARLIER),
+                Some(warning) => {
+                    format!("{}\n{}{warning}", broken.message, Failure::EARLIER_WARNING_PREFIX)
+                }
                 None => broken.message,
             };
             self.store_first_failure(FailureKind::Check, message, "", 0, Vec::new());
@@ -367,17 +369,21 @@ impl Sim {
     /// Returns a line about what may have led to a failure of this kind: the run's warning, or else
     /// a heuristic's guess.
     fn possible_cause_line(&self, kind: FailureKind) -> Option<String> {
-        if kind.is_fault() || self.failure().is_some() {
+        if kind.is_framework_or_machine_fault() || self.failure().is_some() {
             return None;
         }
         if let Some(warning) = self.shared.checks.warning() {
-            return Some(format!("{}{warning}", Failure::EARLIER));
+            return Some(format!("{}{warning}", Failure::EARLIER_WARNING_PREFIX));
         }
         // Other kinds of failure, such as a panic, already name their cause, so they need no guess.
         if !matches!(kind, FailureKind::Check | FailureKind::Apply | FailureKind::TimeLimit) {
             return None;
         }
-        Some(format!("{}{}", Failure::GUESS, self.shared.checks.possible_cause(self.now())?))
+        Some(format!(
+            "{}{}",
+            Failure::POSSIBLE_CAUSE_PREFIX,
+            self.shared.checks.possible_cause(self.now())?
+        ))
     }
 
     /// Fails the run because it makes no progress. The failure's location is the test's current

@@ -17,7 +17,7 @@ impl Sim {
     pub fn replay_line(&self) -> String {
         let RunSpec { part, test, seed, clock, .. } = &self.shared.spec;
         let clock = if *clock == Clock::Real { " CLOCK=real" } else { "" };
-        let raft = shell::other_solutions();
+        let raft = shell::make_variables_of_this_run();
         format!("make test-{part} TEST={part}/{} SEED={seed}{clock}{raft}", test.replace(' ', "."))
     }
 
@@ -33,8 +33,8 @@ impl Sim {
     /// would be.
     pub fn history_page(&self) -> PathBuf {
         let RunSpec { part, test, seed, .. } = &self.shared.spec;
-        let usual = || trace::folder().join(trace::file_name(part, test, *seed, ""));
-        trace::history_page(&self.trace_file().unwrap_or_else(usual))
+        let usual = || trace::failed_runs_folder().join(trace::file_name(part, test, *seed, ""));
+        trace::history_page_path(&self.trace_file().unwrap_or_else(usual))
     }
 }
 

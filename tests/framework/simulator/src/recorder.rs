@@ -179,7 +179,7 @@ impl TraceWriter {
     /// valid without the rest of the trace.
     fn stop_on_error(&mut self, written: Option<std::io::Result<()>>) {
         if let Some(Err(error)) = written {
-            eprintln!("{}{error}", trace::NOT_WHOLE);
+            eprintln!("{}{error}", trace::INCOMPLETE_TRACE_PREFIX);
             // Discard the buffer, because dropping the writer would retry the write and fail again.
             drop(self.file.take().map(BufWriter::into_parts));
         }

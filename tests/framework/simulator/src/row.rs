@@ -7,7 +7,7 @@ use std::{
 
 use rustc_hash::FxHashMap;
 use serde::Serialize;
-use trace::{Fields, Name, VALUE_CHARACTERS};
+use trace::{Fields, Name, RECORDED_VALUE_CHARACTERS_MAX};
 use tracing::{
     Event,
     callsite::Identifier,
@@ -108,7 +108,7 @@ impl EventFields {
                     .metadata()
                     .fields()
                     .iter()
-                    .map(|field| Name::of(name_in_trace(field.name())));
+                    .map(|field| Name::from_text(name_in_trace(field.name())));
                 Vec::leak(names.collect())
             })
         });
@@ -146,7 +146,7 @@ impl EventFields {
     /// Adds a field.
     pub(crate) fn add(&mut self, name: &'static str, cell: FieldValue) {
         let name = name_in_trace(name);
-        self.push_field(name, Name::of(name), cell);
+        self.push_field(name, Name::from_text(name), cell);
     }
 
     /// Appends a field, and remembers its position if the checks look it up by name.
@@ -178,7 +178,7 @@ impl EventFields {
             FieldValue::Signed(number) => Value::Signed(number),
             FieldValue::Flag(flag) => Value::Flag(flag),
             FieldValue::Text(start, end) if matches!(name, "value" | "output") => {
-                Value::Text(last_characters(&self.texts[start..end], VALUE_CHARACTERS))
+                Value::Text(last_characters(&self.texts[start..end], RECORDED_VALUE_CHARACTERS_MAX))
             }
             FieldValue::Text(start, end) => Value::Text(&self.texts[start..end]),
         }
@@ -198,7 +198,7 @@ impl EventFields {
 }
 
 impl Fields for EventFields {
-    fn any_text(&self, field: Name) -> Option<&str> {
+    fn possibly_empty_text(&self, field: Name) -> Option<&str> {
         match *self.field_value(field)? {
             FieldValue::Text(start, end) => Some(&self.texts[start..end]),
             _ => None,
@@ -274,7 +274,7 @@ mod tests {
     #[test]
     fn only_the_end_of_a_long_value_is_recorded() {
         let mut row = EventFields::new(true);
-        let long = "a".repeat(VALUE_CHARACTERS) + "é";
+        let long = "a".repeat(RECORDED_VALUE_CHARACTERS_MAX) + "é";
         for name in ["message", "value", "output", "why"] {
             row.add_text(name, &long);
         }
@@ -285,9 +285,9 @@ mod tests {
                 _ => panic!("it is text"),
             })
             .collect();
-        let (all, end) = (VALUE_CHARACTERS + 1, VALUE_CHARACTERS);
+        let (all, end) = (RECORDED_VALUE_CHARACTERS_MAX + 1, RECORDED_VALUE_CHARACTERS_MAX);
         assert_eq!(written, [("event", all), ("value", end), ("output", end), ("why", all)]);
-        assert_eq!(row.any_text(Name::Event), Some(&*long));
-        assert_eq!(row.any_text(Name::Key), None);
+        assert_eq!(row.possibly_empty_text(Name::Event), Some(&*long));
+        assert_eq!(row.possibly_empty_text(Name::Key), None);
     }
 }

@@ -40,19 +40,22 @@ use serde::{Deserialize, Serialize};
 
 pub use messages::{Message, Messages};
 pub use names::Name;
-pub use read::{Event, Refusal, Trace};
+pub use read::{Event, Trace, TraceReadError};
 pub use row::{Fields, Weight};
-pub use table::{TOPICS, VALUE_CHARACTERS, What};
-pub use words::{Sentence, cut, paper_name, seconds};
+pub use table::{EventKind, RECORDED_VALUE_CHARACTERS_MAX, TOPICS};
+pub use words::{
+    Sentence, format_micros_as_seconds, paper_style_server_name, truncate_with_ellipsis,
+};
 
 /// The version of the format. A reader refuses any other.
 pub const VERSION: u32 = 1;
 
 /// The prefix of a run's note that not all of its events could be written. The reason follows it.
-pub const NOT_WHOLE: &str = "note: the trace is incomplete: ";
+pub const INCOMPLETE_TRACE_PREFIX: &str = "note: the trace is incomplete: ";
 
-/// The file name suffix of a trace that `lab shrink` produced. See [`shrunk`] and [`file_name`].
-pub const SHRUNK: &str = "-shrunk";
+/// The file name suffix of a trace that `lab shrink` produced. See [`shrunk_trace_path`] and
+/// [`file_name`].
+pub const SHRUNK_TRACE_SUFFIX: &str = "-shrunk";
 
 /// Returns the group in the name of a Lab 4B server, such as 100 for `server-100-2`.
 pub fn gid_of(server: &str) -> Option<u64> {
@@ -88,7 +91,7 @@ impl Header {
 
 /// Returns the folder for the traces of failed runs and their pages. In a workspace, it is next to
 /// the other build output.
-pub fn folder() -> PathBuf {
+pub fn failed_runs_folder() -> PathBuf {
     if Path::new("Cargo.toml").exists() {
         PathBuf::from("target/lab")
     } else {
@@ -104,19 +107,19 @@ pub fn file_name(part: &str, test: &str, seed: u64, suffix: &str) -> String {
 
 /// Returns the path, next to the original trace, at which `lab shrink` stores the trace of the
 /// minimized run.
-pub fn shrunk(trace: &Path) -> PathBuf {
+pub fn shrunk_trace_path(trace: &Path) -> PathBuf {
     let name = trace.file_stem().unwrap_or_default().to_string_lossy();
-    trace.with_file_name(format!("{name}{SHRUNK}.jsonl"))
+    trace.with_file_name(format!("{name}{SHRUNK_TRACE_SUFFIX}.jsonl"))
 }
 
 /// Returns the default path of the page that `lab view` writes for a trace.
-pub fn view_page(trace: &Path) -> PathBuf {
+pub fn view_page_path(trace: &Path) -> PathBuf {
     trace.with_extension("html")
 }
 
 /// Returns the path of the page that shows why a run's history is not linearizable. It must differ
 /// from the page of `lab view`.
-pub fn history_page(trace: &Path) -> PathBuf {
+pub fn history_page_path(trace: &Path) -> PathBuf {
     let name = trace.file_stem().unwrap_or_default().to_string_lossy();
     trace.with_file_name(format!("{name}-history.html"))
 }
@@ -129,8 +132,13 @@ mod tests {
     #[test]
     fn the_files_of_a_run_have_names_of_their_own() {
         let trace = PathBuf::from(file_name("labrpc", "a test", 7, ""));
-        let files = [&trace, &shrunk(&trace), &view_page(&trace), &history_page(&trace)]
-            .map(|path| path.display().to_string());
+        let files = [
+            &trace,
+            &shrunk_trace_path(&trace),
+            &view_page_path(&trace),
+            &history_page_path(&trace),
+        ]
+        .map(|path| path.display().to_string());
         let names = [
             "labrpc-a-test-7.jsonl",
             "labrpc-a-test-7-shrunk.jsonl",

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 
-use crate::{Event, Name, What};
+use crate::{Event, EventKind, Name};
 
 /// One request and its reply. Events are identified by their position in the indexed list.
 #[derive(Clone, Copy, Debug, Default)]
@@ -50,10 +50,11 @@ impl<'a> Messages<'a> {
     pub fn new(events: impl IntoIterator<Item = &'a Event>) -> Self {
         let mut messages = Messages { list: Vec::new(), places: FxHashMap::default() };
         let mut numbers: FxHashMap<_, u64> = FxHashMap::default();
-        for (at, event) in events.into_iter().enumerate().filter(|(_, event)| event.is_of_message())
+        for (at, event) in
+            events.into_iter().enumerate().filter(|(_, event)| event.is_message_step())
         {
-            let what = event.what();
-            if let What::Sends { call, from, to, .. } = what {
+            let what = event.kind();
+            if let EventKind::Sends { call, from, to, .. } = what {
                 let method = event.method();
                 let number = *numbers
                     .entry((method, from, to))
@@ -71,12 +72,12 @@ impl<'a> Messages<'a> {
             } else if let Some(place) = messages.index_of_message(event) {
                 let message = &mut messages.list[place];
                 match what {
-                    What::Delivers { .. } => {
+                    EventKind::Delivers { .. } => {
                         message.is_duplicated = message.delivered.replace(at).is_some();
                     }
-                    What::Replies { .. } => message.replied = Some(at),
-                    What::Returns { .. } => message.returned = Some(at),
-                    What::Drops { .. } => message.dropped = Some(at),
+                    EventKind::Replies { .. } => message.replied = Some(at),
+                    EventKind::Returns { .. } => message.returned = Some(at),
+                    EventKind::Drops { .. } => message.dropped = Some(at),
                     _ => {}
                 }
             }
@@ -85,7 +86,7 @@ impl<'a> Messages<'a> {
     }
 
     /// Returns the message to which an event belongs.
-    pub fn of(&self, event: &Event) -> Option<&Message<'a>> {
+    pub fn message_of_event(&self, event: &Event) -> Option<&Message<'a>> {
         Some(&self.list[self.index_of_message(event)?])
     }
 

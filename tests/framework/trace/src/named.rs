@@ -21,7 +21,7 @@ impl NamedValues {
     }
 
     /// Returns all fields except those with these names.
-    pub fn without(&self, left_out: &[&str]) -> Vec<(&str, &Value)> {
+    pub fn fields_except(&self, left_out: &[&str]) -> Vec<(&str, &Value)> {
         let all = self.iter().map(|(name, value)| (name.as_str(), value));
         all.filter(|(name, _)| !left_out.contains(name)).collect()
     }
@@ -29,7 +29,7 @@ impl NamedValues {
     /// Hashes all fields except those in `left_out`, and those in `left_out_numbers` whose value is
     /// a number.
     pub fn hash(&self, left_out: &[&str], left_out_numbers: &[&str], hasher: &mut DefaultHasher) {
-        let mut fields = self.without(left_out);
+        let mut fields = self.fields_except(left_out);
         fields.retain(|(name, value)| !value.is_number() || !left_out_numbers.contains(name));
         fields.hash(hasher);
     }

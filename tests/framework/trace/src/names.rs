@@ -1,5 +1,5 @@
-//! The fields that [`What`](super::What) and the invariants read from an event. They are numbered,
-//! because a run looks them up a million times.
+//! The fields that [`EventKind`](super::EventKind) and the invariants read from an event. They are
+//! numbered, because a run looks them up a million times.
 
 macro_rules! names {
     ($($name:ident = $text:literal,)*) => {
@@ -14,8 +14,8 @@ macro_rules! names {
             /// The number of names.
             pub const COUNT: usize = [$($text),*].len();
 
-            /// A compile-time [`Name::of`], so that a table row with an unlisted field does not
-            /// compile.
+            /// A compile-time [`Name::from_text`], so that a table row with an unlisted field does
+            /// not compile.
             pub(crate) const fn from_text_at_compile_time(text: &str) -> Name {
                 $(if text.as_bytes().eq_ignore_ascii_case($text.as_bytes()) {
                     return Name::$name;
@@ -29,7 +29,7 @@ macro_rules! names {
             }
 
             /// Returns the field that has this name in a trace.
-            pub fn of(text: &str) -> Option<Name> {
+            pub fn from_text(text: &str) -> Option<Name> {
                 match text {
                     $($text => Some(Name::$name),)*
                     _ => None,

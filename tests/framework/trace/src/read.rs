@@ -9,7 +9,7 @@ use std::{
 use serde_json::Value;
 
 use super::{
-    Fields, Header, Name, VERSION, What,
+    EventKind, Fields, Header, Name, VERSION,
     named::NamedValues,
     payload::{self, Payload},
 };
@@ -42,7 +42,7 @@ pub struct Event {
 
 /// Why a file cannot be read as a trace.
 #[derive(Debug)]
-pub enum Refusal {
+pub enum TraceReadError {
     /// The file cannot be opened or read.
     Io(io::Error),
     /// The file does not begin with a trace's header.
@@ -51,14 +51,14 @@ pub enum Refusal {
     OtherVersion(u64),
 }
 
-impl fmt::Display for Refusal {
+impl fmt::Display for TraceReadError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Refusal::Io(error) => write!(f, "{error}"),
-            Refusal::NoTrace => f.write_str(
+            TraceReadError::Io(error) => write!(f, "{error}"),
+            TraceReadError::NoTrace => f.write_str(
                 "not a trace: the first line is not a header; `lab test --trace FILE` writes a trace",
             ),
-            Refusal::OtherVersion(version) => write!(
+            TraceReadError::OtherVersion(version) => write!(
                 f,
                 "this is a trace of version {version}, but this lab command reads version {VERSION}; run the test again with the same seed to record a new trace"
             ),
@@ -66,11 +66,11 @@ impl fmt::Display for Refusal {
     }
 }
 
-impl std::error::Error for Refusal {}
+impl std::error::Error for TraceReadError {}
 
-impl From<io::Error> for Refusal {
+impl From<io::Error> for TraceReadError {
     fn from(error: io::Error) -> Self {
-        Refusal::Io(error)
+        TraceReadError::Io(error)
     }
 }
 
@@ -80,15 +80,15 @@ impl Trace {
     /// # Errors
     /// Fails if the file cannot be read or does not begin with a header of this version. An
     /// unreadable line is not an error, and is recorded in [`Trace::broken`].
-    pub fn read(path: &Path) -> Result<Trace, Refusal> {
-        Trace::hear(&*plain_text::read_damaged(path, TRACE_BYTES_MAX)?)
+    pub fn read(path: &Path) -> Result<Trace, TraceReadError> {
+        Trace::from_reader(&*plain_text::read_damaged(path, TRACE_BYTES_MAX)?)
     }
 
     /// Reads a trace line by line, possibly while it is still being written.
     ///
     /// # Errors
     /// Fails in the same cases as [`Trace::read`].
-    pub fn hear(mut text: impl BufRead) -> Result<Trace, Refusal> {
+    pub fn from_reader(mut text: impl BufRead) -> Result<Trace, TraceReadError> {
         let (mut first, mut events, mut broken) = (None, Vec::new(), Vec::new());
         let (mut bytes, mut payloads) = (Vec::new(), Vec::new());
         for number in 1.. {
@@ -112,7 +112,7 @@ impl Trace {
                 Err(error) => broken.push((number, error.to_string())),
             }
         }
-        Ok(Trace { header: first.ok_or(Refusal::NoTrace)?, events, payloads, broken })
+        Ok(Trace { header: first.ok_or(TraceReadError::NoTrace)?, events, payloads, broken })
     }
 
     /// Returns the servers that any event names, in natural order.
@@ -136,13 +136,13 @@ fn natural_sort_key(name: &str) -> (String, Vec<u64>) {
     (letters, numbers.collect())
 }
 
-fn parse_header(line: &[u8]) -> Result<Header, Refusal> {
-    let value: Value = serde_json::from_slice(line).map_err(|_| Refusal::NoTrace)?;
-    let version = value.get("trace").and_then(Value::as_u64).ok_or(Refusal::NoTrace)?;
+fn parse_header(line: &[u8]) -> Result<Header, TraceReadError> {
+    let value: Value = serde_json::from_slice(line).map_err(|_| TraceReadError::NoTrace)?;
+    let version = value.get("trace").and_then(Value::as_u64).ok_or(TraceReadError::NoTrace)?;
     if version != u64::from(VERSION) {
-        return Err(Refusal::OtherVersion(version));
+        return Err(TraceReadError::OtherVersion(version));
     }
-    serde_json::from_value(value).map_err(|_| Refusal::NoTrace)
+    serde_json::from_value(value).map_err(|_| TraceReadError::NoTrace)
 }
 
 impl Event {
@@ -173,8 +173,8 @@ impl Event {
     }
 
     /// Returns the event's variant in the table, with the values of its fields.
-    pub fn what(&self) -> What<'_> {
-        What::of(self)
+    pub fn kind(&self) -> EventKind<'_> {
+        EventKind::from_event(self)
     }
 
     /// Returns the server on which the event happened, or an empty string if there is none.
@@ -184,7 +184,7 @@ impl Event {
 
     /// Returns whether the event is a step in the life of a message, such as its sending, its
     /// delivery or its reply.
-    pub fn is_of_message(&self) -> bool {
+    pub fn is_message_step(&self) -> bool {
         self.topic() == "NET" && self.number(Name::Call).is_some()
     }
 
@@ -195,7 +195,7 @@ impl Event {
 }
 
 impl Fields for Event {
-    fn any_text(&self, field: Name) -> Option<&str> {
+    fn possibly_empty_text(&self, field: Name) -> Option<&str> {
         self.fields.get(field.text())?.as_str()
     }
 
@@ -222,7 +222,7 @@ mod tests {
         let text = format!(
             "{HEADER}\n\n{{\"server\": \"server-100-10\"}}\n{{\"server\n{{\"server\": \"server-100-2\"}}\n"
         );
-        let trace = Trace::hear(text.as_bytes()).expect("it has a header");
+        let trace = Trace::from_reader(text.as_bytes()).expect("it has a header");
         assert_eq!(trace.events.iter().map(|event| event.line).collect::<Vec<_>>(), [3, 5]);
         assert_eq!(trace.broken.iter().map(|(line, _)| *line).collect::<Vec<_>>(), [4]);
         assert_eq!(trace.servers(), ["server-100-2", "server-100-10"]);

@@ -5,7 +5,7 @@ use crate::{Event, Name};
 /// The fields of an event from a live or a recorded run.
 pub trait Fields {
     /// Returns a text field, which may be empty.
-    fn any_text(&self, field: Name) -> Option<&str>;
+    fn possibly_empty_text(&self, field: Name) -> Option<&str>;
     /// Returns a numeric field.
     fn number(&self, field: Name) -> Option<u64>;
     /// Returns a Boolean field.
@@ -13,7 +13,7 @@ pub trait Fields {
 
     /// Returns a text field. Empty text counts as missing.
     fn text(&self, field: Name) -> Option<&str> {
-        self.any_text(field).filter(|text| !text.is_empty())
+        self.possibly_empty_text(field).filter(|text| !text.is_empty())
     }
 }
 
@@ -135,13 +135,13 @@ impl Field<'_> for bool {
 
 impl<'a> Field<'a> for &'a str {
     fn read(event: &'a dyn Fields, name: Name) -> Option<Self> {
-        event.any_text(name)
+        event.possibly_empty_text(name)
     }
 }
 
 impl Field<'_> for Vec<u64> {
     fn read(event: &dyn Fields, name: Name) -> Option<Self> {
-        serde_json::from_str(event.any_text(name)?).ok()
+        serde_json::from_str(event.possibly_empty_text(name)?).ok()
     }
 }
 
@@ -151,7 +151,7 @@ impl<'a, T: Field<'a>> Field<'a> for Option<T> {
     }
 }
 
-/// Generates `TOPICS`, `What` and `Event::row` from the table.
+/// Generates `TOPICS`, `EventKind` and `Event::presentation` from the table.
 macro_rules! events {
     ($($topic:literal $(, $topic_column:ident: $topic_value:expr)* => {$(
         $(#[$doc:meta])*
@@ -164,30 +164,30 @@ macro_rules! events {
         /// The kind of an event, with the values of its fields.
         #[derive(Clone, Debug, PartialEq)]
         #[expect(missing_docs, reason = "the fields have the same names as in the trace")]
-        pub enum What<'a> {
+        pub enum EventKind<'a> {
             $($($(#[$doc])* $variant $({ $($field: $type),* })?,)*)*
             /// An event that is not in the table, such as a solution's own, or an event that lacks
             /// a field that its row requires.
             Other,
         }
 
-        impl<'a> What<'a> {
+        impl<'a> EventKind<'a> {
             /// Returns an event's variant, with the values of its fields.
-            pub fn of(event: &'a dyn Fields) -> What<'a> {
+            pub fn from_event(event: &'a dyn Fields) -> EventKind<'a> {
                 let known = || Some(match (event.text(Name::Topic)?, event.text(Name::Event)?) {
-                    $($(($topic, $($name)|+) => What::$variant $({$(
+                    $($(($topic, $($name)|+) => EventKind::$variant $({$(
                         $field: Field::read(event, const { Name::from_text_at_compile_time(stringify!($field)) })$(.or(Some($default)))??
                     ),*})?,)*)*
                     _ => return None,
                 });
-                known().unwrap_or(What::Other)
+                known().unwrap_or(EventKind::Other)
             }
         }
 
         impl Event {
             /// Returns the row of the table that describes how this event is shown.
             #[allow(clippy::needless_update, clippy::match_single_binding, reason = "rows may be empty")]
-            pub(crate) fn row(&self) -> EventPresentation {
+            pub(crate) fn presentation(&self) -> EventPresentation {
                 match self.topic() {
                     $($topic => {
                         let row = EventPresentation { $($topic_column: $topic_value.into(),)* ..EventPresentation::DEFAULT };

@@ -209,12 +209,12 @@ fn describe_vote(event: &Event) -> Option<String> {
 
 /// Describes a client's call or its result.
 fn describe_client_event(event: &Event) -> Option<String> {
-    match event.what() {
-        What::Calls { client, op, key, value } => {
-            Some(format!("{client} calls {}", operation(op, key, value)))
+    match event.kind() {
+        EventKind::Calls { client, op, key, value } => {
+            Some(format!("{client} calls {}", format_operation(op, key, value)))
         }
-        What::IsAnswered { client, op, key, output } => {
-            Some(format!("{client} is answered: {}", result(op, key, output)))
+        EventKind::IsAnswered { client, op, key, output } => {
+            Some(format!("{client} is answered: {}", format_operation_with_result(op, key, output)))
         }
         _ => None,
     }
@@ -222,16 +222,19 @@ fn describe_client_event(event: &Event) -> Option<String> {
 
 /// How many characters a trace keeps of the end of a client's value. The beginning of an appended
 /// value is known from earlier events.
-pub const VALUE_CHARACTERS: usize = 40;
+pub const RECORDED_VALUE_CHARACTERS_MAX: usize = 40;
 
 /// Returns a client's value, with an ellipsis if the trace may have only its end.
 fn with_ellipsis_if_truncated(value: &str) -> String {
-    format!("{}{value}", if value.chars().count() == VALUE_CHARACTERS { "…" } else { "" })
+    format!(
+        "{}{value}",
+        if value.chars().count() == RECORDED_VALUE_CHARACTERS_MAX { "…" } else { "" }
+    )
 }
 
 /// Formats a call as the linearizability checker does, such as `get('k')`. For a state machine that
 /// is not a map, returns just the command.
-pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
+pub(crate) fn format_operation(op: &str, key: &str, value: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}')"),
         op @ ("put" | "append") => {
@@ -242,7 +245,7 @@ pub(crate) fn operation(op: &str, key: &str, value: &str) -> String {
 }
 
 /// Formats a call with its result, such as `get('k') -> 'v'`.
-pub(crate) fn result(op: &str, key: &str, output: &str) -> String {
+pub(crate) fn format_operation_with_result(op: &str, key: &str, output: &str) -> String {
     match op.to_lowercase().as_str() {
         "get" => format!("get('{key}') -> '{}'", with_ellipsis_if_truncated(output)),
         op @ ("put" | "append") => format!("{op}('{key}')"),

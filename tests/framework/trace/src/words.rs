@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::{
-    Event, Message, Name, Weight, What,
+    Event, EventKind, Message, Name, Weight,
     row::{Lane, Wording},
 };
 
@@ -45,9 +45,9 @@ pub struct Sentence {
 impl Event {
     /// Returns the event's log line, with the topic, the term and what happened.
     pub fn log_line(&self) -> String {
-        let row = self.row();
+        let row = self.presentation();
         let has_line =
-            self.what() != What::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
+            self.kind() != EventKind::Other && !matches!(row.lane, Lane::Sender | Lane::Receiver);
         let line = has_line
             .then(|| self.fill_template(row.line, &|field| self.field_as_text(field)))
             .flatten();
@@ -63,7 +63,7 @@ impl Event {
     /// For an event that belongs to `message`, returns the name of the sender or receiver at which
     /// the event happens, and the event's log line.
     pub fn message_line<'a>(&self, message: &Message<'a>) -> Option<(&'a str, String)> {
-        let (row, Message { from, to, .. }) = (self.row(), *message);
+        let (row, Message { from, to, .. }) = (self.presentation(), *message);
         let line = self.fill_template(row.line, &|field| match field {
             "from" => Some(from.to_owned()),
             "to" => Some(to.to_owned()),
@@ -75,9 +75,9 @@ impl Event {
     /// Returns the event's short label in a diagram.
     pub(crate) fn label(&self) -> String {
         let label = self
-            .fill_template(self.row().label, &|field| self.field_as_text(field))
+            .fill_template(self.presentation().label, &|field| self.field_as_text(field))
             .unwrap_or_else(|| self.name().to_owned());
-        cut(label.lines().next().unwrap_or_default(), LABEL_CHARACTERS_MAX)
+        truncate_with_ellipsis(label.lines().next().unwrap_or_default(), LABEL_CHARACTERS_MAX)
     }
 
     /// Returns the details that a click in a diagram shows: every field that is not shown
@@ -85,16 +85,21 @@ impl Event {
     pub(crate) fn detail(&self) -> String {
         self.event_specific_fields()
             .map(|(field, value)| {
-                format!("{field}: {}\n", cut(&value, DISPLAYED_VALUE_CHARACTERS_MAX))
+                format!(
+                    "{field}: {}\n",
+                    truncate_with_ellipsis(&value, DISPLAYED_VALUE_CHARACTERS_MAX)
+                )
             })
             .collect()
     }
 
     /// Returns the event's wording in a summary. Most events have none.
     pub fn sentence(&self) -> Option<Sentence> {
-        let row = self.row();
+        let row = self.presentation();
         let value = |field: &str| match field {
-            "server" | "candidate" => self.field_as_text(field).map(|name| paper_name(&name)),
+            "server" | "candidate" => {
+                self.field_as_text(field).map(|name| paper_style_server_name(&name))
+            }
             _ => self.field_as_text(field),
         };
         let (text, plural) =
@@ -137,7 +142,7 @@ impl Event {
     /// `FIELDS_SHOWN_ELSEWHERE`.
     fn event_specific_fields(&self) -> impl Iterator<Item = (&str, String)> {
         self.fields
-            .without(&FIELDS_SHOWN_ELSEWHERE)
+            .fields_except(&FIELDS_SHOWN_ELSEWHERE)
             .into_iter()
             .map(|(field, value)| (field, json_value_as_text(value)))
     }
@@ -149,13 +154,13 @@ fn json_value_as_text(value: &Value) -> String {
 }
 
 /// Returns a server's name in the paper's style, such as S1 for server 1.
-pub fn paper_name(name: &str) -> String {
+pub fn paper_style_server_name(name: &str) -> String {
     let is_number = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_digit());
     format!("{}{name}", if is_number { "S" } else { "" })
 }
 
 /// Truncates a text to `characters_max` characters, and adds an ellipsis if it was longer.
-pub fn cut(text: &str, characters_max: usize) -> String {
+pub fn truncate_with_ellipsis(text: &str, characters_max: usize) -> String {
     match text.char_indices().nth(characters_max) {
         Some((at, _)) => format!("{}…", &text[..at]),
         None => text.to_owned(),
@@ -163,7 +168,7 @@ pub fn cut(text: &str, characters_max: usize) -> String {
 }
 
 /// Formats a time in microseconds as seconds, such as `1.250 s`.
-pub fn seconds(micros: u64) -> String {
+pub fn format_micros_as_seconds(micros: u64) -> String {
     format!("{:.3} s", micros as f64 / 1e6)
 }
 
@@ -206,8 +211,8 @@ mod tests {
         ] {
             let event = event(fields);
             assert_eq!(
-                (event.what(), &*event.log_line(), &*event.label()),
-                (What::Other, line, label)
+                (event.kind(), &*event.log_line(), &*event.label()),
+                (EventKind::Other, line, label)
             );
             assert!(event.sentence().is_none(), "{line}");
         }
@@ -231,7 +236,7 @@ mod tests {
             let fields = json!({"topic": "CLIENT", "event": "return", "client": "c", "op": "Get", "key": "k", "output": output});
             event(fields).log_line()
         };
-        let end = "é".repeat(crate::VALUE_CHARACTERS);
+        let end = "é".repeat(crate::RECORDED_VALUE_CHARACTERS_MAX);
         assert_eq!(line(&end), format!("CLIENT c is answered: get('k') -> '…{end}'"));
         assert_eq!(line("é"), "CLIENT c is answered: get('k') -> 'é'");
     }
@@ -242,11 +247,11 @@ mod tests {
             json!({"topic": "SHARD", "event": "configuration", "num": 2, "shards": "[100, 101]"}),
         );
         assert_eq!(
-            configuration.what(),
-            What::Configuration { num: 2, gid: None, shards: vec![100, 101] }
+            configuration.kind(),
+            EventKind::Configuration { num: 2, gid: None, shards: vec![100, 101] }
         );
         let failure = event(json!({"topic": "TEST", "event": "failure", "why": "no leader"}));
-        assert_eq!(failure.what(), What::Fails { why: "no leader", file: "", line: 0 });
+        assert_eq!(failure.kind(), EventKind::Fails { why: "no leader", file: "", line: 0 });
         assert_eq!(failure.log_line(), "TEST failure: no leader");
     }
 }

@@ -14,7 +14,7 @@ use messages::{
     Action, Applied, Assignment, Event, Order, Role, Status, Wake,
     fork::{Setup, serve_forks},
 };
-use protocol::NO_THREADS;
+use protocol::THREADS_FORBIDDEN_MESSAGE;
 use raft::{ApplyMsg, ApplyReceiver, Persister, Raft, RaftEnd, ServerId};
 use tarpc::context;
 use tokio::{sync::watch, task::JoinHandle};
@@ -168,7 +168,9 @@ fn report_panic(info: &PanicHookInfo<'_>) {
     let mut message = info.payload_as_str().unwrap_or("panic without a message").to_owned();
     // Recognise the messages of the standard library and tokio for a failed thread spawn.
     if message.contains("spawn") && message.contains("thread") {
-        message += &format!("\n{NO_THREADS} (ISOLATE=1); use tokio::spawn to start a task instead");
+        message += &format!(
+            "\n{THREADS_FORBIDDEN_MESSAGE} (ISOLATE=1); use tokio::spawn to start a task instead"
+        );
     }
     let (file, line) = info.location().map_or(("?", 0), |at| (at.file(), at.line()));
     outside::queue_action(Action::Panicked { message, file: file.to_owned(), line });

@@ -35,7 +35,7 @@ pub(super) fn next_command_line(found: &[TestCase], patterns: &[String], level: 
         [case] => super::unique_pattern(case),
         _ => patterns.join(" "),
     };
-    format!("next: make hint TEST={} LEVEL={next}\n", shell::word(&wanted))
+    format!("next: make hint TEST={} LEVEL={next}\n", shell::quote_word(&wanted))
 }
 
 /// Returns a line that suggests `make explore` for the part of the first test in `found`. Returns

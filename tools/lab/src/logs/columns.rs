@@ -106,7 +106,7 @@ impl<'a> Layout<'a> {
         match row {
             Row::Event(index) => self.format_event(&trace.events[*index]),
             Row::Folded(folded) => {
-                let time = format_event_time(&trace.events[row.first()]);
+                let time = format_event_time(&trace.events[row.first_event_index()]);
                 let text = format!("⋮ {} (--unfolded shows them)", folded.text);
                 format!("{time}  {}\n", Style::new().dim().apply_to(text))
             }
@@ -116,7 +116,8 @@ impl<'a> Layout<'a> {
     /// Formats one event in its server's column, on as many lines as it needs.
     pub(super) fn format_event(&self, event: &Event) -> String {
         let time = format_event_time(event);
-        let of_message = self.messages.of(event).and_then(|message| event.message_line(message));
+        let of_message =
+            self.messages.message_of_event(event).and_then(|message| event.message_line(message));
         let (server, text) = of_message.unwrap_or_else(|| (event.server(), event.log_line()));
         let style = cell::style(event.topic());
         if self.list {

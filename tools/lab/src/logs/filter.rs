@@ -76,7 +76,7 @@ impl Filter {
                 trace.events.iter().enumerate().filter(|(_, event)| self.matches_event(event));
             return shown.map(|(index, _)| Row::Event(index)).collect();
         }
-        fold::rows(&trace.events.iter().collect::<Vec<_>>(), keys, |event| {
+        fold::fold_events(&trace.events.iter().collect::<Vec<_>>(), keys, |event| {
             self.matches_event(event)
         })
     }
@@ -110,7 +110,7 @@ impl Filter {
     /// they match only if the user asks for them.
     fn matches_topic(&self, event: &Event) -> bool {
         if self.topics.is_empty() {
-            self.messages || !event.is_of_message()
+            self.messages || !event.is_message_step()
         } else {
             self.topics.iter().any(|topic| topic.eq_ignore_ascii_case(event.topic()))
         }
@@ -124,7 +124,7 @@ impl Filter {
                 .any(|field| event.text(*field) == Some(name))
         };
         // An event without a server, such as a partition or the failure, concerns all servers.
-        let general = event.server().is_empty() && !event.is_of_message();
+        let general = event.server().is_empty() && !event.is_message_step();
         self.servers.is_empty() || general || self.servers.iter().any(concerns)
     }
 

@@ -110,7 +110,7 @@ fn show_first_bad_event(
     sheet: &Layout<'_>,
     out: &mut impl Write,
 ) -> io::Result<u8> {
-    let Some(found) = suspect::first_bad(trace) else {
+    let Some(found) = suspect::find_first_bad_event(trace) else {
         writeln!(
             out,
             "No single event of this trace breaks a rule, and the trace records no failure."
@@ -126,19 +126,19 @@ fn show_first_bad_event(
     if let Some(code) = subject::show_history_of_first_bad_event(trace, &found, sheet, out)? {
         return Ok(code);
     }
-    let Finding { event: bad, why } = suspect::at_its_cause(trace, found);
+    let Finding { event: bad, why } = suspect::move_finding_to_cause(trace, found);
     let rows = filter
         .rows(trace, &[bad])
         .into_iter()
         .filter(|row| is_relevant_to_bad_event(trace, row, &trace.events[bad]));
-    let (before, after): (Vec<Row>, Vec<Row>) = rows.partition(|row| row.first() < bad);
+    let (before, after): (Vec<Row>, Vec<Row>) = rows.partition(|row| row.first_event_index() < bad);
     write!(out, "{}", sheet.heading())?;
     for row in &before[before.len().saturating_sub(CONTEXT_LINES_BEFORE)..] {
         write!(out, "{}", sheet.format_row(trace, row))?;
     }
     writeln!(out, "{}", sheet.highlight(&format!(">>> {why} (line {})", trace.events[bad].line)))?;
     write!(out, "{}", sheet.format_event(&trace.events[bad]))?;
-    for row in after.iter().filter(|row| row.first() > bad).take(CONTEXT_LINES_AFTER) {
+    for row in after.iter().filter(|row| row.first_event_index() > bad).take(CONTEXT_LINES_AFTER) {
         write!(out, "{}", sheet.format_row(trace, row))?;
     }
     write!(out, "{}", trace::history::cause(trace))?;

@@ -8,7 +8,7 @@ use std::{
 
 use runner::exit;
 use trace::{
-    Trace, What,
+    EventKind, Trace,
     history::{History, Line, Subject, cause, concerned, diagnose, shortened},
     invariants::suspect::Finding,
 };
@@ -90,8 +90,8 @@ pub(super) fn show_history_of_first_bad_event(
 /// Returns the error message for a key, shard or client that has no events in the trace.
 fn unknown_subject_message(trace: &Trace, subject: &Subject) -> String {
     let calls = || {
-        trace.events.iter().filter_map(|event| match event.what() {
-            What::Calls { client, key, .. } => Some((client, key)),
+        trace.events.iter().filter_map(|event| match event.kind() {
+            EventKind::Calls { client, key, .. } => Some((client, key)),
             _ => None,
         })
     };

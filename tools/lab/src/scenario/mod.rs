@@ -22,7 +22,7 @@ use runner::{
     suites,
 };
 use tokio::runtime::Builder;
-use trace::{Event, Trace, What, seconds};
+use trace::{Event, EventKind, Trace, format_micros_as_seconds};
 
 use self::questions::{QUESTIONS, Question};
 use super::{
@@ -48,7 +48,7 @@ pub(super) fn show(question: &cli::ScenarioArgs) -> io::Result<u8> {
     let base = question
         .out
         .clone()
-        .unwrap_or_else(|| trace::folder().join(format!("scenario-{}", found.name)));
+        .unwrap_or_else(|| trace::failed_runs_folder().join(format!("scenario-{}", found.name)));
     let files =
         OutputFiles { trace: base.with_extension("jsonl"), page: base.with_extension("html") };
     play(found, seed, &files)
@@ -194,8 +194,10 @@ fn write_page_and_describe_run(
 
 /// Formats the scenario's narration: one line for each `Scene` event, with its virtual time.
 fn format_narration(trace: &Trace) -> String {
-    let line = |event: &Event| match event.what() {
-        What::Scene { text } => Some(format!("{:>10}  {text}\n", seconds(event.micros()))),
+    let line = |event: &Event| match event.kind() {
+        EventKind::Scene { text } => {
+            Some(format!("{:>10}  {text}\n", format_micros_as_seconds(event.micros())))
+        }
         _ => None,
     };
     trace.events.iter().filter_map(line).collect()
@@ -203,7 +205,7 @@ fn format_narration(trace: &Trace) -> String {
 
 /// Returns the closing lines, which give the page's path and the commands that show the run.
 fn viewing_instructions(question: &Question, seed: u64, files: &OutputFiles) -> String {
-    let (trace, page) = (shell::path(&files.trace), files.page.display());
+    let (trace, page) = (shell::quote_path(&files.trace), files.page.display());
     let stage = format!("make play TEST={} SEED={seed}", question.test);
     format!(
         "page:   {page}\nstage:  {stage}\nevents: make logs FILE={trace} ARGS='--topic {}'\n",

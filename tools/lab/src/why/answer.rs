@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use referee::Standing;
-use trace::seconds;
+use trace::format_micros_as_seconds;
 
 use super::replay::{Election, Reachability, Replay, VoteRequestOutcome};
 
@@ -16,7 +16,8 @@ pub(super) fn explain_why_not_leader(replay: &Replay, at: u64) -> String {
     let verb =
         if matches!(standing, Standing::Leads { .. }) { "does lead" } else { "is not the leader" };
     let (name, reason) = (replay.name(replay.server), describe_server_state(replay, standing));
-    let mut lines = vec![format!("server {name} {verb} at {}: {reason}", seconds(at))];
+    let mut lines =
+        vec![format!("server {name} {verb} at {}: {reason}", format_micros_as_seconds(at))];
     lines.extend(describe_refused_votes(replay, standing));
     lines.extend(describe_disconnection(replay));
     lines.extend(describe_newer_leader(replay, standing));
@@ -57,7 +58,7 @@ fn describe_refused_votes(replay: &Replay, standing: Standing) -> Option<String>
     };
     let later =
         replay.refused_votes.iter().filter(|at| Duration::from_micros(**at) > since).count();
-    let last = seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
+    let last = format_micros_as_seconds(*replay.refused_votes.last().filter(|_| later > 0)?);
     let votes = if later == 1 { "vote" } else { "votes" };
     Some(format!(
         "  since then it has refused {later} {votes}, most recently at {last}; refusing a vote must not reset its election timer (see the Raft paper: Figure 2, rule 2 for followers; §5.2)"
@@ -70,7 +71,7 @@ pub(super) fn describe_disconnection(replay: &Replay) -> Option<String> {
     let Reachability { down: None, cut: Some(cut) } = replay.reachability(replay.server) else {
         return None;
     };
-    Some(format!("  it has been cut off since {}", seconds(cut)))
+    Some(format!("  it has been cut off since {}", format_micros_as_seconds(cut)))
 }
 
 /// Joins the lines into the whole answer.
@@ -103,7 +104,7 @@ pub(super) fn describe_server_state(replay: &Replay, standing: Standing) -> Stri
             format!("it has led term {term} since {}", format_seconds(since))
         }
         Standing::Down => match replay.reachability(replay.server).down {
-            Some(crashed) => format!("it crashed at {}", seconds(crashed)),
+            Some(crashed) => format!("it crashed at {}", format_micros_as_seconds(crashed)),
             None => "it has not been started yet".to_owned(),
         },
         Standing::Started { at } => {
@@ -138,7 +139,7 @@ pub(super) fn describe_server_state(replay: &Replay, standing: Standing) -> Stri
 /// Describes the server's last election and its outcome.
 fn describe_last_election(replay: &Replay) -> String {
     let Some(election) = &replay.election else { return NEVER_A_CANDIDATE_TEXT.to_owned() };
-    let (term, began) = (election.term, seconds(election.began));
+    let (term, began) = (election.term, format_micros_as_seconds(election.began));
     if is_won(replay, election) {
         return format!("it won the election of term {term} at {began}");
     }
@@ -178,13 +179,21 @@ fn describe_missing_vote(replay: &Replay, outcome: Option<&VoteRequestOutcome>) 
     Some(match outcome {
         Some(VoteRequestOutcome::Counted) => return None,
         Some(VoteRequestOutcome::Granted(at)) => {
-            format!("granted its vote at {}, but the reply has not arrived", seconds(*at))
+            format!(
+                "granted its vote at {}, but the reply has not arrived",
+                format_micros_as_seconds(*at)
+            )
         }
         Some(VoteRequestOutcome::Refused(at, Some((rule, why)))) => {
-            format!("refused at {}: {why} ({}; {})", seconds(*at), rule.place(), rule.section())
+            format!(
+                "refused at {}: {why} ({}; {})",
+                format_micros_as_seconds(*at),
+                rule.place_in_figure(),
+                rule.section()
+            )
         }
         Some(VoteRequestOutcome::Refused(at, None)) => {
-            format!("refused at {}: the messages do not show why", seconds(*at))
+            format!("refused at {}: the messages do not show why", format_micros_as_seconds(*at))
         }
         Some(VoteRequestOutcome::Open(Some((away, reach)))) if *away == replay.server => {
             format!(
@@ -196,7 +205,7 @@ fn describe_missing_vote(replay: &Replay, outcome: Option<&VoteRequestOutcome>) 
         Some(VoteRequestOutcome::Open(Some((_, reach)))) => describe_unreachability(*reach),
         Some(VoteRequestOutcome::Open(None)) => "has not answered".to_owned(),
         Some(VoteRequestOutcome::Lost(at, why)) => {
-            format!("has not answered: {why}, at {}", seconds(*at))
+            format!("has not answered: {why}, at {}", format_micros_as_seconds(*at))
         }
         None => "was not asked".to_owned(),
     })
@@ -205,8 +214,8 @@ fn describe_missing_vote(replay: &Replay, outcome: Option<&VoteRequestOutcome>) 
 /// Returns a clause, to follow a server's name, that states since when it was down or disconnected.
 pub(super) fn describe_unreachability(Reachability { down, cut }: Reachability) -> String {
     match down {
-        Some(down) => format!("was down from {} on", seconds(down)),
-        None => format!("was cut off from {} on", seconds(cut.unwrap_or(0))),
+        Some(down) => format!("was down from {} on", format_micros_as_seconds(down)),
+        None => format!("was cut off from {} on", format_micros_as_seconds(cut.unwrap_or(0))),
     }
 }
 

@@ -1,7 +1,7 @@
 //! Explains in a few lines why an entry is not committed on a server.
 
 use referee::Standing;
-use trace::seconds;
+use trace::format_micros_as_seconds;
 
 use super::{
     answer::{
@@ -14,15 +14,16 @@ use super::{
 /// Explains why, at time `at` (in microseconds), the server does not know that the entry at `index`
 /// is committed. If the server does know, the answer states that.
 pub(super) fn explain_why_not_committed(replay: &Replay, index: u64, at: u64) -> String {
-    let is_committed = |server| replay.referee.committed(server).is_some_and(|last| last >= index);
-    let (server, at) = (replay.name(replay.server), seconds(at));
+    let is_committed =
+        |server| replay.referee.last_committed_index(server).is_some_and(|last| last >= index);
+    let (server, at) = (replay.name(replay.server), format_micros_as_seconds(at));
     if is_committed(replay.server) {
         return join_lines(
             replay,
             vec![format!("entry {index} is committed on server {server} at {at}")],
         );
     }
-    if !replay.referee.shows_commits() {
+    if !replay.referee.can_infer_commits() {
         let why = "the leaders' commit indices cannot be compared with their entry indices";
         return join_lines(
             replay,
@@ -88,7 +89,9 @@ fn describe_entry_replication(replay: &Replay, leader: usize, index: u64) -> Vec
         };
         return vec![format!("  server {name} {is_gone}")];
     };
-    let Some(spread) = replay.referee.spread(leader, index).filter(|spread| spread.is_sent) else {
+    let Some(spread) =
+        replay.referee.replication_progress(leader, index).filter(|spread| spread.is_sent)
+    else {
         return vec![format!("  server {name} has not sent any entry with index {index}")];
     };
     let (servers, have) =

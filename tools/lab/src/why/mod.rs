@@ -19,7 +19,7 @@ use std::{
 use protocol::shell;
 use replay::Replay;
 use runner::exit;
-use trace::seconds;
+use trace::format_micros_as_seconds;
 
 use super::{cli, logs};
 
@@ -41,8 +41,11 @@ pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
     let end = trace.events.last().map_or(0, trace::Event::micros);
     let at = question.at.map_or(end, |seconds| (seconds * 1e6).round() as u64);
     if at > end {
-        let message =
-            format!("the run ended at {}, before the requested time {}", seconds(end), seconds(at));
+        let message = format!(
+            "the run ended at {}, before the requested time {}",
+            format_micros_as_seconds(end),
+            format_micros_as_seconds(at)
+        );
         return Ok(logs::report_usage_error(&message));
     }
     let Some(replay) = Replay::replay_up_to_time(&trace, &question.server, at) else {
@@ -55,16 +58,20 @@ pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
         return Ok(logs::report_usage_error(&message));
     };
     let index = question.index.filter(|_| question.not == cli::WhyQuestion::Committed);
-    let answer =
-        match (replay.referee.not_understood().filter(|_| !replay.referee.reads_figure_2()), index)
-        {
-            (Some(advice), _) => advice + "\n",
-            (None, Some(index)) => committed::explain_why_not_committed(&replay, index.get(), at),
-            (None, None) => answer::explain_why_not_leader(&replay, at),
-        };
+    let answer = match (
+        replay
+            .referee
+            .unrecognized_messages_advice()
+            .filter(|_| !replay.referee.can_read_figure_2_messages()),
+        index,
+    ) {
+        (Some(advice), _) => advice + "\n",
+        (None, Some(index)) => committed::explain_why_not_committed(&replay, index.get(), at),
+        (None, None) => answer::explain_why_not_leader(&replay, at),
+    };
     let look = format!(
         "look: make logs FILE={} ARGS='--messages --around {:.3}'\n",
-        shell::path(&file),
+        shell::quote_path(&file),
         at as f64 / 1e6
     );
     io::stdout().write_all((answer + &look).as_bytes()).map(|()| exit::PASSED)
@@ -73,7 +80,7 @@ pub(super) fn show(question: &cli::WhyArgs) -> io::Result<u8> {
 /// Executes the run, whether it passes or fails. Returns the path of its trace, or the exit status
 /// if it could not be run.
 fn record_trace_of_test(test: &str, seed: u64) -> io::Result<Result<PathBuf, u8>> {
-    let file = trace::folder().join("why.jsonl");
+    let file = trace::failed_runs_folder().join("why.jsonl");
     file.parent().map_or(Ok(()), fs::create_dir_all)?;
     let ended = Command::new(env::current_exe()?)
         .args(["test", "--seed", &seed.to_string(), "--trace"])

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use referee::Replication;
-use trace::seconds;
+use referee::AppendEntriesExchange;
+use trace::format_micros_as_seconds;
 
 /// For each follower, the refusals in its latest term since it last caught up.
 #[derive(Default)]
@@ -29,7 +29,7 @@ impl AppendRefusalsByFollower {
     /// Records a follower's reply.
     pub(super) fn record_reply(
         &mut self,
-        Replication { follower, term, prev, last, is_accepted }: Replication,
+        AppendEntriesExchange { follower, term, prev, last, is_accepted }: AppendEntriesExchange,
         at: u64,
     ) {
         // A series of refusals ends with a newer term, or with an accepted request that reaches the
@@ -58,7 +58,12 @@ impl AppendRefusalsByFollower {
     pub(super) fn describe_refusals(&self, follower: usize, term: u64) -> Option<String> {
         let ConsecutiveRefusals { count, first, last, .. } =
             *self.0.get(&follower).filter(|streak| streak.term == term)?;
-        let (since, until, from, to) = (seconds(first.at), seconds(last.at), first.prev, last.prev);
+        let (since, until, from, to) = (
+            format_micros_as_seconds(first.at),
+            format_micros_as_seconds(last.at),
+            first.prev,
+            last.prev,
+        );
         if count == 1 {
             return Some(format!("has refused a request at {since}, with prevLogIndex {from}"));
         }

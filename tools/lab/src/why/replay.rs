@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
-use referee::{Ballot, Referee, Rule, Said, Seen, Standing};
-use trace::{Event, Name, Trace, What};
+use referee::{Ballot, Observation, RecordedMessage, Referee, Rule, Standing};
+use trace::{Event, EventKind, Name, Trace};
 
 use super::refusals::AppendRefusalsByFollower;
 
@@ -140,38 +140,49 @@ impl Replay {
     fn apply_event(&mut self, event: &Event) {
         let at = event.micros();
         if let Some(server) = event.text(Name::Server).and_then(|name| self.server_index(name)) {
-            self.record_server_event(server, &event.what(), at);
+            self.record_server_event(server, &event.kind(), at);
             return;
         }
         let says = event.text(Name::Says).unwrap_or_default();
-        match event.what() {
-            What::Sends { call, from, to, method, .. } => {
+        match event.kind() {
+            EventKind::Sends { call, from, to, method, .. } => {
                 if let (Some(from), Some(to)) = (self.server_index(from), self.server_index(to)) {
-                    self.record_request(call, (from, to), Said { method, text: says }, at);
+                    self.record_request(
+                        call,
+                        (from, to),
+                        RecordedMessage { method, text: says },
+                        at,
+                    );
                 }
             }
-            What::Delivers { call, .. } => {
+            EventKind::Delivers { call, .. } => {
                 if let Some(&[_, to]) = self.asked.get(&call) {
-                    self.observe(at, Seen::Arrives { call, to });
+                    self.observe(at, Observation::Arrives { call, to });
                 }
             }
-            What::Replies { call } if self.asked.contains_key(&call) => {
-                self.observe(at, Seen::Answers { call, reply: &Said { method: "", text: says } });
+            EventKind::Replies { call } if self.asked.contains_key(&call) => {
+                self.observe(
+                    at,
+                    Observation::Answers {
+                        call,
+                        reply: &RecordedMessage { method: "", text: says },
+                    },
+                );
                 self.record_call_if_undecodable(call);
                 self.record_vote_reply(call, at);
-                if let Some(answer) = self.referee.replication(call) {
+                if let Some(answer) = self.referee.append_entries_exchange(call) {
                     self.refusals.record_reply(answer, at);
                 }
             }
-            What::Returns { call, .. } if self.asked.contains_key(&call) => {
-                self.observe(at, Seen::Returns { call });
+            EventKind::Returns { call, .. } if self.asked.contains_key(&call) => {
+                self.observe(at, Observation::Returns { call });
                 if let Some(outcome @ VoteRequestOutcome::Granted(_)) =
                     self.vote_request_outcome(call)
                 {
                     *outcome = VoteRequestOutcome::Counted;
                 }
             }
-            What::Drops { call, why } => {
+            EventKind::Drops { call, why } => {
                 if let Some(
                     outcome @ (VoteRequestOutcome::Open(None) | VoteRequestOutcome::Lost(..)),
                 ) = self.vote_request_outcome(call)
@@ -184,19 +195,21 @@ impl Replay {
     }
 
     /// Records that a server was connected, disconnected, crashed, started or given a new disk.
-    fn record_server_event(&mut self, server: usize, what: &What<'_>, at: u64) {
+    fn record_server_event(&mut self, server: usize, what: &EventKind<'_>, at: u64) {
         let reach = &mut self.reach[server];
         match what {
-            What::Disconnects => _ = reach.cut.get_or_insert(at),
-            What::Connects => reach.cut = None,
-            What::Crashes => {
+            EventKind::Disconnects => _ = reach.cut.get_or_insert(at),
+            EventKind::Connects => reach.cut = None,
+            EventKind::Crashes => {
                 reach.down = Some(at);
-                self.observe(at, Seen::Crashes { server, is_stored: true });
+                self.observe(at, Observation::Crashes { server, is_stored: true });
             }
-            What::NewDisk => self.observe(at, Seen::Crashes { server, is_stored: false }),
-            What::Starts => {
+            EventKind::NewDisk => {
+                self.observe(at, Observation::Crashes { server, is_stored: false });
+            }
+            EventKind::Starts => {
                 reach.down = None;
-                self.observe(at, Seen::Starts { server });
+                self.observe(at, Observation::Starts { server });
             }
             _ => {}
         }
@@ -204,7 +217,7 @@ impl Replay {
 
     /// Passes an observation to the referee. Its findings are ignored, because the run's report
     /// already has them.
-    fn observe(&mut self, at: u64, seen: Seen<'_>) {
+    fn observe(&mut self, at: u64, seen: Observation<'_>) {
         self.referee.observe(Duration::from_micros(at), seen);
     }
 
@@ -214,7 +227,7 @@ impl Replay {
         &mut self,
         call: u64,
         (from, to): (usize, usize),
-        request: Said<'_>,
+        request: RecordedMessage<'_>,
         at: u64,
     ) {
         // Ignore a request from a crashed server, because it is never delivered.
@@ -223,7 +236,7 @@ impl Replay {
         }
         self.asked.insert(call, [from, to]);
         let incarnation = self.referee.incarnation(from);
-        self.observe(at, Seen::Asks { call, from, to, incarnation, request: &request });
+        self.observe(at, Observation::Asks { call, from, to, incarnation, request: &request });
         self.record_call_if_undecodable(call);
         let Some(Ballot { term, .. }) = self.referee.ballot(call).filter(|_| from == self.server)
         else {
@@ -248,7 +261,7 @@ impl Replay {
     /// it.
     fn record_call_if_undecodable(&mut self, call: u64) {
         let is_concerned = self.asked.get(&call).is_some_and(|ends| ends.contains(&self.server));
-        if is_concerned && !self.referee.is_known(call) {
+        if is_concerned && !self.referee.is_defined_by_paper(call) {
             self.unknown.insert(call);
         }
     }

@@ -21,7 +21,7 @@ element("call").value = EXAMPLE_REQUESTS[played.part] ?? EXAMPLE_REQUESTS[played
 function fitDiagramBelowStage() {
   measureLogs();
   document.body.dataset.room = String(Math.max(150, window.innerHeight - element("ring").offsetHeight - 250));
-  layLanes();
+  layOutLanes();
 }
 window.addEventListener("resize", () => { fitDiagramBelowStage(); drawn = ""; redraw(); showStage(); });
 
@@ -29,7 +29,7 @@ indexRunEvents();
 buildStage();
 fitDiagramBelowStage();
 // A link such as `#t=1.2&span=0.5` chooses its own zoom level.
-if (location.hash.includes("span=")) followLink(); else fit();
+if (location.hash.includes("span=")) followLink(); else showWholeRun();
 if (answer.error) element("outcome").textContent = answer.error[1];
 else recordTriedSchedule(played.chance ? `random faults of seed ${played.seed}` : order.lines.length ? "the initial schedule" : "no faults", data, null);
 if (played.chance) element("empty").textContent = `This run repeats the ${played.chance} random decisions that the test made, such as which messages are lost. To add a fault, click a server or a message.`;

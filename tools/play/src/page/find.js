@@ -11,7 +11,7 @@ finder.addEventListener("click", () => (finding ? finding.abort() : findFault())
 
 /** @typedef {{ tried?: string, found?: { schedule: string, failure: string }, nothing?: string, failed?: string }} News An update from `find.rs`. */
 async function findFault() {
-  const begun = current, begin = performance.now(), from = `From ${seconds(stage.now)} on`;
+  const begun = current, begin = performance.now(), from = `From ${formatSeconds(stage.now)} on`;
   const passed = () => `${Math.round((performance.now() - begin) / 1000)} s`;
   const tick = () => { finder.textContent = `stop (${passed()})`; };
   const clock = setInterval(tick, 250), body = requestBodyOf(order.lines, { at_ms: nextMoment() });

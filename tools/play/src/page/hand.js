@@ -5,7 +5,7 @@ let actor = null;
 
 // Returns the next millisecond of the run's clock. An action takes effect at that time, so that
 // earlier events stay the same.
-const nextMoment = () => Math.floor(stage.now / TICK) + 1;
+const nextMoment = () => Math.floor(stage.now / CLOCK_TICK_MICROS) + 1;
 const momentText = () => `${nextMoment()} ms`;
 
 function nameOfMessage(m, isReply) {
@@ -52,13 +52,13 @@ async function openMenu(event, title, list, details = []) {
   setPlaying(false);
   actor = event.currentTarget;
   const possible = await availableActions(list);
-  acts.replaceChildren(line("p", title), ...details.map((text) => line("small", text)), ...possible.map(([words, text]) => {
-    const button = line("button", words);
+  acts.replaceChildren(createTextElement("p", title), ...details.map((text) => createTextElement("small", text)), ...possible.map(([words, text]) => {
+    const button = createTextElement("button", words);
     button.setAttribute("role", "menuitem");
     button.title = text;
     button.addEventListener("click", () => act(text));
     return button;
-  }), ...(isSaved ? [line("small", OTHER_FAULTS_ADVICE)] : []));
+  }), ...(isSaved ? [createTextElement("small", OTHER_FAULTS_ADVICE)] : []));
   acts.hidden = false;
   const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - acts.offsetWidth - 8));
   // If the menu does not fit on the right, open it below, so that it does not hide its target.
@@ -101,30 +101,30 @@ let held = null;
 
 // Returns the draggable arrow whose end is under the pointer, if there is one.
 function arrowEndUnderPointer(event) {
-  const [px, py] = within(event);
+  const [px, py] = pointerPositionOnCanvas(event);
   return isSaved ? null
-    : nearest(arrowsDrawn.filter(({ x0, x1, isLost }) => !isLost && x1 - x0 > DRAGGABLE_ARROW_PIXELS_MIN), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
+    : nearestWithinReach(arrowsDrawn.filter(({ x0, x1, isLost }) => !isLost && x1 - x0 > DRAGGABLE_ARROW_PIXELS_MIN), ({ x1, y1 }) => Math.hypot(x1 - px, y1 - py));
 }
 
 // Returns how many milliseconds later the dragged message would arrive.
-const draggedDelayMilliseconds = () => Math.round((timeAt(view.left + (held.x1 - GUTTER) / view.scale) - held.time) / 1000);
+const draggedDelayMilliseconds = () => Math.round((timeAt(view.left + (held.x1 - GUTTER_WIDTH) / view.scale) - held.time) / 1000);
 
 canvas.addEventListener("pointerdown", (event) => {
   // A second finger cancels the drag and starts to zoom the diagram.
-  if (held) grips.set(held.finger, held.at);
-  const end = held || grips.size ? null : arrowEndUnderPointer(event);
+  if (held) pressedPointers.set(held.finger, held.at);
+  const end = held || pressedPointers.size ? null : arrowEndUnderPointer(event);
   held = null;
   if (!end) return;
   // Keep the diagram from scrolling during the drag.
   event.stopImmediatePropagation();
   canvas.setPointerCapture(event.pointerId);
-  held = { ...end, finger: event.pointerId, at: within(event), begin: end.x1, time: timeAt(view.left + (end.x1 - GUTTER) / view.scale), isReply: end.y1 === middle(messages.from[end.m]) };
+  held = { ...end, finger: event.pointerId, at: pointerPositionOnCanvas(event), begin: end.x1, time: timeAt(view.left + (end.x1 - GUTTER_WIDTH) / view.scale), isReply: end.y1 === laneCentreY(messages.from[end.m]) };
 }, true);
 
 canvas.addEventListener("pointermove", (event) => {
   if (!held) { canvas.style.cursor = arrowEndUnderPointer(event) ? "ew-resize" : ""; return; }
   event.stopImmediatePropagation();
-  held.at = within(event);
+  held.at = pointerPositionOnCanvas(event);
   held.x1 = Math.max(held.x0 + 1, held.at[0]);
   redraw();
 }, true);
@@ -134,14 +134,14 @@ canvas.addEventListener("pointerup", (event) => {
   event.stopImmediatePropagation();
   const [name, by, isMoved] = [nameOfMessage(held.m, held.isReply), draggedDelayMilliseconds(), Math.abs(held.x1 - held.begin) > 3];
   held = null;
-  if (isMoved) delayMessage(name, by); else click(event);
+  if (isMoved) delayMessage(name, by); else handleCanvasClick(event);
   redraw();
 }, true);
 
 canvas.addEventListener("pointercancel", () => { held = null; redraw(); });
 
 document.addEventListener("drawn", () => {
-  if (held) arrow(canvas.getContext("2d"), { ...held, style: colours.ink, width: 2.6 });
+  if (held) drawArrow(canvas.getContext("2d"), { ...held, style: colours.ink, width: 2.6 });
 });
 
 // Adds `by` milliseconds to the delay of the message `name`. If no delay remains, the schedule line

@@ -51,20 +51,20 @@ const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, le
 
 // Replaces the current run with a new one.
 function showRun(page, about, at) {
-  const before = currentRunData(), looked = [view.left, view.left + (view.width - GUTTER) / view.scale];
+  const before = currentRunData(), looked = [view.left, view.left + (view.width - GUTTER_WIDTH) / view.scale];
   const isNear = !view.fold && looked[1] - looked[0] < end.plain;
-  take(page);
+  loadRunData(page);
   indexRunEvents();
   const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
   recordTriedSchedule(about, page, before);
   makeHeader();
   makeFilters();
-  layLanes();
+  layOutLanes();
   // If the servers are the same, keep their elements, so that the keyboard focus stays where it is.
   if (areSameLanes(before.lanes, data.lanes)) clearStage(); else buildStage();
   // Keep the zoom level if the user has zoomed in.
-  if (isNear) showRange(looked[0], looked[1]); else fit();
+  if (isNear) showRange(looked[0], looked[1]); else showWholeRun();
   goToMoment(at());
 }
 
@@ -130,7 +130,7 @@ function showLines() {
 }
 
 function lineItem({ text, isOn }, place) {
-  const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("input"), away = line("button", "✕");
+  const item = document.createElement("li"), box = document.createElement("input"), words = document.createElement("input"), away = createTextElement("button", "✕");
   Object.assign(box, { type: "checkbox", checked: isOn, title: "enable or disable this line" });
   Object.assign(words, { type: "text", value: text, spellcheck: false, title: "Enter runs the edited schedule; Alt+↑ and Alt+↓ move this line" });
   words.setAttribute("aria-label", `Line ${place + 1} of the schedule`);
@@ -145,8 +145,8 @@ function lineItem({ text, isOn }, place) {
   item.append(box, words, away);
   const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.[0] === place + 1;
   item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");
-  if (isWrong) item.append(line("small", answer.error[1]));
-  if (isNever) item.append(line("small", "had no effect in this run"));
+  if (isWrong) item.append(createTextElement("small", answer.error[1]));
+  if (isNever) item.append(createTextElement("small", "had no effect in this run"));
   return item;
 }
 

@@ -64,15 +64,15 @@ function termAt(lane, moment, index) {
 }
 
 // Returns the index of the last item up to `moment` in a list that is sorted by time, or -1.
-const lastIndexUpTo = (list, moment) => firstNot(list.length, (one) => plain[list[one].at] <= moment) - 1;
+const lastIndexUpTo = (list, moment) => firstIndexWhereFalse(list.length, (one) => plain[list[one].at] <= moment) - 1;
 
 // Returns the state of the server in this lane at the time `moment`.
 function serverAt(lane, moment) {
-  const list = stated[lane], state = data.states[ev.state[list[firstNot(list.length, (one) => plain[list[one]] <= moment) - 1]]];
+  const list = stated[lane], state = data.states[ev.state[list[firstIndexWhereFalse(list.length, (one) => plain[list[one]] <= moment) - 1]]];
   const isLasting = (kind) => spans.some((span) => span.kind === kind && span.lane === lane && plain[span.from] <= moment
     && (span.to === null || plain[span.to] > moment));
   const known = logsAt[lane][lastIndexUpTo(logsAt[lane], moment)], isDown = isLasting("down");
-  const since = heard[lane][firstNot(heard[lane].length, (one) => heard[lane][one] <= moment) - 1] ?? 0;
+  const since = heard[lane][firstIndexWhereFalse(heard[lane].length, (one) => heard[lane][one] <= moment) - 1] ?? 0;
   const role = isDown ? "down" : state ? strings[state[1]] : "?";
   return { role, isDown, isCut: isLasting("cut"), term: state?.[0] ?? null, vote: state?.[2] ?? null, commit: state?.[3] ?? 0,
     isLogKnown: known !== undefined, length: known?.length ?? 0, termOf: (index) => termAt(lane, moment, index), snapshot: known?.snapshot ?? 0,

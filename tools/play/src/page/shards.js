@@ -21,9 +21,9 @@ function showShards(now) {
   if (!past.length) return;
   const newest = past.reduce((best, one) => (one.num >= best.num ? one : best)), before = past.findLast(({ num }) => num === newest.num - 1);
   const body = document.createElement("tr"), head = document.createElement("tr");
-  head.append(line("th", "shard"), ...newest.owners.map((_, shard) => line("th", shard)));
-  body.append(line("td", "group"), ...newest.owners.map((gid, shard) => {
-    const cellOfShard = document.createElement("td"), mark = line("span", gid === "0" ? "–" : gid), source = before?.owners[shard] ?? "0";
+  head.append(createTextElement("th", "shard"), ...newest.owners.map((_, shard) => createTextElement("th", shard)));
+  body.append(createTextElement("td", "group"), ...newest.owners.map((gid, shard) => {
+    const cellOfShard = document.createElement("td"), mark = createTextElement("span", gid === "0" ? "–" : gid), source = before?.owners[shard] ?? "0";
     const hasArrived = source === gid || source === "0" || steps.some((step) => step.at < now && step.shard === shard && step.gid === gid
       && step.num === newest.num && /installed|served|settled/.test(step.name));
     mark.className = hasArrived ? "entry committed" : "entry";

@@ -127,9 +127,9 @@ function messageDisappearanceTime(m) {
   if (messages.to[m] < 0 || messages.from[m] < 0) return -1;
   const [sent, delivered, replied, back, lost] = messageEventTimes(m);
   // An undeliverable message disappears at once, even if its sender finds out only seconds later.
-  if (delivered === null) return lost === null ? end.plain : strings[messages.why[m]] === "undeliverable" ? sent + 1.5 * TICK : Math.max(lost, sent + TICK);
+  if (delivered === null) return lost === null ? end.plain : strings[messages.why[m]] === "undeliverable" ? sent + 1.5 * CLOCK_TICK_MICROS : Math.max(lost, sent + CLOCK_TICK_MICROS);
   if (replied === null) return delivered;
-  return back ?? (lost === null ? delivered : replied + TICK);
+  return back ?? (lost === null ? delivered : replied + CLOCK_TICK_MICROS);
 }
 
 // Returns how far a request or its reply has travelled, or null while the request is being handled.
@@ -209,7 +209,7 @@ function moveDotOffServers(left, top, ends) {
 
 function showStage() {
   const moment = stage.now, now = nextAfter(moment);
-  element("now").textContent = seconds(moment);
+  element("now").textContent = formatSeconds(moment);
   showMessages(moment);
   const known = data.lanes.map((lane, at) => (lane.kind === "server" ? serverAt(at, moment) : null));
   known.forEach((server, lane) => { if (server) showServer(lane, server); });
@@ -237,17 +237,17 @@ function narrationBefore(now) {
 // The topics of the events that are listed as recent, and the maximum length of that list.
 const NOTABLE_TOPICS = new Set(["LEADER", "VOTE", "TIMER", "COMMIT", "LOG", "CRASH", "SNAP", "SHARD", "TEST"]), RECENT_MAX = 9;
 // Returns the description of an event, preceded by the name of its lane.
-const describeEvent = (at) => `${ev.lane[at] >= 0 ? `${nameOf(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
+const describeEvent = (at) => `${ev.lane[at] >= 0 ? `${laneTitle(data.lanes[ev.lane[at]])} ` : ""}${strings[ev.label[at]]}`;
 // Lists the latest notable events, newest first. Clicking an event jumps to it.
 function showRecent(now) {
   const recent = [];
   for (let at = now - 1; at >= 0 && recent.length < RECENT_MAX; at--) {
     if (!isHop[at] && (NOTABLE_TOPICS.has(topicOf(at)) || /connect|link|partition/.test(strings[ev.name[at]])) && ev.t[at] > 0) recent.push(at);
   }
-  element("caption").replaceChildren(line("b", narrationBefore(now)), recent.length ? describeEvent(recent[0]) : "");
+  element("caption").replaceChildren(createTextElement("b", narrationBefore(now)), recent.length ? describeEvent(recent[0]) : "");
   element("recent").replaceChildren(...recent.map((at) => {
-    const item = document.createElement("li"), button = line("button", describeEvent(at));
-    button.prepend(line("span", seconds(ev.t[at])));
+    const item = document.createElement("li"), button = createTextElement("button", describeEvent(at));
+    button.prepend(createTextElement("span", formatSeconds(ev.t[at])));
     button.addEventListener("click", () => goTo(at));
     item.append(button);
     return item;
@@ -271,15 +271,15 @@ function logOfGroup(lanes, known, isFirst) {
   const longest = Math.max(...lanes.map((lane) => known[lane].length)), first = Math.max(1, longest - cells + 1);
   const indices = Array.from({ length: Math.min(longest, cells) }, (_, place) => first + place), head = document.createElement("tr");
   const names = ["server", "role", "term", "voted for", longest ? "" : "log"].map((name) => (isFirst ? name : ""));
-  head.append(...[...names, ...indices].map((text) => line("th", text)));
+  head.append(...[...names, ...indices].map((text) => createTextElement("th", text)));
   return [head, ...lanes.map((lane) => logRow(known[lane], lane, indices))];
 }
 
 function logRow(server, lane, indices) {
   const row = document.createElement("tr"), role = ROLES[server.role] ?? "?";
   row.className = `${server.isDown ? "down" : ""} ${server.role}`;
-  row.append(...[shortName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => line("td", text)));
-  row.append(line("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
+  row.append(...[shortName(lane), server.isCut && !server.isDown ? `${role} ✂` : role, server.term ?? "?", server.vote === -1 ? "–" : server.vote ?? "?"].map((text) => createTextElement("td", text)));
+  row.append(createTextElement("td", !server.isLogKnown ? "?" : server.length || indices.length ? "" : "empty"));
   for (const index of indices) {
     const cellOfIndex = document.createElement("td");
     if (index <= server.length) cellOfIndex.append(logEntryElement(server, index));
@@ -291,7 +291,7 @@ function logRow(server, lane, indices) {
 // Returns the element that shows the entry at `index` in a server's log.
 function logEntryElement(server, index) {
   const term = server.termOf(index), isOld = index <= server.snapshot;
-  const result = line("span", isOld ? "" : term ?? "?");
+  const result = createTextElement("span", isOld ? "" : term ?? "?");
   result.className = ["entry", index <= server.commit && "committed", isOld && "snapshot", index <= server.applied && "applied"].filter(Boolean).join(" ");
   if (term && !isOld) result.style.background = termColour(term);
   result.title = isOld ? "in the snapshot" : `entry ${index} of term ${term ?? "?"}${index <= server.commit ? ", committed" : ""}`;
@@ -306,7 +306,7 @@ function showClients(now) {
     // A trace keeps only the end of a long answer, so mark a list that lacks its start with an
     // ellipsis.
     const output = isOver ? (fieldsOf(operation.to).output ?? "").replace(/^(?!\[)(.*\])$/, "… $1") : "", value = fieldsOf(operation.from).value;
-    item.append(line("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waiting for an answer");
+    item.append(createTextElement("b", `${client} `), `${strings[operation.text]}${value ? ` = ${value}` : ""} `, isOver ? `✓ ${output}` : "… waiting for an answer");
     return item;
   }));
 }

@@ -15,9 +15,9 @@ function currentStep(step = played.outline) {
 function showSteps() {
   const step = currentStep(), [title, ...text] = sentences(step.text);
   element("steps").hidden = !played.outline.next.length;
-  element("step").replaceChildren(line("b", step === played.outline ? "" : title), ` ${step === played.outline ? "" : text.join(" ")}`);
+  element("step").replaceChildren(createTextElement("b", step === played.outline ? "" : title), ` ${step === played.outline ? "" : text.join(" ")}`);
   element("choices").replaceChildren(...step.next.map((next) => {
-    const button = line("button", sentences(next.text)[0]);
+    const button = createTextElement("button", sentences(next.text)[0]);
     button.addEventListener("click", () => act(button.textContent, linesOf(next.schedule)));
     return button;
   }));

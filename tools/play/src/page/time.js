@@ -11,12 +11,12 @@ const REPETITION_SPEEDUP = 5;
 const speed = () => 2 ** Number(element("speed").value);
 
 // Returns the first event after a time.
-const nextAfter = (moment) => firstNot(COUNT, (at) => plain[at] <= moment);
+const nextAfter = (moment) => firstIndexWhereFalse(COUNT, (at) => plain[at] <= moment);
 
 // Returns how many milliseconds of animation the gap before the event `at` takes.
 function screenMilliseconds(at) {
   const gap = plain[at] - (plain[at - 1] ?? 0);
-  return (gap > TICK ? LONG_GAP_MILLISECONDS : (gap / TICK) * MESSAGE_HOP_MILLISECONDS) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
+  return (gap > CLOCK_TICK_MICROS ? LONG_GAP_MILLISECONDS : (gap / CLOCK_TICK_MICROS) * MESSAGE_HOP_MILLISECONDS) / (foldOf[at] >= 0 ? REPETITION_SPEEDUP : 1) / speed();
 }
 
 // Returns the time in the run that playback reaches from `moment` after this many milliseconds of
@@ -36,13 +36,13 @@ function timeAfterPlayback(moment, milliseconds) {
 function goToMoment(moment) {
   stage.now = Math.max(0, Math.min(end.plain, moment));
   Object.assign(view, { cursor: placeOfTime(stage.now), selected: null, selectedMessage: null });
-  const width = (view.width - GUTTER) / view.scale;
+  const width = (view.width - GUTTER_WIDTH) / view.scale;
   if (view.cursor < view.left || view.cursor > view.left + width * 0.92) {
     view.left = view.cursor - width * 0.15;
-    clamp();
+    clampScrollPosition();
     redraw();
   }
-  element("moment").textContent = `At ${seconds(stage.now)}`;
+  element("moment").textContent = `At ${formatSeconds(stage.now)}`;
   showCursor();
   showStage();
 }
@@ -50,7 +50,7 @@ function goToMoment(moment) {
 // The cursor is a separate element, so moving it does not redraw the diagram.
 function showCursor() {
   const left = view.cursor === null ? -1 : x(view.cursor), cursor = element("cursor");
-  cursor.hidden = left < GUTTER || left > view.width;
+  cursor.hidden = left < GUTTER_WIDTH || left > view.width;
   cursor.style.transform = `translateX(${left.toFixed(1)}px)`;
 }
 document.addEventListener("drawn", showCursor);
@@ -85,4 +85,4 @@ document.addEventListener("moment", () => {
   showStage();
 });
 element("play").addEventListener("click", () => setPlaying(!stage.playing));
-KEYS[" "] = () => setPlaying(!stage.playing);
+KEYBOARD_SHORTCUTS[" "] = () => setPlaying(!stage.playing);

@@ -28,15 +28,15 @@ const rerunTriedSchedule = (which) => enqueue(() => {
 
 function showTries() {
   element("tries").replaceChildren(...tries.map((one, at) => {
-    const item = document.createElement("li"), button = line("button", `${one.about} `);
-    const outcome = line("span", `→ ${one.outcome}`);
+    const item = document.createElement("li"), button = createTextElement("button", `${one.about} `);
+    const outcome = createTextElement("span", `→ ${one.outcome}`);
     outcome.className = one.isWrong ? "wrong" : "";
     button.append(outcome);
     button.setAttribute("aria-current", String(at === current));
     // Limit the indentation, so that there is room for the text.
     button.style.marginLeft = `${Math.min(depthOf(at), 8) * 8}px`;
     button.addEventListener("click", () => rerunTriedSchedule(() => at));
-    const other = line("button", "≠");
+    const other = createTextElement("button", "≠");
     Object.assign(other, { title: "Show when this run diverges from the current one", hidden: at === current });
     other.setAttribute("aria-label", `Compare with ${one.about}`);
     other.addEventListener("click", () => compare(one));
@@ -53,12 +53,12 @@ function showTries() {
 // other run is repeated for the comparison, but not shown.
 const compare = (other) => enqueue(async () => {
   const news = await runSchedule(linesOf(other.text)), here = data;
-  take(news.data);
+  loadRunData(news.data);
   const before = currentRunData();
-  take(here);
+  loadRunData(here);
   const parted = firstDifference(before);
   view.parted = parted === null ? null : plain[parted] ?? end.plain;
-  const same = parted === null ? "Both runs are the same." : `The same until ${seconds(view.parted)}.`;
+  const same = parted === null ? "Both runs are the same." : `The same until ${formatSeconds(view.parted)}.`;
   element("compared").textContent = `${same} Other run: ${other.whole}. Current run: ${tries[current].whole}.`;
   goToMoment(view.parted ?? stage.now);
   redraw();
@@ -66,7 +66,7 @@ const compare = (other) => enqueue(async () => {
 
 element("undo").addEventListener("click", () => rerunTriedSchedule(() => tries[current]?.parent));
 element("redo").addEventListener("click", () => rerunTriedSchedule(() => childOf(current)));
-Object.assign(KEYS, { u: () => element("undo").click(), r: () => element("redo").click() });
+Object.assign(KEYBOARD_SHORTCUTS, { u: () => element("undo").click(), r: () => element("redo").click() });
 
 // --- Saving ---
 

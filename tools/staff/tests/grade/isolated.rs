@@ -12,7 +12,7 @@ use std::{
 };
 
 use messages::fork::{Setup, serve_forks};
-use protocol::shell::word;
+use protocol::shell::quote_word;
 use serde_json::Value;
 
 use crate::rig::{
@@ -241,10 +241,10 @@ fn hostile_servers_fail_only_their_run() {
     honest_solutions_pass_with_isolation();
     let hosts = tempfile::tempdir().expect("a temporary folder can be made");
     let program = env::current_exe().expect("the test program's path should be known");
-    let program = word(&program.to_string_lossy());
+    let program = quote_word(&program.to_string_lossy());
     for (what, script) in FAKE_SERVERS {
         let host = hosts.path().join("raft-host");
-        let script = word(script);
+        let script = quote_word(script);
         let call = format!(
             "#!/bin/sh\n{FAKE_SERVER_SCRIPT_VARIABLE}={script} exec {program} --exact isolated::stranger --nocapture\n"
         );

@@ -88,7 +88,7 @@ impl Workspace {
 
     #[track_caller]
     fn run_with(&self, code: i32, line: &str, environment: &[(&str, &str)]) -> String {
-        let line = line.replace("ODD", &protocol::shell::word(NAME_WITH_SPECIAL_CHARACTERS));
+        let line = line.replace("ODD", &protocol::shell::quote_word(NAME_WITH_SPECIAL_CHARACTERS));
         let mut command = Command::new("sh");
         for name in ["SEED", "RUNS", "JOBS", "CLOCK", "TIME_LIMIT"] {
             command.env_remove(format!("LAB_{name}"));
@@ -158,8 +158,10 @@ fn another_raft_is_tested_and_the_replay_command_uses_it_too() {
     let other = NAME_WITH_SPECIAL_CHARACTERS.replace('ü', "ö");
     fs::rename(workspace.root().join(NAME_WITH_SPECIAL_CHARACTERS), workspace.root().join(&other))
         .expect("it can be renamed");
-    let shown = workspace
-        .run(0, &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::word(&other)));
+    let shown = workspace.run(
+        0,
+        &format!("make test-3A TEST=TestBasic3A RAFT={}", protocol::shell::quote_word(&other)),
+    );
     contains(&shown, &["... Passed"]);
     assert_eq!(
         fs::read_dir(workspace.root().join("target/with-labs")).expect("it is there").count(),

@@ -24,7 +24,8 @@ pub enum Verb {
     /// The server is cut off from all others for this time.
     Cut,
     /// A fault that the test itself injects into a server or a link, such as a crash, is allowed to
-    /// happen. See [`Schedule::only_listed_faults`](crate::schedule::Schedule::only_listed_faults).
+    /// happen. See
+    /// [`Schedule::has_only_listed_faults`](crate::schedule::Schedule::has_only_listed_faults).
     Happens,
     /// The server crashes, and stays down.
     Down,
@@ -93,7 +94,7 @@ impl Decision {
 
     /// Returns the subject and the time of a decision that names a time on the run's clock, such as
     /// `0 at 1200 ms`.
-    pub fn moment(&self) -> Option<(&str, Duration)> {
+    pub fn subject_and_time(&self) -> Option<(&str, Duration)> {
         let (subject, moment) = self.about.rsplit_once(" at ")?;
         Some((subject.trim(), parse_duration(moment).ok()?))
     }
@@ -102,7 +103,7 @@ impl Decision {
     ///
     /// # Errors
     /// Fails if the subject is missing, or the verb or its duration is invalid.
-    pub fn read(line: &str) -> Result<Self, DecisionError> {
+    pub fn parse(line: &str) -> Result<Self, DecisionError> {
         // A client's call may contain a colon.
         if let Some((about, text)) = line.split_once(": calls ") {
             let text = text.trim().to_owned();
@@ -213,19 +214,19 @@ mod tests {
                 text,
                 ..Decision::new("reply to append_entries 14 from 0 to 2", verb, time)
             };
-            assert_eq!(Decision::read(&decision.to_string()), Ok(decision));
+            assert_eq!(Decision::parse(&decision.to_string()), Ok(decision));
         }
-        let by_hand = Decision::read(" 1 after save 3 :  crash for 1.5 s ");
+        let by_hand = Decision::parse(" 1 after save 3 :  crash for 1.5 s ");
         let crash = Decision::new("1 after save 3", Verb::Crash, Duration::from_millis(1500));
         assert_eq!(by_hand, Ok(crash.clone()));
-        assert_eq!(Decision::read("1 after save 3: Crash for 1500ms"), Ok(crash));
+        assert_eq!(Decision::parse("1 after save 3: Crash for 1500ms"), Ok(crash));
     }
 
     #[test]
     fn the_time_in_a_decisions_subject_is_parsed() {
         let moment = |about: &str| {
             Decision::new(about, Verb::Down, Duration::ZERO)
-                .moment()
+                .subject_and_time()
                 .map(|(subject, at)| (subject.to_owned(), at))
         };
         assert_eq!(
@@ -238,7 +239,7 @@ mod tests {
 
     #[test]
     fn errors_are_explained() {
-        let why = |line: &str| Decision::read(line).expect_err("it is wrong").to_string();
+        let why = |line: &str| Decision::parse(line).expect_err("it is wrong").to_string();
         assert!(why("nonsense").contains("expected a subject and an action"));
         assert!(
             why("x: explodes")

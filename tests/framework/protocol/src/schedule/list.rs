@@ -53,7 +53,7 @@ impl Schedule {
     }
 
     /// Returns a copy of this schedule with `decisions` instead of its own. The copy keeps the
-    /// number of servers and the setting of [`Schedule::only_listed_faults`].
+    /// number of servers and the setting of [`Schedule::has_only_listed_faults`].
     #[must_use]
     pub fn with_decisions(&self, decisions: Vec<Decision>) -> Self {
         Schedule { servers: self.servers, ..Schedule::new(decisions) }
@@ -74,7 +74,7 @@ impl Schedule {
     /// Fails if the file cannot be read, is larger than [`BYTES_MAX`], or has an invalid line. The
     /// message does not include the file's name.
     pub fn open(file: &Path) -> io::Result<Self> {
-        Schedule::read(&plain_text::read(file, BYTES_MAX)?).map_err(io::Error::other)
+        Schedule::parse(&plain_text::read(file, BYTES_MAX)?).map_err(io::Error::other)
     }
 
     /// Parses the text of a file, which has one decision per line. Empty lines and comments that
@@ -82,7 +82,7 @@ impl Schedule {
     ///
     /// # Errors
     /// Returns the first invalid line and the reason.
-    pub fn read(text: &str) -> Result<Self, ParseError> {
+    pub fn parse(text: &str) -> Result<Self, ParseError> {
         let mut schedule = Schedule::default();
         for (index, line) in text.lines().enumerate() {
             match line.trim() {
@@ -100,7 +100,7 @@ impl Schedule {
                 }
                 line => {
                     schedule.add(
-                        Decision::read(line).map_err(|error| ParseError {
+                        Decision::parse(line).map_err(|error| ParseError {
                             line: index + 1,
                             why: error.to_string(),
                         })?,
@@ -124,7 +124,7 @@ impl Schedule {
 
     /// Returns whether the test's own crashes and partitions are skipped unless the schedule lists
     /// them.
-    pub fn only_listed_faults(&self) -> bool {
+    pub fn has_only_listed_faults(&self) -> bool {
         self.only_listed_faults
     }
 
@@ -170,7 +170,7 @@ mod tests {
     #[test]
     fn a_file_is_read_and_written() {
         let text = "# by hand\n\naccidents: as listed\nx 1 from 0 to 1: lost\nx 1 from 0 to 1: again after 400 ms\n";
-        let schedule = Schedule::read(text).expect("it is right");
+        let schedule = Schedule::parse(text).expect("it is right");
         assert_eq!(
             schedule.find("x 1 from 0 to 1", Verb::Again),
             Some((1, Duration::from_millis(400)))
@@ -184,18 +184,18 @@ mod tests {
     fn the_tests_own_faults_can_be_turned_off() {
         let schedule = Schedule::new(Vec::new()).with_only_listed_faults(true);
         assert_eq!(schedule.to_string(), "accidents: as listed\n");
-        let by_hand = Schedule::read("Accidents: as listed\nServers: 3").expect("it is right");
-        assert_eq!((by_hand.only_listed_faults(), by_hand.servers()), (true, Some(3)));
+        let by_hand = Schedule::parse("Accidents: as listed\nServers: 3").expect("it is right");
+        assert_eq!((by_hand.has_only_listed_faults(), by_hand.servers()), (true, Some(3)));
     }
 
     #[test]
     fn a_parse_error_reports_its_line_number() {
-        let error = Schedule::read("# fine\nx: lost\nx: eaten").expect_err("nobody eats messages");
+        let error = Schedule::parse("# fine\nx: lost\nx: eaten").expect_err("nobody eats messages");
         assert_eq!(error.line, 3);
-        let why = |text: &str| Schedule::read(text).expect_err("it is wrong").why;
+        let why = |text: &str| Schedule::parse(text).expect_err("it is wrong").why;
         for servers in ["servers: 0", "servers: 16"] {
             assert_eq!(why(servers), "a group has 1 to 15 servers");
         }
-        assert_eq!(Schedule::read("servers: 5").expect("it is right").to_string(), "servers: 5\n");
+        assert_eq!(Schedule::parse("servers: 5").expect("it is right").to_string(), "servers: 5\n");
     }
 }

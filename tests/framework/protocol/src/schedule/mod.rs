@@ -17,7 +17,7 @@
 //! slightly, and a schedule can be written by hand.
 //!
 //! This module must not depend on how a run works. The simulator queries a schedule
-//! ([`Schedule::find`]), and `lab shrink` tells [`Shrinking`] whether each shorter list still
+//! ([`Schedule::find`]), and `lab shrink` tells [`ListShrinker`] whether each shorter list still
 //! reproduces the failure. Start reading at [`Decision`].
 
 mod decision;
@@ -26,4 +26,4 @@ mod shrinking;
 
 pub use decision::{Decision, DecisionError, Verb};
 pub use list::{BYTES_MAX, ParseError, Schedule};
-pub use shrinking::Shrinking;
+pub use shrinking::ListShrinker;

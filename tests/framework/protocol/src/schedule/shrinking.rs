@@ -8,7 +8,7 @@
 
 /// A list that is being shrunk.
 #[derive(Clone, Debug)]
-pub struct Shrinking<T> {
+pub struct ListShrinker<T> {
     kept: Vec<T>,
     /// The number of items that are removed at once.
     size: usize,
@@ -19,16 +19,16 @@ pub struct Shrinking<T> {
     has_gone: bool,
 }
 
-impl<T: Clone> Shrinking<T> {
+impl<T: Clone> ListShrinker<T> {
     /// Starts to shrink `kept`, which must have the property to preserve, such as reproducing a
     /// failure.
     pub fn new(kept: Vec<T>) -> Self {
         let size = kept.len().max(1);
-        Shrinking { kept, size, at: 0, has_gone: false }
+        ListShrinker { kept, size, at: 0, has_gone: false }
     }
 
     /// Returns the shortest list found so far that has the property to preserve.
-    pub fn kept(&self) -> &[T] {
+    pub fn shortest_list(&self) -> &[T] {
         &self.kept
     }
 
@@ -47,7 +47,7 @@ impl<T: Clone> Shrinking<T> {
 
     /// Records the outcome of the last `tried` candidates. `first` is the index of the first
     /// candidate that still has the property.
-    pub fn learn(&mut self, tried: usize, first: Option<usize>) {
+    pub fn record_outcome(&mut self, tried: usize, first: Option<usize>) {
         match first {
             Some(candidate) => {
                 self.at += candidate * self.size;
@@ -80,14 +80,14 @@ mod tests {
     /// Shrinks 0..100 with `at_once` trials at a time. Returns the remaining items and the number
     /// of trials.
     fn shrink(at_once: usize, will_do: impl Fn(&[u32]) -> bool) -> (Vec<u32>, usize) {
-        let (mut shrinking, mut tries) = (Shrinking::new((0..100).collect()), 0);
+        let (mut shrinking, mut tries) = (ListShrinker::new((0..100).collect()), 0);
         loop {
             let candidates = shrinking.candidates(at_once);
             if candidates.is_empty() {
-                return (shrinking.kept().to_vec(), tries);
+                return (shrinking.shortest_list().to_vec(), tries);
             }
             tries += candidates.len();
-            shrinking.learn(
+            shrinking.record_outcome(
                 candidates.len(),
                 candidates.iter().position(|candidate| will_do(candidate)),
             );

@@ -4,8 +4,8 @@
 use super::*;
 
 /// Builds a message from its method and its text as a trace records them.
-fn recorded_message<'a>(method: &'a str, text: &'a str) -> Said<'a> {
-    Said { method, text }
+fn recorded_message<'a>(method: &'a str, text: &'a str) -> RecordedMessage<'a> {
+    RecordedMessage { method, text }
 }
 
 #[test]
@@ -18,7 +18,7 @@ fn a_vote_may_be_sent_as_a_separate_request() {
         let mut run = RefereedGroup::new();
         run.deliver_request(0, 1, &Vote { term: 1, last_log_index: 0, last_log_term: 0 });
         // The handler of the first request is still waiting for this call.
-        run.observe(Seen::Asks {
+        run.observe(Observation::Asks {
             call: 99,
             from: 1,
             to: 0,
@@ -26,9 +26,10 @@ fn a_vote_may_be_sent_as_a_separate_request() {
             request: &recorded_message(method, text),
         });
         run.deliver_request(0, 1, &append_request(1, (0, 0), &[], 0));
-        run.observe(Seen::Answers { call: 1, reply: &&() });
+        run.observe(Observation::Answers { call: 1, reply: &&() });
         assert_eq!(run.found, [], "{method}");
-        let note = run.referee.not_understood().expect("the skipped checks are reported");
+        let note =
+            run.referee.unrecognized_messages_advice().expect("the skipped checks are reported");
         assert!(
             note.contains("the reply to RequestVote") && note.contains("return value"),
             "{note}"
@@ -42,7 +43,7 @@ fn an_error_among_readable_replies_skips_no_checks() {
     run.elect(0, 1, (0, 0));
     run.exchange(0, 1, &append_request(1, (0, 0), &[], 0), &None::<Appended>);
     run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[], 0), true);
-    assert_eq!(run.referee.not_understood(), None);
+    assert_eq!(run.referee.unrecognized_messages_advice(), None);
 }
 
 #[test]
@@ -67,7 +68,7 @@ fn delivering_a_snapshot_is_a_violation_only_below_the_applied_index() {
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
         run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
         run.apply(2, 2, 0);
-        run.observe(Seen::Resets { server: 2, index });
+        run.observe(Observation::Resets { server: 2, index });
         assert_eq!(run.broken_rules(), rules);
     }
 }
@@ -91,7 +92,7 @@ fn group_after_snapshot_from_old_leader() -> RefereedGroup {
 #[test]
 fn installing_the_snapshot_of_an_old_leader_breaks_figure_13() {
     let mut run = group_after_snapshot_from_old_leader();
-    run.observe(Seen::Resets { server: 2, index: 9 });
+    run.observe(Observation::Resets { server: 2, index: 9 });
     assert_eq!(run.broken_rules(), [Rule::OldSnapshot]);
 }
 
@@ -114,22 +115,25 @@ fn an_entry_without_a_command_makes_the_applied_index_unknown() {
     let mut run = RefereedGroup::new();
     run.elect(0, 1, (0, 0));
     let entries = "term=1 prev_log_index=0 prev_log_term=0 entries[(term=1 command=-) (term=1 command=7)] leader_commit=0";
-    run.observe(Seen::Asks {
+    run.observe(Observation::Asks {
         call: 99,
         from: 0,
         to: 2,
         incarnation: 0,
         request: &recorded_message("append_entries", entries),
     });
-    run.observe(Seen::Arrives { call: 99, to: 2 });
-    run.observe(Seen::Answers { call: 99, reply: &&Appended { term: 1, success: true } });
-    run.observe(Seen::Returns { call: 99 });
+    run.observe(Observation::Arrives { call: 99, to: 2 });
+    run.observe(Observation::Answers { call: 99, reply: &&Appended { term: 1, success: true } });
+    run.observe(Observation::Returns { call: 99 });
     run.exchange_append_entries(0, 2, &append_request(1, (2, 1), &[], 2), true);
     run.apply(2, 1, 7);
-    assert_eq!((run.referee.explain(Duration::from_millis(1200)), &run.found), (None, &vec![]));
+    assert_eq!(
+        (run.referee.likely_cause_of_failure(Duration::from_millis(1200)), &run.found),
+        (None, &vec![])
+    );
     assert!(
         run.referee
-            .not_understood()
+            .unrecognized_messages_advice()
             .is_some_and(|note| note.contains("an entry without a command"))
     );
 }
@@ -159,7 +163,9 @@ fn one_reply_with_the_previous_term_is_not_suspicious() {
             );
         }
         assert_eq!(
-            run.referee.explain(Duration::from_millis(100)).map(|finding| finding.rule),
+            run.referee
+                .likely_cause_of_failure(Duration::from_millis(100))
+                .map(|finding| finding.rule),
             suspect
         );
     }
@@ -173,7 +179,7 @@ fn a_commit_index_with_different_numbering_is_not_compared() {
     run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1], 1), true);
     run.exchange_append_entries(0, 2, &append_request(1, (1, 1), &[], 2), true);
     run.apply(2, 1, 0);
-    assert_eq!(run.referee.explain(Duration::from_millis(1200)), None);
+    assert_eq!(run.referee.likely_cause_of_failure(Duration::from_millis(1200)), None);
 }
 
 #[test]

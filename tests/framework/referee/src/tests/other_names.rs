@@ -81,7 +81,7 @@ const AFTER_ALL_ELECTION_TIMEOUTS: Duration = Duration::from_secs(5);
 /// Returns a group in which all three servers have started.
 fn group_of_started_servers() -> RefereedGroup {
     let mut watched = RefereedGroup::new();
-    (0..3).for_each(|server| watched.observe(Seen::Starts { server }));
+    (0..3).for_each(|server| watched.observe(Observation::Starts { server }));
     watched
 }
 
@@ -109,12 +109,12 @@ fn unrecognized_requests_produce_advice_but_no_finding() {
         }
         watched.apply(0, 1, 0);
         assert_eq!(
-            (watched.referee.explain(AFTER_ALL_ELECTION_TIMEOUTS), watched.found),
+            (watched.referee.likely_cause_of_failure(AFTER_ALL_ELECTION_TIMEOUTS), watched.found),
             (None, vec![]),
             "{unknown}"
         );
-        assert_eq!(watched.referee.broken(), None);
-        let advice = watched.referee.not_understood().expect("it says so");
+        assert_eq!(watched.referee.first_broken_rule(), None);
+        let advice = watched.referee.unrecognized_messages_advice().expect("it says so");
         assert!(advice.contains(unknown), "{advice}");
     }
 }
@@ -134,7 +134,7 @@ fn renamed_fields_never_cause_a_false_accusation() {
                 watched.found,
                 [],
                 "run {number}, seed {seed}: {:?}",
-                watched.referee.not_understood()
+                watched.referee.unrecognized_messages_advice()
             );
         }
     }
@@ -224,17 +224,20 @@ fn a_field_under_another_name_is_reported() {
     ] {
         let mut watched = group_of_started_servers();
         watched.elect(0, 1, (0, 0));
-        let (call, request) = (99, &Said { method, text: request });
-        watched.observe(Seen::Asks { call, from: 0, to: 1, incarnation: 0, request });
-        watched.observe(Seen::Arrives { call, to: 1 });
-        watched.observe(Seen::Answers { call, reply: &Said { method: "", text: reply } });
-        let advice = watched.referee.not_understood();
+        let (call, request) = (99, &RecordedMessage { method, text: request });
+        watched.observe(Observation::Asks { call, from: 0, to: 1, incarnation: 0, request });
+        watched.observe(Observation::Arrives { call, to: 1 });
+        watched.observe(Observation::Answers {
+            call,
+            reply: &RecordedMessage { method: "", text: reply },
+        });
+        let advice = watched.referee.unrecognized_messages_advice();
         let named = advice
             .as_deref()
             .and_then(|advice| advice.split_once("Not recognised: ")?.1.split('.').next());
         assert_eq!(named, unread, "{request:?}");
         assert_eq!(
-            watched.referee.explain(AFTER_ALL_ELECTION_TIMEOUTS).is_none(),
+            watched.referee.likely_cause_of_failure(AFTER_ALL_ELECTION_TIMEOUTS).is_none(),
             unread.is_some(),
             "{request:?}"
         );
@@ -247,7 +250,7 @@ fn a_field_renamed_with_serde_is_recognized() {
     watched.elect(0, 1, (0, 0));
     let request = Renamed { term: 1, anchor: 0, anchor_term: 0 };
     watched.exchange(0, 2, &request, &Appended { term: 1, success: true });
-    assert_eq!(watched.referee.not_understood(), None);
+    assert_eq!(watched.referee.unrecognized_messages_advice(), None);
 }
 
 /// Checks that a server is not suspected of missing an election while it exchanges unknown
@@ -266,13 +269,16 @@ fn no_missed_election_is_suspected_while_a_server_exchanges_unknown_requests() {
         }
         assert_eq!(
             (
-                watched.referee.explain(AFTER_ALL_ELECTION_TIMEOUTS),
-                watched.referee.reads_figure_2()
+                watched.referee.likely_cause_of_failure(AFTER_ALL_ELECTION_TIMEOUTS),
+                watched.referee.can_read_figure_2_messages()
             ),
             (None, true)
         );
         assert_eq!(
-            watched.referee.explain(2 * AFTER_ALL_ELECTION_TIMEOUTS).map(|found| found.rule),
+            watched
+                .referee
+                .likely_cause_of_failure(2 * AFTER_ALL_ELECTION_TIMEOUTS)
+                .map(|found| found.rule),
             Some(Rule::Timeout)
         );
     }
@@ -290,7 +296,7 @@ fn an_unknown_request_at_startup_is_not_mistaken_for_a_snapshot() {
     watched.deliver_request(0, 1, &append_request(1, (0, 0), &[1], 0));
     watched.deliver_request(0, 1, &append_request(1, (0, 0), &[1], 1));
     assert_eq!(
-        (watched.broken_rules(), watched.referee.not_understood()),
+        (watched.broken_rules(), watched.referee.unrecognized_messages_advice()),
         (vec![Rule::Replicated], None)
     );
 }

@@ -36,8 +36,8 @@ const ELECTION_RUNS: &[RunWithExpectedRule] = &[
         let call =
             run.deliver_request(0, 2, &Vote { term: 3, last_log_index: 0, last_log_term: 0 });
         run.crash(2);
-        run.observe(Seen::Answers { call, reply: &Voted { term: 3, vote_granted: true } });
-        run.observe(Seen::Returns { call });
+        run.observe(Observation::Answers { call, reply: &Voted { term: 3, vote_granted: true } });
+        run.observe(Observation::Returns { call });
         run.exchange_append_entries(0, 1, &append_request(3, (0, 0), &[], 0), true);
     }),
     (Some(Rule::Majority), |run| {

@@ -138,7 +138,7 @@ const FAILING_RUNS: &[RunWithExpectedSuspicion] = &[
         run.exchange(0, 1, &request, &Appended { term: 2, success: false });
     }),
     (Some(Rule::AskAll), 500, |run| run.exchange_vote(0, 2, 1, false)),
-    (Some(Rule::Timeout), 5000, |run| run.observe(Seen::Starts { server: 1 })),
+    (Some(Rule::Timeout), 5000, |run| run.observe(Observation::Starts { server: 1 })),
     (Some(Rule::Apply), 5000, |run| {
         run.elect(0, 1, (0, 0));
         run.exchange_append_entries(0, 2, &append_request(1, (0, 0), &[1, 1], 0), true);
@@ -155,7 +155,7 @@ fn a_failure_is_explained() {
     for (number, (rule, at, run)) in FAILING_RUNS.iter().enumerate() {
         let mut watched = RefereedGroup::new();
         run(&mut watched);
-        let found = watched.referee.explain(Duration::from_millis(*at));
+        let found = watched.referee.likely_cause_of_failure(Duration::from_millis(*at));
         assert_eq!(found.as_ref().map(|finding| finding.rule), *rule, "run {number}: {found:?}");
         assert_eq!(watched.found, [], "nobody is accused");
     }

@@ -80,7 +80,7 @@ fn longest_delay(decisions: &[Decision]) -> Duration {
 
 /// Parses the text of a schedule for a run to follow.
 fn parse_schedule(text: &str) -> io::Result<FollowedSchedule> {
-    let schedule = Schedule::read(text).map_err(|error| io::Error::other(error.to_string()))?;
+    let schedule = Schedule::parse(text).map_err(|error| io::Error::other(error.to_string()))?;
     Ok(FollowedSchedule::new(schedule))
 }
 

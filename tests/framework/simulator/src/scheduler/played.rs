@@ -28,13 +28,13 @@ impl FollowedSchedule {
         let decisions = schedule.decisions().iter().enumerate();
         let slow = decisions.filter(|(_, decision)| decision.verb == Verb::Slow).filter_map(
             |(place, decision)| {
-                let (server, from) = decision.moment()?;
+                let (server, from) = decision.subject_and_time()?;
                 Some((place, server.to_owned(), from..from + decision.time))
             },
         );
         let slow: Vec<_> = slow.collect();
         let needs_names = !slow.is_empty()
-            || schedule.decisions().iter().any(|decision| decision.moment().is_none());
+            || schedule.decisions().iter().any(|decision| decision.subject_and_time().is_none());
         FollowedSchedule { schedule, met, slow, needs_names, start: Instant::now() }
     }
 
@@ -80,7 +80,8 @@ impl FollowedSchedule {
 
     /// Returns whether the test may inject its own fault with this name, such as `crash 2 of 0`.
     pub(super) fn may_inject(&self, about: &str) -> bool {
-        self.listed_duration(about, Verb::Happens).is_some() || !self.schedule.only_listed_faults()
+        self.listed_duration(about, Verb::Happens).is_some()
+            || !self.schedule.has_only_listed_faults()
     }
 
     pub(super) fn lines(&self) -> Vec<String> {

@@ -333,7 +333,9 @@ impl ScheduleSearch {
         let here = self.here.lock();
         if here.left == 0 {
             self.board.count_tried_schedule();
-            if let Some(failure) = failure.filter(|failure| !failure.kind.is_fault()) {
+            if let Some(failure) =
+                failure.filter(|failure| !failure.kind.is_framework_or_machine_fault())
+            {
                 self.end_with_failure(here.faults.clone(), failure);
             }
         }

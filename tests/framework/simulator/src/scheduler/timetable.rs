@@ -55,7 +55,7 @@ impl FollowedSchedule {
 /// Converts the decision at index `place` of a schedule to a timed action. Returns `None` if it is
 /// not one.
 fn to_timed_action(place: usize, decision: &Decision) -> Option<Due> {
-    let (subject, at) = decision.moment()?;
+    let (subject, at) = decision.subject_and_time()?;
     let act = match decision.verb {
         Verb::Crash => Act::Fault(Fault::Crash(Some(decision.time))),
         Verb::NewDisk => Act::Fault(Fault::NewDisk(decision.time)),

@@ -4,10 +4,10 @@ function visibleMessages(range) {
   const net = data.topics.indexOf("NET"), found = [];
   if (!topicShown[net]) return found;
   for (let m = 0; m < messages.send.length; m++) {
-    if (place(messages.send[m]) > range.to) break;
+    if (positionOfEvent(messages.send[m]) > range.to) break;
     if (isFolded(messages.send[m])) continue;
     const final = Math.max(messages.send[m], messages.deliver[m], messages.reply[m], messages.back[m], messages.lost[m]);
-    if (place(final) < range.from || !isVisible(messages.to[m])) continue;
+    if (positionOfEvent(final) < range.from || !isVisible(messages.to[m])) continue;
     if (messages.from[m] >= 0 && !isVisible(messages.from[m])) continue;
     found.push(m);
   }
@@ -22,7 +22,7 @@ function drawMessages(pen, visible, alpha) {
   const bucket = visible.length > ARROWS_MAX ? Math.max(4, (view.width * pairs) / ARROWS_MAX) : 0;
   let drawn = 0;
   for (const m of visible) {
-    const kind = (messages.from[m] + 1) * 4096 + messages.to[m] * 2 + (messages.lost[m] >= 0 ? 1 : 0), at = x(place(messages.send[m]));
+    const kind = (messages.from[m] + 1) * 4096 + messages.to[m] * 2 + (messages.lost[m] >= 0 ? 1 : 0), at = x(positionOfEvent(messages.send[m]));
     if (bucket && at < (latest.get(kind) ?? -Infinity) + bucket) continue;
     latest.set(kind, at);
     drawMessage(pen, m, alpha);
@@ -40,22 +40,22 @@ function messageColour(m) {
 
 function drawMessage(pen, m, alpha) {
   const [deliver, reply, back, lost] = [messages.deliver[m], messages.reply[m], messages.back[m], messages.lost[m]];
-  const to = middle(messages.to[m]);
+  const to = laneCentreY(messages.to[m]);
   // If the sender is unknown, the arrow starts at the edge of the receiver's lane.
-  const from = messages.from[m] >= 0 ? middle(messages.from[m]) : laneTop[messages.to[m]];
+  const from = messages.from[m] >= 0 ? laneCentreY(messages.from[m]) : laneTop[messages.to[m]];
   const colour = messageColour(m), chosen = view.selectedMessage === m;
   // Requests to a server that is down or cut off are drawn faintly, because they are repeated so
   // often.
   const isUndeliverable = strings[messages.why[m]] === "undeliverable";
   pen.globalAlpha = chosen ? 1 : alpha * (isUndeliverable ? 0.4 : 1);
-  const drawSegment = (style, x0, y0, x1, y1, isLost) => arrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });
-  const sent = x(place(messages.send[m]));
-  if (deliver >= 0) drawSegment(colour, sent, from, x(place(deliver)), to, false);
+  const drawSegment = (style, x0, y0, x1, y1, isLost) => drawArrow(pen, { style, x0, y0, x1, y1, isLost, m, width: chosen ? 2.6 : 1.2 });
+  const sent = x(positionOfEvent(messages.send[m]));
+  if (deliver >= 0) drawSegment(colour, sent, from, x(positionOfEvent(deliver)), to, false);
   else if (lost >= 0) drawLostRequest(drawSegment, colour, m, sent, from, to);
-  if (reply >= 0 && back >= 0) drawSegment(replyColour(m), x(place(reply)), to, x(place(back)), from, false);
+  if (reply >= 0 && back >= 0) drawSegment(replyColour(m), x(positionOfEvent(reply)), to, x(positionOfEvent(back)), from, false);
   else if (lost >= 0 && deliver >= 0) {
-    const left = x(place(reply >= 0 ? reply : lost));
-    drawSegment(replyColour(m), left, to, Math.max(left + 5, Math.min(x(place(lost)), left + 40)), to + (from - to) * 0.4, true);
+    const left = x(positionOfEvent(reply >= 0 ? reply : lost));
+    drawSegment(replyColour(m), left, to, Math.max(left + 5, Math.min(x(positionOfEvent(lost)), left + 40)), to + (from - to) * 0.4, true);
   }
   pen.globalAlpha = 1;
 }
@@ -66,12 +66,12 @@ const replyColour = (m) => (strings[messages.method[m]].includes("vote") ? colou
 // later.
 function drawLostRequest(drawSegment, colour, m, sent, from, to) {
   const undeliverable = strings[messages.why[m]] === "undeliverable";
-  const lossX = undeliverable ? sent + 14 : Math.max(sent + 5, x(place(messages.lost[m])));
+  const lossX = undeliverable ? sent + 14 : Math.max(sent + 5, x(positionOfEvent(messages.lost[m])));
   drawSegment(colour, sent, from, lossX, from + (to - from) * (undeliverable ? 0.35 : 0.55), true);
 }
 
 // Draws one arrow, and records it for hit testing. A lost message is dashed and ends in a cross.
-function arrow(pen, line) {
+function drawArrow(pen, line) {
   const { x0, y0, x1, y1 } = line;
   arrowsDrawn.push(line);
   pen.strokeStyle = line.style;

@@ -3,57 +3,57 @@ const tip = element("tip");
 // --- Scrolling and zooming ---
 
 // Limits the scroll position so that the view stays within the run, apart from a small margin.
-function clamp() {
-  const visible = (view.width - GUTTER) / view.scale, margin = visible * 0.06;
-  view.left = Math.max(-margin, Math.min(view.left, last() + margin - visible));
-  if (visible >= last() + 2 * margin) view.left = -margin;
+function clampScrollPosition() {
+  const visible = (view.width - GUTTER_WIDTH) / view.scale, margin = visible * 0.06;
+  view.left = Math.max(-margin, Math.min(view.left, endPosition() + margin - visible));
+  if (visible >= endPosition() + 2 * margin) view.left = -margin;
 }
 
-function zoom(factor, at = GUTTER + (view.width - GUTTER) / 2) {
-  const position = view.left + (at - GUTTER) / view.scale;
-  const scaleMin = ((view.width - GUTTER) / last()) * 0.88;
+function zoom(factor, at = GUTTER_WIDTH + (view.width - GUTTER_WIDTH) / 2) {
+  const position = view.left + (at - GUTTER_WIDTH) / view.scale;
+  const scaleMin = ((view.width - GUTTER_WIDTH) / endPosition()) * 0.88;
   // Limit the zoom to ten pixels per microsecond.
   view.scale = Math.min(10, Math.max(scaleMin, view.scale * factor));
-  view.left = position - (at - GUTTER) / view.scale;
-  clamp();
+  view.left = position - (at - GUTTER_WIDTH) / view.scale;
+  clampScrollPosition();
   redraw();
 }
 
 // Zoom around the selected moment if it is visible.
 function zoomAroundCursor(factor) {
   const at = view.cursor === null ? -1 : x(view.cursor);
-  if (at > GUTTER && at < view.width) zoom(factor, at); else zoom(factor);
+  if (at > GUTTER_WIDTH && at < view.width) zoom(factor, at); else zoom(factor);
 }
 
 function showRange(from, to) {
-  view.scale = (view.width - GUTTER) / Math.max(to - from, 20);
+  view.scale = (view.width - GUTTER_WIDTH) / Math.max(to - from, 20);
   view.left = from;
   zoom(1);
 }
 // Zooms out so that the whole run is visible.
-const fit = () => showRange(-last() * 0.02, last() * 1.02);
+const showWholeRun = () => showRange(-last() * 0.02, endPosition() * 1.02);
 
 // Selects the event with index `at`, and centers it unless it is already well inside the view. If
 // the event is folded, folding is turned off first.
 function goTo(at) {
   if (isFolded(at)) setFold(false);
-  const width = (view.width - GUTTER) / view.scale, position = place(at);
+  const width = (view.width - GUTTER_WIDTH) / view.scale, position = positionOfEvent(at);
   if (position < view.left + width * 0.05 || position > view.left + width * 0.95) view.left = position - width / 2;
-  select(at);
+  selectEvent(at);
   zoom(1);
 }
 
-function select(at) {
-  Object.assign(view, { selected: at, selectedMessage: null, cursor: place(at) });
+function selectEvent(at) {
+  Object.assign(view, { selected: at, selectedMessage: null, cursor: positionOfEvent(at) });
   showState();
 }
 
 // Turns the folding of quiet time on or off, and keeps the same period in view.
 function setFold(fold) {
-  const [from, to] = [timeAt(view.left), timeAt(view.left + (view.width - GUTTER) / view.scale)];
+  const [from, to] = [timeAt(view.left), timeAt(view.left + (view.width - GUTTER_WIDTH) / view.scale)];
   const cursor = view.cursor === null ? null : timeAt(view.cursor);
   view.fold = element("fold").checked = fold;
-  view.cursor = cursor === null ? null : view.selected !== null ? place(view.selected) : placeOfTime(cursor);
+  view.cursor = cursor === null ? null : view.selected !== null ? positionOfEvent(view.selected) : placeOfTime(cursor);
   showRange(placeOfTime(from), placeOfTime(to));
 }
 
@@ -70,58 +70,58 @@ function distanceToSegment({ x0, y0, x1, y1 }, px, py) {
 let reach = 7;
 // Returns the item of `list` with the smallest distance `far(item)`, or null if none is within
 // `reach` pixels.
-const nearest = (list, far) => list.reduce((best, item) => (far(item) < best.far ? { far: far(item), item } : best), { far: reach, item: null }).item;
+const nearestWithinReach = (list, far) => list.reduce((best, item) => (far(item) < best.far ? { far: far(item), item } : best), { far: reach, item: null }).item;
 canvas.addEventListener("pointerdown", (event) => { reach = event.pointerType === "touch" ? 18 : 7; }, true);
 
 // Returns the shape under the pointer, or null. Marks are preferred to bars and bars to arrows, so
 // that small shapes can still be selected.
 function shapeAtPoint(px, py) {
-  const mark = nearest(marksDrawn, (one) => Math.hypot(one.x - px, one.y - py));
+  const mark = nearestWithinReach(marksDrawn, (one) => Math.hypot(one.x - px, one.y - py));
   if (mark) return { at: mark.at };
   const bar = barsDrawn.find(({ left, top, width }) => px >= left - 1 && px <= left + width + 1 && py >= top && py <= top + 10);
   if (bar) return { operation: bar.operation };
-  const folded = foldsDrawn.find(({ left, right }) => px >= left && px <= right && py >= AXIS);
+  const folded = foldsDrawn.find(({ left, right }) => px >= left && px <= right && py >= AXIS_HEIGHT);
   if (folded) return { fold: folded.fold };
-  const arrowHit = nearest(arrowsDrawn, (one) => distanceToSegment(one, px, py));
+  const arrowHit = nearestWithinReach(arrowsDrawn, (one) => distanceToSegment(one, px, py));
   return arrowHit ? { m: arrowHit.m } : null;
 }
 
 // Returns a pointer event's coordinates relative to the canvas.
-const within = (event) => { const box = canvas.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
+const pointerPositionOnCanvas = (event) => { const box = canvas.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
 
-function click(event) {
-  const [px, py] = within(event), hit = shapeAtPoint(px, py);
-  if (px < GUTTER) return;
-  if (hit?.at !== undefined) select(hit.at);
+function handleCanvasClick(event) {
+  const [px, py] = pointerPositionOnCanvas(event), hit = shapeAtPoint(px, py);
+  if (px < GUTTER_WIDTH) return;
+  if (hit?.at !== undefined) selectEvent(hit.at);
   else {
     Object.assign(view, { selected: hit?.operation !== undefined ? operations[hit.operation].from : null, selectedMessage: hit?.m ?? null,
-      cursor: view.left + (px - GUTTER) / view.scale });
+      cursor: view.left + (px - GUTTER_WIDTH) / view.scale });
     showState();
   }
   redraw();
 }
 
 function showTooltip(event) {
-  const [px, py] = within(event), hit = shapeAtPoint(px, py);
+  const [px, py] = pointerPositionOnCanvas(event), hit = shapeAtPoint(px, py);
   tip.hidden = !hit;
   if (!hit) return;
   const lines = hit.at !== undefined ? eventLines(hit.at) : hit.m !== undefined ? messageLines(hit.m)
     : hit.fold ? ["These events only repeat earlier ones (press q to show them)", hit.fold.text] : operationLines(hit.operation);
-  tip.replaceChildren(...lines.map((text, index) => line(index ? "div" : "b", text)));
+  tip.replaceChildren(...lines.map((text, index) => createTextElement(index ? "div" : "b", text)));
   tip.style.left = `${Math.min(event.clientX + 14, window.innerWidth - tip.offsetWidth - 8)}px`;
   tip.style.top = `${Math.min(event.clientY + 14, window.innerHeight - tip.offsetHeight - 8)}px`;
 }
 
 // The position of each pointer that is dragging the diagram. Two pointers zoom it.
-const grips = new Map();
+const pressedPointers = new Map();
 let isMoved = false;
 
 function dragDiagram(event) {
-  const before = midpointAndDistanceOf(...grips.values()), [px, py] = within(event), [x0, y0] = grips.get(event.pointerId);
-  isMoved ||= grips.size > 1 || Math.hypot(px - x0, py - y0) > 3;
+  const before = midpointAndDistanceOf(...pressedPointers.values()), [px, py] = pointerPositionOnCanvas(event), [x0, y0] = pressedPointers.get(event.pointerId);
+  isMoved ||= pressedPointers.size > 1 || Math.hypot(px - x0, py - y0) > 3;
   if (!isMoved) return;
-  grips.set(event.pointerId, [px, py]);
-  const now = midpointAndDistanceOf(...grips.values());
+  pressedPointers.set(event.pointerId, [px, py]);
+  const now = midpointAndDistanceOf(...pressedPointers.values());
   tip.hidden = true;
   view.left -= (now.middle - before.middle) / view.scale;
   zoom(now.width / before.width, now.middle);
@@ -132,40 +132,40 @@ function dragDiagram(event) {
 const midpointAndDistanceOf = (one = [0, 0], other = one) => ({ middle: (one[0] + other[0]) / 2, width: Math.max(20, Math.hypot(one[0] - other[0], one[1] - other[1])) });
 
 canvas.addEventListener("pointerdown", (event) => {
-  isMoved = grips.size > 0;
-  if (grips.size < 2) grips.set(event.pointerId, within(event));
+  isMoved = pressedPointers.size > 0;
+  if (pressedPointers.size < 2) pressedPointers.set(event.pointerId, pointerPositionOnCanvas(event));
   canvas.setPointerCapture(event.pointerId);
 });
-canvas.addEventListener("pointermove", (event) => (grips.has(event.pointerId) ? dragDiagram(event) : showTooltip(event)));
-canvas.addEventListener("pointerup", (event) => { if (grips.delete(event.pointerId) && !isMoved) click(event); });
-canvas.addEventListener("pointercancel", (event) => grips.delete(event.pointerId));
+canvas.addEventListener("pointermove", (event) => (pressedPointers.has(event.pointerId) ? dragDiagram(event) : showTooltip(event)));
+canvas.addEventListener("pointerup", (event) => { if (pressedPointers.delete(event.pointerId) && !isMoved) handleCanvasClick(event); });
+canvas.addEventListener("pointercancel", (event) => pressedPointers.delete(event.pointerId));
 canvas.addEventListener("pointerleave", () => { tip.hidden = true; });
 canvas.addEventListener("wheel", (event) => {
   event.preventDefault();
-  if (Math.abs(event.deltaX) > Math.abs(event.deltaY)) { view.left += event.deltaX / view.scale; clamp(); redraw(); }
-  else zoom(Math.exp(-event.deltaY * 0.002), Math.max(GUTTER, within(event)[0]));
+  if (Math.abs(event.deltaX) > Math.abs(event.deltaY)) { view.left += event.deltaX / view.scale; clampScrollPosition(); redraw(); }
+  else zoom(Math.exp(-event.deltaY * 0.002), Math.max(GUTTER_WIDTH, pointerPositionOnCanvas(event)[0]));
 }, { passive: false });
 
 // Centers the view on the point of the overview at which the user is pressing or dragging.
 function centerViewOnOverviewPointer(event) {
   if (!event.buttons) return;
-  const share = (event.clientX - overview.getBoundingClientRect().left - GUTTER) / (view.width - GUTTER);
-  view.left = share * last() - (view.width - GUTTER) / view.scale / 2;
-  clamp();
+  const share = (event.clientX - overview.getBoundingClientRect().left - GUTTER_WIDTH) / (view.width - GUTTER_WIDTH);
+  view.left = share * endPosition() - (view.width - GUTTER_WIDTH) / view.scale / 2;
+  clampScrollPosition();
   redraw();
 }
 for (const name of ["pointerdown", "pointermove"]) overview.addEventListener(name, centerViewOnOverviewPointer);
 
 // The action of each keyboard shortcut.
-const KEYS = {
-  "+": () => zoomAroundCursor(1.5), "=": () => zoomAroundCursor(1.5), "-": () => zoomAroundCursor(1 / 1.5), 0: fit, n: () => step(1), p: () => step(-1), e: nextElection,
-  f: showFailure, s: () => nextSuspect(1), S: () => nextSuspect(-1), j: () => nextServer(1), k: () => nextServer(-1),
+const KEYBOARD_SHORTCUTS = {
+  "+": () => zoomAroundCursor(1.5), "=": () => zoomAroundCursor(1.5), "-": () => zoomAroundCursor(1 / 1.5), 0: showWholeRun, n: () => selectNextEvent(1), p: () => selectNextEvent(-1), e: selectNextElection,
+  f: showFailure, s: () => selectNextSuspect(1), S: () => selectNextSuspect(-1), j: () => restrictNavigationToNextServer(1), k: () => restrictNavigationToNextServer(-1),
   "/": () => element("search").focus(), Escape: clearSelection, q: () => setFold(!view.fold), ArrowLeft: () => scrollViewBy(-0.1), ArrowRight: () => scrollViewBy(0.1),
 };
 // Scrolls the view by this fraction of its width.
 function scrollViewBy(share) {
-  view.left += (share * (view.width - GUTTER)) / view.scale;
-  clamp();
+  view.left += (share * (view.width - GUTTER_WIDTH)) / view.scale;
+  clampScrollPosition();
   redraw();
 }
 // The keys that a focused control needs for itself, and that therefore are not shortcuts: Space for
@@ -174,9 +174,9 @@ const KEYS_USED_BY_CONTROLS = { checkbox: /^ $/, SUMMARY: /^ $/, range: /^Arrow/
 // Returns whether the focused control needs this key.
 const isKeyUsedByFocusedControl = ({ target, key }) => KEYS_USED_BY_CONTROLS[target.type ?? target.tagName]?.test(key);
 window.addEventListener("keydown", (event) => {
-  if (isKeyUsedByFocusedControl(event) || event.ctrlKey || event.metaKey || event.altKey || !(event.key in KEYS)) return;
+  if (isKeyUsedByFocusedControl(event) || event.ctrlKey || event.metaKey || event.altKey || !(event.key in KEYBOARD_SHORTCUTS)) return;
   event.preventDefault();
-  KEYS[event.key]();
+  KEYBOARD_SHORTCUTS[event.key]();
 });
 
 // --- Filters ---
@@ -185,7 +185,7 @@ window.addEventListener("keydown", (event) => {
 function addFilterCheckbox(parent, text, colour, flags, index) {
   const label = document.createElement("label"), box = document.createElement("input");
   Object.assign(box, { type: "checkbox", checked: flags[index] });
-  box.addEventListener("change", () => { flags[index] = box.checked; layLanes(); redraw(); });
+  box.addEventListener("change", () => { flags[index] = box.checked; layOutLanes(); redraw(); });
   const dot = document.createElement("i");
   dot.style.background = colour;
   label.append(box, dot, text);
@@ -194,13 +194,13 @@ function addFilterCheckbox(parent, text, colour, flags, index) {
 
 let filtered = "";
 function makeFilters() {
-  const used = new Set(ev.topic), key = JSON.stringify([data.topics.filter((_, index) => used.has(index)), data.lanes.map(nameOf)]);
+  const used = new Set(ev.topic), key = JSON.stringify([data.topics.filter((_, index) => used.has(index)), data.lanes.map(laneTitle)]);
   if (key === filtered) return;
   filtered = key;
   for (const name of ["topics", "servers"]) element(name).replaceChildren();
   data.topics.forEach((topic, index) => { if (used.has(index)) addFilterCheckbox(element("topics"), topic, topicColour(topic), topicShown, index); });
   data.lanes.forEach((lane, index) => {
-    addFilterCheckbox(element("servers"), nameOf(lane), "transparent", laneShown, index);
+    addFilterCheckbox(element("servers"), laneTitle(lane), "transparent", laneShown, index);
   });
 }
 
@@ -213,10 +213,10 @@ function makeTitle() {
 
 function makeHeader() {
   const broken = data.broken.length ? ` · ${data.broken.length} unreadable lines of the trace are omitted, starting with line ${data.broken[0]}` : "";
-  element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${seconds(end.plain)}${broken}`;
+  element("summary").textContent = `seed ${data.seed} · ${data.clock} clock · ${COUNT} events · ${formatSeconds(end.plain)}${broken}`;
   element("jump").hidden = data.failure === null;
   element("suspect").hidden = element("failure").hidden = !data.suspects.length;
-  element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${seconds(ev.t[at])})`).join("\n");
+  element("failure").textContent = data.suspects.map(({ at, why }) => `${why} (at ${formatSeconds(ev.t[at])})`).join("\n");
 }
 
 // Link to the selected moment in the page that shows why the history is not linearizable.
@@ -239,7 +239,7 @@ function followLink() {
   Object.assign(view, { selected: null, selectedMessage: null, cursor: centrePosition });
   showRange(centrePosition - span / 2, centrePosition + span / 2);
   const first = lowerBound(positions(), view.left), topic = linkParameters.get("event");
-  for (let at = first; topic && at < COUNT; at++) if (topicOf(at) === topic) { select(at); break; }
+  for (let at = first; topic && at < COUNT; at++) if (topicOf(at) === topic) { selectEvent(at); break; }
   return true;
 }
 
@@ -270,21 +270,21 @@ function showFirstWrongEvent() {
   const wrong = data.suspects.length ? data.suspects[0].at : data.failure;
   let first = wrong;
   for (let words = 0; first > 0 && words < EVENTS_SHOWN_BEFORE_WRONG_EVENT; first--) if (!isFolded(first)) words++;
-  const from = place(first), to = place(wrong);
-  showRange(from - (to - from) * 0.03, to + (to - from) * 0.06 + TICK);
-  select(wrong);
+  const from = positionOfEvent(first), to = positionOfEvent(wrong);
+  showRange(from - (to - from) * 0.03, to + (to - from) * 0.06 + CLOCK_TICK_MICROS);
+  selectEvent(wrong);
 }
 
 // Loads the run from the page, and sets up the initial view.
 function initializePage() {
-  take(JSON.parse(element("data").textContent));
+  loadRunData(JSON.parse(element("data").textContent));
   readColours();
   makeTitle();
   makeHeader();
   makeFilters();
-  layLanes();
+  layOutLanes();
   updateViewWidth();
-  fit();
+  showWholeRun();
   if (!followLink() && data.failure !== null) showFirstWrongEvent();
   showState();
   // A page that sets the diagram's size draws it after its own layout is done.
@@ -294,12 +294,12 @@ function initializePage() {
 
 element("zoom-in").addEventListener("click", () => zoomAroundCursor(1.5));
 element("zoom-out").addEventListener("click", () => zoomAroundCursor(1 / 1.5));
-element("fit").addEventListener("click", fit);
-element("next").addEventListener("click", () => step(1));
-element("previous").addEventListener("click", () => step(-1));
-element("election").addEventListener("click", nextElection);
-element("suspect").addEventListener("click", () => nextSuspect(1));
-element("server").addEventListener("click", () => nextServer(1));
+element("fit").addEventListener("click", showWholeRun);
+element("next").addEventListener("click", () => selectNextEvent(1));
+element("previous").addEventListener("click", () => selectNextEvent(-1));
+element("election").addEventListener("click", selectNextElection);
+element("suspect").addEventListener("click", () => selectNextSuspect(1));
+element("server").addEventListener("click", () => restrictNavigationToNextServer(1));
 element("jump").addEventListener("click", showFailure);
 element("fold").addEventListener("change", () => setFold(element("fold").checked));
 window.addEventListener("resize", () => { updateViewWidth(); zoom(1); });

@@ -145,7 +145,7 @@ const FOLD_MICROS_MIN: u64 = 20_000;
 /// Returns the ranges of repeated events that the page can fold. Events whose indexes are in `keys`
 /// are never folded.
 fn foldable_ranges(order: &[&Event], keys: &[usize]) -> Vec<Fold> {
-    let folded = fold::rows(order, keys, |_| true).into_iter().filter_map(|row| match row {
+    let folded = fold::fold_events(order, keys, |_| true).into_iter().filter_map(|row| match row {
         fold::Row::Folded(folded) => Some(folded),
         fold::Row::Event(_) => None,
     });
@@ -179,7 +179,7 @@ fn event_columns(events: &[&Event], topics: &[usize], lanes: &Lanes, said: &mut 
         (t, line) = (event.micros(), index_to_i64(event.line));
         let name = strings.intern(event.name());
         // A message's details are stored with the message.
-        let is_message = event.is_of_message();
+        let is_message = event.is_message_step();
         let (label, detail) = if is_message {
             (name, nothing)
         } else {

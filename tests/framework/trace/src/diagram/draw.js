@@ -1,6 +1,6 @@
 const [chart, canvas, overview] = ["chart", "lanes", "overview"].map(element);
 // Sizes in CSS pixels. The gutter holds the names of the lanes, the axis is above them.
-const GUTTER = window.innerWidth < 700 ? 62 : 130, AXIS = 40, MARK = 7, OVERVIEW = 46, BAR = 13;
+const GUTTER_WIDTH = window.innerWidth < 700 ? 62 : 130, AXIS_HEIGHT = 40, MARK_SIZE = 7, OVERVIEW_HEIGHT = 46, BAR_HEIGHT = 13;
 // Above about ARROWS_MAX visible arrows, they cannot be told apart, so only a sample is drawn.
 // Above FAINT_ARROWS_THRESHOLD arrows, they are drawn faintly.
 const ARROWS_MAX = 1500, FAINT_ARROWS_THRESHOLD = 500;
@@ -35,20 +35,20 @@ function prepareDrawing() {
 let marksDrawn = [], arrowsDrawn = [], barsDrawn = [];
 
 // Converts a position on the time axis to an x coordinate on the canvas.
-const x = (position) => GUTTER + (position - view.left) * view.scale;
+const x = (position) => GUTTER_WIDTH + (position - view.left) * view.scale;
 // Returns the y coordinate of a lane's centre line.
-const middle = (lane) => laneTop[lane] + laneHeight[lane] / 2;
+const laneCentreY = (lane) => laneTop[lane] + laneHeight[lane] / 2;
 const isVisible = (lane) => lane >= 0 && laneShown[lane];
 // Give consecutive terms clearly different colours.
 const termColour = (term, alpha = 1) => `hsla(${(term * 137.508 + 200) % 360}, 62%, ${colours.dark ? 42 : 74}%, ${alpha})`;
 
 // Computes the top and the height of each lane, and the height of the diagram.
-function layLanes() {
+function layOutLanes() {
   const count = laneShown.filter(Boolean).length || 1;
   // A page that embeds the diagram sets the height that is available for all lanes.
   const room = Number(document.body.dataset.room ?? 580);
   const pixelHeight = Math.max(room < 580 ? 18 : 30, Math.min(120, Math.floor(room / count)));
-  let top = AXIS, group = null;
+  let top = AXIS_HEIGHT, group = null;
   data.lanes.forEach((lane, at) => {
     if (laneShown[at] && group !== null && lane.group !== group) top += 12;
     if (laneShown[at]) group = lane.group;
@@ -93,10 +93,10 @@ function redraw() {
 function draw() {
   const begin = performance.now();
   const pen = resizeCanvasAndGetContext(canvas, view.width, view.height);
-  const range = { from: view.left, to: view.left + (view.width - GUTTER) / view.scale };
+  const range = { from: view.left, to: view.left + (view.width - GUTTER_WIDTH) / view.scale };
   pen.save();
   pen.beginPath();
-  pen.rect(GUTTER, 0, view.width - GUTTER, view.height);
+  pen.rect(GUTTER_WIDTH, 0, view.width - GUTTER_WIDTH, view.height);
   pen.clip();
   terms = [];
   drawLanes(pen);
@@ -136,9 +136,9 @@ function drawLanes(pen) {
   data.lanes.forEach((lane, at) => {
     if (!laneShown[at]) return;
     pen.fillStyle = colours.stripe;
-    pen.fillRect(GUTTER, laneTop[at] + 2, view.width, laneHeight[at] - 4);
+    pen.fillRect(GUTTER_WIDTH, laneTop[at] + 2, view.width, laneHeight[at] - 4);
     pen.fillStyle = colours.line;
-    if (lane.kind === "server") pen.fillRect(GUTTER, middle(at) - 0.5, view.width, 1);
+    if (lane.kind === "server") pen.fillRect(GUTTER_WIDTH, laneCentreY(at) - 0.5, view.width, 1);
   });
 }
 
@@ -156,15 +156,15 @@ function drawAxis(pen, range) {
     pen.fillStyle = colours.line;
     pen.fillRect(Math.round(x(tick)), 18, 1, view.height);
     pen.fillStyle = colours.soft;
-    pen.fillText(seconds(timeAt(tick), digits), x(tick) + 4, 9);
+    pen.fillText(formatSeconds(timeAt(tick), digits), x(tick) + 4, 9);
   }
 }
 
 function drawSpans(pen, range) {
   for (const span of spans) {
-    const [from, to] = [place(span.from), span.to === null ? last() : place(span.to)];
+    const [from, to] = [positionOfEvent(span.from), span.to === null ? endPosition() : positionOfEvent(span.to)];
     if (to < range.from || from > range.to || !laneShown[span.lane]) continue;
-    const left = Math.max(GUTTER - 20, x(from)), right = Math.min(view.width + 20, x(to));
+    const left = Math.max(GUTTER_WIDTH - 20, x(from)), right = Math.min(view.width + 20, x(to));
     drawSpan[span.kind](pen, span, left, Math.max(1, right - left));
   }
 }
@@ -172,21 +172,21 @@ function drawSpans(pen, range) {
 const drawSpan = {
   leader(pen, span, left, width) {
     pen.fillStyle = termColour(span.term);
-    pen.fillRect(left, middle(span.lane) - BAR / 2, width, BAR);
-    if (width > 62) terms.push({ lane: span.lane, text: `term ${span.term}`, left: Math.max(left + 8, GUTTER) + 5, right: left + width });
+    pen.fillRect(left, laneCentreY(span.lane) - BAR_HEIGHT / 2, width, BAR_HEIGHT);
+    if (width > 62) terms.push({ lane: span.lane, text: `term ${span.term}`, left: Math.max(left + 8, GUTTER_WIDTH) + 5, right: left + width });
   },
   candidate(pen, span, left, width) {
     pen.fillStyle = termColour(span.term, 0.28);
-    pen.fillRect(left, middle(span.lane) - BAR / 2, width, BAR);
+    pen.fillRect(left, laneCentreY(span.lane) - BAR_HEIGHT / 2, width, BAR_HEIGHT);
     pen.strokeStyle = termColour(span.term);
     pen.setLineDash([3, 3]);
-    pen.strokeRect(left + 0.5, middle(span.lane) - BAR / 2, width, BAR);
+    pen.strokeRect(left + 0.5, laneCentreY(span.lane) - BAR_HEIGHT / 2, width, BAR_HEIGHT);
     pen.setLineDash([]);
   },
   down(pen, span, left, width) {
     pen.fillStyle = colours.down;
     pen.fillRect(left, laneTop[span.lane] + 4, width, laneHeight[span.lane] - 8);
-    if (width > 70) drawTextInsideBar(pen, "crashed", left, width, middle(span.lane));
+    if (width > 70) drawTextInsideBar(pen, "crashed", left, width, laneCentreY(span.lane));
   },
   cut(pen, span, left, width) {
     pen.strokeStyle = colours.lost;
@@ -204,9 +204,9 @@ function drawOperations(pen, range) {
   if (!isVisible(lane) || !topicShown[data.topics.indexOf("CLIENT")]) return;
   const busy = new Float64Array(ROWS_MAX).fill(-1);
   operations.forEach((operation, at) => {
-    const [from, to] = [place(operation.from), operation.to === null ? last() : place(operation.to)];
+    const [from, to] = [positionOfEvent(operation.from), operation.to === null ? endPosition() : positionOfEvent(operation.to)];
     if (to < range.from || from > range.to || x(to) < busy[rowOf[at]]) return;
-    const left = Math.max(x(from), GUTTER - 9), width = Math.max(1.5, Math.min(x(to), view.width + 9) - left);
+    const left = Math.max(x(from), GUTTER_WIDTH - 9), width = Math.max(1.5, Math.min(x(to), view.width + 9) - left);
     const top = laneTop[lane] + 7 + rowOf[at] * 11;
     busy[rowOf[at]] = left + width + 0.5;
     pen.fillStyle = colours.client;
@@ -242,14 +242,14 @@ function chooseMarks(lane, range, chosen) {
   const list = shown[lane], column = positions();
   let visible = 0, cell = -1;
   // When zoomed out, show only the important events.
-  const isCrowded = list.length * Math.min(1, (range.to - range.from) / last()) > view.width;
-  const first = firstNot(list.length, (at) => column[list[at]] < range.from);
+  const isCrowded = list.length * Math.min(1, (range.to - range.from) / endPosition()) > view.width;
+  const first = firstIndexWhereFalse(list.length, (at) => column[list[at]] < range.from);
   for (let at = first; at < list.length && column[list[at]] <= range.to; at++) {
     const event = list[at];
     if (!topicShown[ev.topic[event]] || isFolded(event)) continue;
     visible++;
     if (isCrowded && markPriority(event) < CROWDED_VIEW_PRIORITY_MIN) continue;
-    const here = Math.floor(x(column[event]) / MARK);
+    const here = Math.floor(x(column[event]) / MARK_SIZE);
     if (here !== cell) { chosen.push(event); cell = here; }
     else if (markPriority(event) >= markPriority(chosen[chosen.length - 1])) chosen[chosen.length - 1] = event;
   }
@@ -257,7 +257,7 @@ function chooseMarks(lane, range, chosen) {
 }
 
 function drawMark(pen, at) {
-  const left = x(place(at)), lane = ev.lane[at], y = middle(lane), topic = topicOf(at);
+  const left = x(positionOfEvent(at)), lane = ev.lane[at], y = laneCentreY(lane), topic = topicOf(at);
   const isClients = data.lanes[lane].kind === "clients";
   if (!isClients) {
     pen.fillStyle = topicColour(topic);
@@ -292,7 +292,7 @@ function drawRingAroundMark(pen, at, y, colour) {
 function drawEventsAcrossAllLanes(pen, range) {
   let [free, latest] = [-Infinity, -Infinity];
   for (const at of whole) {
-    const position = place(at);
+    const position = positionOfEvent(at);
     if (position < range.from || position > range.to || !topicShown[ev.topic[at]] || isFolded(at)) continue;
     const failed = at === data.failure, left = x(position);
     if (!failed && left < latest + 2) continue;
@@ -315,8 +315,8 @@ function drawDivergenceMarker(pen) {
   pen.fillStyle = colours.request;
   pen.fillRect(left, 0, 2, view.height);
   const text = "different from here on", pixelWidth = pen.measureText(text).width;
-  if (left + pixelWidth < GUTTER) return;
-  const from = Math.max(left, GUTTER);
+  if (left + pixelWidth < GUTTER_WIDTH) return;
+  const from = Math.max(left, GUTTER_WIDTH);
   pen.fillStyle = colours.panel;
   pen.fillRect(from + 2, 1, pixelWidth + 12, 17);
   pen.textAlign = "left";
@@ -331,20 +331,20 @@ function drawCursor(pen) {
   pen.fillRect(Math.round(x(view.cursor)), 0, 1, view.height);
 }
 
-const nameOf = ({ kind, name, group }) => (kind === "shards" ? `${group}: shards` : /^\d+$/.test(name) ? `server ${name}` : name);
+const laneTitle = ({ kind, name, group }) => (kind === "shards" ? `${group}: shards` : /^\d+$/.test(name) ? `server ${name}` : name);
 
 // Draws the names of the lanes at the left edge.
 function drawGutter(pen) {
   pen.fillStyle = colours.panel;
-  pen.fillRect(0, 0, GUTTER, view.height);
+  pen.fillRect(0, 0, GUTTER_WIDTH, view.height);
   let group = null;
   data.lanes.forEach((lane, at) => {
     if (!laneShown[at]) return;
     pen.textAlign = "right";
     pen.fillStyle = colours.ink;
-    if (view.lane === at) pen.fillRect(GUTTER - 4, laneTop[at] + 4, 4, laneHeight[at] - 8);
+    if (view.lane === at) pen.fillRect(GUTTER_WIDTH - 4, laneTop[at] + 4, 4, laneHeight[at] - 8);
     pen.font = view.lane === at ? `bold ${FONT}` : FONT;
-    pen.fillText(nameOf(lane), GUTTER - 10, middle(at));
+    pen.fillText(laneTitle(lane), GUTTER_WIDTH - 10, laneCentreY(at));
     pen.font = FONT;
     if (lane.group !== group && lane.group) {
       pen.fillStyle = colours.soft;
@@ -356,23 +356,23 @@ function drawGutter(pen) {
 
 // Draws the overview of the whole run: the leaders, the events, and the visible range.
 function drawOverview(range) {
-  const pen = resizeCanvasAndGetContext(overview, view.width, OVERVIEW), pixelWidth = view.width - GUTTER, all = last();
-  const at = (position) => GUTTER + (position / all) * pixelWidth;
+  const pen = resizeCanvasAndGetContext(overview, view.width, OVERVIEW_HEIGHT), pixelWidth = view.width - GUTTER_WIDTH, all = endPosition();
+  const at = (position) => GUTTER_WIDTH + (position / all) * pixelWidth;
   const servers = data.lanes.map((lane, index) => index).filter((index) => data.lanes[index].kind === "server");
-  const pixelHeight = (OVERVIEW - 8) / Math.max(1, servers.length);
+  const pixelHeight = (OVERVIEW_HEIGHT - 8) / Math.max(1, servers.length);
   for (const span of spans) {
     if (span.kind === "candidate" || span.kind === "cut") continue;
-    const [from, to] = [place(span.from), span.to === null ? all : place(span.to)];
+    const [from, to] = [positionOfEvent(span.from), span.to === null ? all : positionOfEvent(span.to)];
     pen.fillStyle = span.kind === "leader" ? termColour(span.term) : colours.down;
     pen.fillRect(at(from), 4 + servers.indexOf(span.lane) * pixelHeight, Math.max(1, at(to) - at(from)), Math.max(1, pixelHeight - 1));
   }
   pen.fillStyle = colours.lost;
-  for (const suspect of data.suspects) pen.fillRect(at(place(suspect.at)) - 1.5, 0, 3, OVERVIEW);
+  for (const suspect of data.suspects) pen.fillRect(at(positionOfEvent(suspect.at)) - 1.5, 0, 3, OVERVIEW_HEIGHT);
   pen.strokeStyle = colours.ink;
   pen.lineWidth = 1.5;
-  const left = Math.max(GUTTER, at(range.from));
-  pen.strokeRect(left, 1, Math.max(3, Math.min(view.width - 1, at(range.to)) - left), OVERVIEW - 2);
+  const left = Math.max(GUTTER_WIDTH, at(range.from));
+  pen.strokeRect(left, 1, Math.max(3, Math.min(view.width - 1, at(range.to)) - left), OVERVIEW_HEIGHT - 2);
   pen.fillStyle = colours.soft;
   pen.textAlign = "right";
-  pen.fillText("whole run", GUTTER - 10, OVERVIEW / 2, GUTTER - 14);
+  pen.fillText("whole run", GUTTER_WIDTH - 10, OVERVIEW_HEIGHT / 2, GUTTER_WIDTH - 14);
 }

@@ -10,29 +10,29 @@ const isNavigationStop = (at) => (!isHop[at] || serversReportNoLogs()) && !isFol
 
 // Selects the next event in `direction` (1 or -1) that satisfies `isGoal`. Returns whether there is
 // such an event.
-function step(direction, isGoal = isNavigationStop) {
+function selectNextEvent(direction, isGoal = isNavigationStop) {
   let at = view.selected ?? (view.cursor === null ? -1 : lowerBound(positions(), view.cursor) - (direction > 0 ? 1 : 0));
   for (at += direction; at >= 0 && at < COUNT; at += direction) if (isGoal(at)) { goTo(at); return true; }
   return false;
 }
 
-// Like `step`, but continues from the other end of the run if it finds no event.
+// Like `selectNextEvent`, but continues from the other end of the run if it finds no event.
 function stepWithWraparound(direction, isGoal) {
-  if (step(direction, isGoal)) return true;
+  if (selectNextEvent(direction, isGoal)) return true;
   const here = { selected: view.selected, cursor: view.cursor };
   Object.assign(view, { selected: direction > 0 ? -1 : COUNT, cursor: null });
-  if (step(direction, isGoal)) return true;
+  if (selectNextEvent(direction, isGoal)) return true;
   Object.assign(view, here);
   return false;
 }
 
-const nextElection = () => step(1, isElection);
-const nextSuspect = (direction) => stepWithWraparound(direction, (at) => suspectAt.has(at));
+const selectNextElection = () => selectNextEvent(1, isElection);
+const selectNextSuspect = (direction) => stepWithWraparound(direction, (at) => suspectAt.has(at));
 const showFailure = () => { if (data.failure !== null) goTo(data.failure); };
 
 // Restricts navigation to the next server in `direction`. After the last server, navigation covers
 // all servers again.
-function nextServer(direction) {
+function restrictNavigationToNextServer(direction) {
   const lanes = data.lanes.map((_, lane) => lane).filter((lane) => laneShown[lane] && data.lanes[lane].kind === "server");
   const places = [null, ...lanes];
   view.lane = places[(places.indexOf(view.lane) + direction + places.length) % places.length];

@@ -5,22 +5,22 @@ function drawFolds(pen, range) {
   foldsDrawn = [];
   if (!view.fold) return;
   for (const fold of data.folds) {
-    const [from, to] = [place(Math.max(0, fold.from - 1)), place(fold.to)];
+    const [from, to] = [positionOfEvent(Math.max(0, fold.from - 1)), positionOfEvent(fold.to)];
     if (to < range.from || from > range.to) continue;
-    const left = Math.max(x(from), GUTTER), right = Math.min(x(to), view.width), room = right - left - 10;
+    const left = Math.max(x(from), GUTTER_WIDTH), right = Math.min(x(to), view.width), room = right - left - 10;
     pen.fillStyle = colours.panel;
     pen.globalAlpha = 0.86;
-    pen.fillRect(left, AXIS, right - left, view.height);
+    pen.fillRect(left, AXIS_HEIGHT, right - left, view.height);
     pen.globalAlpha = 1;
     pen.strokeStyle = colours.soft;
     pen.setLineDash([2, 4]);
-    pen.strokeRect(left + 0.5, AXIS, right - left - 1, view.height - AXIS - 8);
+    pen.strokeRect(left + 0.5, AXIS_HEIGHT, right - left - 1, view.height - AXIS_HEIGHT - 8);
     pen.setLineDash([]);
     pen.fillStyle = colours.ink;
     pen.textAlign = "left";
-    const lines = linesThatFit(pen, fold.text, room), rowsMax = Math.max(1, Math.floor((view.height - AXIS - 16) / 16));
+    const lines = linesThatFit(pen, fold.text, room), rowsMax = Math.max(1, Math.floor((view.height - AXIS_HEIGHT - 16) / 16));
     if (lines.length > rowsMax) lines.splice(rowsMax - 1, Infinity, "…");
-    lines.forEach((text, row) => pen.fillText(text, left + 5, AXIS + 14 + row * 16));
+    lines.forEach((text, row) => pen.fillText(text, left + 5, AXIS_HEIGHT + 14 + row * 16));
     foldsDrawn.push({ left, right, fold });
   }
 }

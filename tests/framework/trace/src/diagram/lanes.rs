@@ -65,7 +65,7 @@ impl Lanes {
         if let Some(server) = event.text(Name::Server) {
             return self.servers.get(server).copied();
         }
-        match event.row().lane {
+        match event.presentation().lane {
             row::Lane::Clients => self.clients,
             row::Lane::Shards => self.shards.get(&event.number(Name::Gid)?).copied(),
             _ => None,

@@ -12,9 +12,9 @@
 //! | `model.js`, `draw.js`, `texts.js`, `folds.js`, `arrows.js`, `state.js`, `find.js`, `controls.js` | drawing |
 //!
 //! The scripts insert strings as text, never as markup, and no `<` from a trace reaches the file.
-//! See [`json`].
+//! See [`page_data_as_json`].
 //!
-//! This module must not depend on how a run is executed. Start reading at [`page`].
+//! This module must not depend on how a run is executed. Start reading at [`render_page`].
 
 mod data;
 mod lanes;
@@ -50,9 +50,12 @@ pub const SCRIPT: &str = concat!(
 ///
 /// # Errors
 /// If the trace cannot be encoded.
-pub fn page(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
-    let data = json(trace, history)?;
-    Ok(assemble(TEMPLATE, &[("/*STYLE*/", STYLE), ("/*DATA*/", &data), ("/*SCRIPT*/", SCRIPT)]))
+pub fn render_page(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
+    let data = page_data_as_json(trace, history)?;
+    Ok(fill_page_template(
+        TEMPLATE,
+        &[("/*STYLE*/", STYLE), ("/*DATA*/", &data), ("/*SCRIPT*/", SCRIPT)],
+    ))
 }
 
 /// Returns the page's data as JSON that is safe inside an HTML script element. It contains no `<`,
@@ -60,7 +63,7 @@ pub fn page(trace: &Trace, history: Option<String>) -> serde_json::Result<String
 ///
 /// # Errors
 /// If the trace cannot be encoded.
-pub fn json(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
+pub fn page_data_as_json(trace: &Trace, history: Option<String>) -> serde_json::Result<String> {
     /// The page's data together with its interned contents, as one JSON object.
     #[derive(Serialize)]
     struct Whole {
@@ -78,7 +81,7 @@ pub fn json(trace: &Trace, history: Option<String>) -> serde_json::Result<String
 ///
 /// # Errors
 /// If the trace cannot be encoded.
-pub fn one_of_several(trace: &Trace, said: &mut Said) -> serde_json::Result<Value> {
+pub fn page_data_with_shared_contents(trace: &Trace, said: &mut Said) -> serde_json::Result<Value> {
     serde_json::to_value(Page::new(trace, None, said))
 }
 
@@ -87,7 +90,7 @@ pub fn one_of_several(trace: &Trace, said: &mut Said) -> serde_json::Result<Valu
 ///
 /// # Panics
 /// Panics if a marker is missing.
-pub fn assemble(template: &str, parts: &[(&str, &str)]) -> String {
+pub fn fill_page_template(template: &str, parts: &[(&str, &str)]) -> String {
     let (mut page, mut rest) = (String::new(), template);
     for (mark, part) in parts {
         let (head, tail) = rest

@@ -26,7 +26,8 @@ const element = (id) => document.getElementById(id);
  * @typedef {Record<"t" | "line", Float64Array> & { topic: Uint16Array, lane: Int16Array, state: Int32Array } & Record<"name" | "label" | "detail", number[]>} Columns
  */
 
-// The data of the displayed run. The function `take` sets these variables whenever a run is loaded.
+// The data of the displayed run. The function `loadRunData` sets these variables whenever a run is
+// loaded.
 /** @type {Run} */
 let data;
 /** @type {string[]} */
@@ -63,10 +64,10 @@ const FOLDED_PAUSE_MICROS = 5000;
 // for its label.
 const FOLDED_REPETITION_MICROS = 60000;
 // The virtual clock ticks in milliseconds, so the events of one tick are spread evenly over it.
-const TICK = 1000;
+const CLOCK_TICK_MICROS = 1000;
 
 /** @param {Run} page */
-function take(page) {
+function loadRunData(page) {
   data = page;
   ({ strings, spans, operations } = data);
   messages = withAbsoluteEventIndexes(data.messages);
@@ -82,7 +83,7 @@ function take(page) {
   foldOf = new Int32Array(COUNT).fill(-1);
   data.folds.forEach((fold, index) => foldOf.fill(index, fold.from, fold.to + 1));
   folded = foldTime(plain);
-  end = { plain: (plain[COUNT - 1] ?? 0) + TICK, folded: (folded[COUNT - 1] ?? 0) + TICK };
+  end = { plain: (plain[COUNT - 1] ?? 0) + CLOCK_TICK_MICROS, folded: (folded[COUNT - 1] ?? 0) + CLOCK_TICK_MICROS };
   isHop = flagMessageSteps();
   stated = eventsByLane((at) => ev.state[at] >= 0);
   shown = eventsByLane((at) => !isHop[at]);
@@ -116,7 +117,7 @@ function spreadSimultaneousEvents(times) {
   const positions = Float64Array.from(times);
   for (let first = 0, next; first < times.length; first = next) {
     for (next = first + 1; next < times.length && times[next] === times[first];) next++;
-    const room = Math.min(TICK, next < times.length ? times[next] - times[first] : TICK);
+    const room = Math.min(CLOCK_TICK_MICROS, next < times.length ? times[next] - times[first] : CLOCK_TICK_MICROS);
     for (let at = first; at < next; at++) positions[at] += ((at - first) * room) / (next - first);
   }
   return positions;
@@ -136,7 +137,7 @@ function foldTime(positions) {
 
 // Binary search: returns the first index below `count` for which `isBefore` is false, or `count` if
 // there is none.
-function firstNot(count, isBefore) {
+function firstIndexWhereFalse(count, isBefore) {
   let [low, high] = [0, count];
   while (low < high) {
     const half = (low + high) >> 1;
@@ -145,7 +146,7 @@ function firstNot(count, isBefore) {
   return low;
 }
 // Returns the index of the first element of a sorted column that is at least `value`.
-const lowerBound = (column, value) => firstNot(column.length, (at) => column[at] < value);
+const lowerBound = (column, value) => firstIndexWhereFalse(column.length, (at) => column[at] < value);
 
 // Returns a flag for each event that is 1 if the event is a step of a message. These events are
 // drawn as the ends of arrows, and have no mark of their own.
@@ -194,9 +195,9 @@ let laneTop = [], laneHeight = [];
 // Returns the positions of all events on the time axis, folded or not as the view requires.
 const positions = () => (view.fold ? folded : plain);
 // Returns the position of the end of the run.
-const last = () => (view.fold ? end.folded : end.plain);
+const endPosition = () => (view.fold ? end.folded : end.plain);
 // Returns the position of the event with index `at`.
-const place = (at) => positions()[at];
+const positionOfEvent = (at) => positions()[at];
 // Converts a position on the axis to a time. It interpolates linearly between two events, also
 // across a folded pause.
 function timeAt(position) {
@@ -209,10 +210,10 @@ function timeAt(position) {
 // Converts a time to a position on the axis.
 function placeOfTime(time) {
   const next = lowerBound(plain, time);
-  if (next === 0 || next === COUNT) return next === 0 ? 0 : place(COUNT - 1) + time - plain[COUNT - 1];
+  if (next === 0 || next === COUNT) return next === 0 ? 0 : positionOfEvent(COUNT - 1) + time - plain[COUNT - 1];
   const share = (time - plain[next - 1]) / (plain[next] - plain[next - 1] || 1);
-  return place(next - 1) + share * (place(next) - place(next - 1));
+  return positionOfEvent(next - 1) + share * (positionOfEvent(next) - positionOfEvent(next - 1));
 }
-const seconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
+const formatSeconds = (time, digits = 3) => `${(time / 1e6).toFixed(digits)} s`;
 const topicOf = (at) => data.topics[ev.topic[at]];
 const isElection = (at) => topicOf(at) === "LEADER" && strings[data.states[ev.state[at]]?.[1]] !== "follower";

@@ -4,14 +4,14 @@
 // it has reported none.
 function stateAt(lane, position) {
   const list = stated[lane], column = positions();
-  const next = firstNot(list.length, (at) => column[list[at]] <= position);
+  const next = firstIndexWhereFalse(list.length, (at) => column[list[at]] <= position);
   return next ? data.states[ev.state[list[next - 1]]] : null;
 }
 
 // Returns whether the lane has a span of this kind, such as "down", at `position`.
 function hasSpanAt(kind, lane, position) {
-  return spans.some((span) => span.kind === kind && span.lane === lane && place(span.from) <= position &&
-    (span.to === null || place(span.to) > position));
+  return spans.some((span) => span.kind === kind && span.lane === lane && positionOfEvent(span.from) <= position &&
+    (span.to === null || positionOfEvent(span.to) > position));
 }
 
 // Appends a cell with this text to a table row. `name` is an optional CSS class.
@@ -25,13 +25,13 @@ function appendCell(row, text, name) {
 function showState() {
   const position = view.cursor;
   const time = view.selected === null ? timeAt(position) : ev.t[view.selected];
-  element("moment").textContent = position === null ? "At the end (click for another moment)" : `At ${seconds(time)}`;
+  element("moment").textContent = position === null ? "At the end (click for another moment)" : `At ${formatSeconds(time)}`;
   element("what").replaceChildren(...describeSelection());
   linkHistory(time);
   const body = element("all");
   body.replaceChildren();
   data.lanes.forEach((lane, at) => {
-    if (lane.kind === "server") fillRow(body.insertRow(), lane, at, position ?? last());
+    if (lane.kind === "server") fillRow(body.insertRow(), lane, at, position ?? endPosition());
   });
   document.dispatchEvent(new Event("moment"));
 }
@@ -49,7 +49,7 @@ function fillRow(row, lane, at, position) {
 }
 
 // Creates an element with the tag `name` and this text.
-function line(name, text) {
+function createTextElement(name, text) {
   const result = document.createElement(name);
   result.textContent = text;
   return result;
@@ -61,7 +61,7 @@ function messageLines(m) {
   /** @type {[string, number[]][]} */
   const messageSteps = [["sent", messages.send], ["delivered", messages.deliver], ["answered", messages.reply], ["returned", messages.back],
     [`LOST (${strings[messages.why[m]]}); reported to the caller`, messages.lost]];
-  const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${seconds(ev.t[column[m]])}`);
+  const times = messageSteps.filter(([, column]) => column[m] >= 0).map(([word, column]) => `${word} at ${formatSeconds(ev.t[column[m]])}`);
   const answer = strings[messages.answer[m]] && `answer: ${strings[messages.answer[m]]}`;
   return [`${name(messages.from[m])} → ${name(messages.to[m])}: ${strings[messages.method[m]]}`, strings[messages.says[m]], answer,
     `${messages.bytes[m]} bytes`, ...times].filter(Boolean);
@@ -70,16 +70,16 @@ function messageLines(m) {
 function eventLines(at) {
   const lane = ev.lane[at] >= 0 ? `${data.lanes[ev.lane[at]].name}: ` : "";
   const detail = strings[ev.detail[at]].split("\n").filter(Boolean);
-  const source = `${seconds(ev.t[at])} · ${topicOf(at)} · ${strings[ev.name[at]]} · line ${ev.line[at]}`;
+  const source = `${formatSeconds(ev.t[at])} · ${topicOf(at)} · ${strings[ev.name[at]]} · line ${ev.line[at]}`;
   const wrong = suspectAt.has(at) && at !== data.failure ? [`WRONG HERE: ${suspectAt.get(at)}`] : [];
   return [`${lane}${strings[ev.label[at]]}`, ...wrong, source, ...detail];
 }
 
 function operationLines(index) {
   const operation = operations[index];
-  const ended = operation.to === null ? "not answered" : `answered at ${seconds(ev.t[operation.to])}`;
+  const ended = operation.to === null ? "not answered" : `answered at ${formatSeconds(ev.t[operation.to])}`;
   const output = operation.to === null ? [] : strings[ev.detail[operation.to]].split("\n").filter((text) => text.startsWith("output"));
-  return [`${strings[operation.client]}: ${strings[operation.text]}`, `called at ${seconds(ev.t[operation.from])}, ${ended}`,
+  return [`${strings[operation.client]}: ${strings[operation.text]}`, `called at ${formatSeconds(ev.t[operation.from])}, ${ended}`,
     ...strings[ev.detail[operation.from]].split("\n").filter((text) => text.startsWith("value")), ...output];
 }
 
@@ -87,5 +87,5 @@ function operationLines(index) {
 function describeSelection() {
   const message = view.selectedMessage === null ? [] : messageLines(view.selectedMessage);
   const lines = view.selected === null ? message : eventLines(view.selected);
-  return lines.map((text, index) => line(index ? "div" : "b", text));
+  return lines.map((text, index) => createTextElement(index ? "div" : "b", text));
 }

@@ -5,12 +5,12 @@ use std::collections::HashSet;
 use serde::Serialize;
 
 use crate::{
-    Event, Trace, What,
+    Event, EventKind, Trace,
     invariants::{
         Invariants,
-        suspect::{Finding, misfit},
+        suspect::{Finding, find_non_linearizable_answer},
     },
-    words::{DISPLAYED_VALUE_CHARACTERS_MAX, cut},
+    words::{DISPLAYED_VALUE_CHARACTERS_MAX, truncate_with_ellipsis},
 };
 
 /// An event that shows a problem.
@@ -31,10 +31,11 @@ pub(super) fn find_suspect_events(trace: &Trace, order: &[&Event]) -> Vec<Suspec
             invariants.observe(fields).filter(|violation| known.insert(violation.rule))?;
         Some(Finding { event, why: violation.message() })
     });
-    let placed = broken.chain(misfit(trace)).filter_map(|Finding { event, why }| {
-        let at = order.iter().position(|other| other.line == trace.events[event].line)?;
-        Some(Suspect { at, why: cut(&why, DISPLAYED_VALUE_CHARACTERS_MAX) })
-    });
+    let placed =
+        broken.chain(find_non_linearizable_answer(trace)).filter_map(|Finding { event, why }| {
+            let at = order.iter().position(|other| other.line == trace.events[event].line)?;
+            Some(Suspect { at, why: truncate_with_ellipsis(&why, DISPLAYED_VALUE_CHARACTERS_MAX) })
+        });
     let mut found: Vec<Suspect> = placed.collect();
     found.extend(index_of_failure_event(order).map(|at| Suspect { at, why: order[at].label() }));
     found.sort_by_key(|suspect| suspect.at);
@@ -45,7 +46,7 @@ pub(super) fn find_suspect_events(trace: &Trace, order: &[&Event]) -> Vec<Suspec
 
 /// Returns the index of the event that says why the test failed.
 pub(super) fn index_of_failure_event(order: &[&Event]) -> Option<usize> {
-    order
-        .iter()
-        .position(|event| event.topic() == "TEST" && matches!(event.what(), What::Fails { .. }))
+    order.iter().position(|event| {
+        event.topic() == "TEST" && matches!(event.kind(), EventKind::Fails { .. })
+    })
 }

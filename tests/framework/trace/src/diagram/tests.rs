@@ -12,11 +12,11 @@ const HEADER: &str =
     r#"{"trace":1,"part":"2A","test":"TestMine","seed":18446744073709551615,"clock":"virtual"}"#;
 
 fn trace_from_lines(lines: &[String]) -> Trace {
-    Trace::hear(format!("{HEADER}\n{}", lines.join("\n")).as_bytes()).expect("a trace")
+    Trace::from_reader(format!("{HEADER}\n{}", lines.join("\n")).as_bytes()).expect("a trace")
 }
 
 fn page_data_of_trace(trace: &Trace) -> Value {
-    serde_json::from_str(&json(trace, None).expect("data")).expect("JSON")
+    serde_json::from_str(&page_data_as_json(trace, None).expect("data")).expect("JSON")
 }
 
 /// Returns the page's data as its script sees it.

@@ -9,8 +9,8 @@ function drawTerms(pen) {
   for (const { lane, text, left, right } of terms) {
     const pixelWidth = pen.measureText(text).width;
     let from = left;
-    for (const mark of marksDrawn) if (ev.lane[mark.at] === lane && mark.x + MARK > from && mark.x - MARK < from + pixelWidth) from = mark.x + MARK + 2;
-    if (from + pixelWidth < Math.min(right, view.width)) pen.fillText(text, from, middle(lane) + 0.5);
+    for (const mark of marksDrawn) if (ev.lane[mark.at] === lane && mark.x + MARK_SIZE > from && mark.x - MARK_SIZE < from + pixelWidth) from = mark.x + MARK_SIZE + 2;
+    if (from + pixelWidth < Math.min(right, view.width)) pen.fillText(text, from, laneCentreY(lane) + 0.5);
   }
 }
 
@@ -18,7 +18,7 @@ function drawTerms(pen) {
 function drawTextInsideBar(pen, text, left, width, y) {
   pen.fillStyle = colours.ink;
   pen.textAlign = "left";
-  const at = Math.max(left, GUTTER) + 5;
+  const at = Math.max(left, GUTTER_WIDTH) + 5;
   if (at + pen.measureText(text).width < left + width) pen.fillText(text, at, y + 0.5);
 }
 
@@ -33,16 +33,16 @@ function drawCaptions(pen, lane, chosen) {
   const priorityMin = chosen.length > CAPTIONS_MAX / 3 ? TOPICS_BY_PRIORITY.indexOf("SHARD") : 0;
   const eventsToLabel = chosen.filter((at) => rank[ev.topic[at]] >= priorityMin);
   for (const at of eventsToLabel.sort((one, other) => rank[ev.topic[other]] - rank[ev.topic[one]])) {
-    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width, mark = x(place(at)) - 3;
+    const text = strings[ev.label[at]], pixelWidth = pen.measureText(text).width, mark = x(positionOfEvent(at)) - 3;
     // Put the label to the right of its mark, or else to the left. At the right edge, shift it into
     // view.
     const starts = [mark < view.width ? Math.min(mark, view.width - pixelWidth - 5) : mark, mark + 6 - pixelWidth];
-    const isFree = (left, spans) => left > GUTTER - pixelWidth && spans.every(([from, to]) => left + pixelWidth + 5 < from || left - 5 > to);
+    const isFree = (left, spans) => left > GUTTER_WIDTH - pixelWidth && spans.every(([from, to]) => left + pixelWidth + 5 < from || left - 5 > to);
     const left = starts.find((start) => taken.some((spans) => isFree(start, spans)));
     if (left === undefined) continue;
     const row = taken.findIndex((spans) => isFree(left, spans));
     taken[row].push([left, left + pixelWidth]);
-    drawMarkCaption(pen, text, left, left + pixelWidth, middle(lane) + lines[row], topicColour(topicOf(at)));
+    drawMarkCaption(pen, text, left, left + pixelWidth, laneCentreY(lane) + lines[row], topicColour(topicOf(at)));
   }
   pen.font = FONT;
 }

@@ -6,7 +6,7 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
 };
 
-use crate::{Event, Name, What, row::FoldingEffect};
+use crate::{Event, EventKind, Name, row::FoldingEffect};
 
 /// The fields that are ignored when deciding whether one event repeats another: the time, counters
 /// that grow with each repetition, and the server's state, whose changes have their own events. The
@@ -72,8 +72,8 @@ impl EventClassifier {
 
     fn effect_on_folding(&mut self, event: &Event) -> FoldingEffect {
         let is_routine =
-            matches!(event.what(), What::Stores { .. }) && self.log_has_only_grown(event);
-        if is_routine { FoldingEffect::Routine } else { event.row().effect }
+            matches!(event.kind(), EventKind::Stores { .. }) && self.log_has_only_grown(event);
+        if is_routine { FoldingEffect::Routine } else { event.presentation().effect }
     }
 
     /// Returns whether a follower's log has only grown. Growth is routine until something is

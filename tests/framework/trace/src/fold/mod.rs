@@ -32,7 +32,7 @@ pub enum Row {
 
 impl Row {
     /// Returns the index of the row's first event.
-    pub fn first(&self) -> usize {
+    pub fn first_event_index(&self) -> usize {
         match self {
             Row::Event(index) => *index,
             Row::Folded(folded) => folded.events.first().copied().unwrap_or(0),
@@ -51,7 +51,7 @@ pub struct Folded {
 
 /// Returns rows for all events that `shows` accepts, with repeated events folded. Events whose
 /// indexes are in `keys` are never folded. `events` must be in time order.
-pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -> Vec<Row> {
+pub fn fold_events(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -> Vec<Row> {
     let (mut folding, mut kinds) = (FoldingState::default(), EventClassifier::default());
     for (index, event) in events.iter().enumerate() {
         let (effect, kind) = kinds.classify(event);
@@ -63,7 +63,7 @@ pub fn rows(events: &[&Event], keys: &[usize], shows: impl Fn(&Event) -> bool) -
     folding.rows
 }
 
-/// The state of [`rows`] while it goes through the events.
+/// The state of [`fold_events`] while it goes through the events.
 #[derive(Default)]
 struct FoldingState {
     rows: Vec<Row>,

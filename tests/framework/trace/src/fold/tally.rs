@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Event, Name, TOPICS, seconds, table::group_events_by};
+use crate::{Event, Name, TOPICS, format_micros_as_seconds, table::group_events_by};
 
 /// Fewer repetitions than this are not folded.
 const REPETITIONS_MIN: usize = 3;
@@ -29,11 +29,12 @@ pub(super) fn summarize_repeated_events(events: &[&Event]) -> Option<String> {
         .iter()
         .filter_map(|topic| by_topic.get(topic))
         .flat_map(|events| group_events_by(events, Event::name).into_values());
-    let parts: Vec<String> = of_rows.flat_map(|events| events[0].row().tally.0(&events)).collect();
+    let parts: Vec<String> =
+        of_rows.flat_map(|events| events[0].presentation().tally.0(&events)).collect();
     let colon = if parts.is_empty() { "" } else { ": " };
     Some(format!(
         "{}, {} events that repeat earlier ones{colon}{}",
-        seconds(micros),
+        format_micros_as_seconds(micros),
         events.len(),
         parts.join("; ")
     ))

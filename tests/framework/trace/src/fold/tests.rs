@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Folded, Row, rows};
+use super::{Folded, Row, fold_events};
 use crate::Event;
 
 fn events_from_json(list: &[Value]) -> Vec<Event> {
@@ -15,7 +15,7 @@ fn events_from_json(list: &[Value]) -> Vec<Event> {
 }
 
 fn fold_into_rows(list: &[Value]) -> Vec<Row> {
-    rows(&events_from_json(list).iter().collect::<Vec<_>>(), &[], |_| true)
+    fold_events(&events_from_json(list).iter().collect::<Vec<_>>(), &[], |_| true)
 }
 
 /// A failed election: one candidate, one refusal.
@@ -97,7 +97,7 @@ fn folding_starts_again_after_progress() {
         |from: u64| (from..from + 4).flat_map(|n| failed_election_events(n * 300_000, 1, n, 1));
     let list: Vec<Value> = rounds(0).chain([step]).chain(rounds(20)).collect();
     let all = events_from_json(&list);
-    let shown = rows(&all.iter().collect::<Vec<_>>(), &[], |event| event.topic() == "VOTE");
+    let shown = fold_events(&all.iter().collect::<Vec<_>>(), &[], |event| event.topic() == "VOTE");
     assert_eq!(folded_rows(&shown).len(), 2, "{shown:?}");
     assert_eq!(shown.iter().filter(|row| matches!(row, Row::Event(_))).count(), 4, "{shown:?}");
 }
@@ -130,7 +130,7 @@ fn a_key_event_is_never_folded() {
     let list: Vec<Value> =
         (0..10).flat_map(|round| failed_election_events(round * 300_000, 1, round, 1)).collect();
     let all = events_from_json(&list);
-    let rows = rows(&all.iter().collect::<Vec<_>>(), &[11], |_| true);
+    let rows = fold_events(&all.iter().collect::<Vec<_>>(), &[11], |_| true);
     assert_eq!(rows.iter().filter(|row| **row == Row::Event(11)).count(), 1, "{rows:?}");
     assert_eq!(event_indices(&rows), (0..20).collect::<Vec<_>>());
 }
@@ -163,6 +163,6 @@ fn the_start_of_all_servers_is_folded_into_one_line() {
     assert_eq!(folded_rows(&rows)[0].text, "5 events: 0, 1 start, 1 not connected");
     assert_eq!(rows[1..], [5, 6, 7, 8, 9].map(Row::Event));
     let all = events_from_json(&["0", "1", "2"].map(|name| server(0, "TERM", "comes up", name)));
-    let folded_as = super::rows(&all.iter().collect::<Vec<_>>(), &[], |_| true);
+    let folded_as = super::fold_events(&all.iter().collect::<Vec<_>>(), &[], |_| true);
     assert_eq!(folded_rows(&folded_as)[0].text, "3 events: 0, 1, 2 start");
 }

@@ -5,7 +5,10 @@ use std::borrow::Cow;
 use rustc_hash::FxHashMap;
 
 use super::{Line, Moment, contents};
-use crate::{Messages, Name, Trace, VALUE_CHARACTERS, What, cut, gid_of, seconds, table};
+use crate::{
+    EventKind, Messages, Name, RECORDED_VALUE_CHARACTERS_MAX, Trace, format_micros_as_seconds,
+    gid_of, table, truncate_with_ellipsis,
+};
 
 /// A request field whose name contains one of these strings is assumed to only route the request,
 /// so it may change between the attempts of one call.
@@ -83,7 +86,7 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     let mut whole = whole_values(trace);
     let mut text = |event: usize, end| match whole.remove(&event) {
         Some(text) => (Cow::Owned(text), true),
-        None => (Cow::Borrowed(end), str::chars(end).count() < VALUE_CHARACTERS),
+        None => (Cow::Borrowed(end), str::chars(end).count() < RECORDED_VALUE_CHARACTERS_MAX),
     };
     let (mut calls, messages) = (Vec::<Call<'_>>::new(), Messages::new(&trace.events));
     let (mut open, mut numbers) = (FxHashMap::default(), FxHashMap::default());
@@ -95,8 +98,8 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
     let says = |event: usize| trace.events[event].text(Name::Says).unwrap_or_default();
     for (event, fields) in trace.events.iter().enumerate() {
         let at = moment(event);
-        match fields.what() {
-            What::Calls { client, op, key, value } => {
+        match fields.kind() {
+            EventKind::Calls { client, op, key, value } => {
                 let number = *numbers.entry(client).and_modify(|number| *number += 1).or_insert(1);
                 open.insert(client, calls.len());
                 let ((value, is_whole), attempts) = (text(event, value), Vec::new());
@@ -112,7 +115,7 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
                     answer: None,
                 });
             }
-            What::IsAnswered { client, output, .. } => {
+            EventKind::IsAnswered { client, output, .. } => {
                 if let Some(call) = open.remove(client) {
                     let (output, is_whole) = text(event, output);
                     calls[call].is_whole &= is_whole;
@@ -120,10 +123,12 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
                 }
             }
             // If there are groups, a server outside all of them is a controller.
-            What::Sends { call: id, from, to, bytes, .. }
+            EventKind::Sends { call: id, from, to, bytes, .. }
                 if !has_groups || gid_of(to).is_some() =>
             {
-                let (Some(&call), Some(message)) = (open.get(from), messages.of(fields)) else {
+                let (Some(&call), Some(message)) =
+                    (open.get(from), messages.message_of_event(fields))
+                else {
                     continue;
                 };
                 // The reply to a duplicate may leave after the client has got the first reply.
@@ -143,7 +148,7 @@ pub(super) fn of(trace: &Trace) -> Vec<Call<'_>> {
                     is_duplicated: message.is_duplicated,
                 });
             }
-            What::Delivers { call: id } => {
+            EventKind::Delivers { call: id } => {
                 if let Some(&(call, attempt)) = attempts.get(&id) {
                     calls[call].attempts[attempt].delivered.get_or_insert(at);
                 }
@@ -161,7 +166,7 @@ impl<'a> Call<'a> {
 
     /// Formats the operation, with the beginning of a long value.
     pub(super) fn operation(&self) -> String {
-        table::operation(self.op, self.key, &cut(&self.value, 24))
+        table::format_operation(self.op, self.key, &truncate_with_ellipsis(&self.value, 24))
     }
 
     /// Returns the attempt whose reply completed the call. Returns `None` if the call is pending,
@@ -226,7 +231,7 @@ impl<'a> Call<'a> {
 
     /// Returns the lines for the call, its unsuccessful attempts and its answer.
     pub(super) fn lines(&self) -> Vec<Line> {
-        let operation = table::operation(self.op, self.key, last_characters(&self.value));
+        let operation = table::format_operation(self.op, self.key, last_characters(&self.value));
         let mut lines = vec![Line::at(
             self.at,
             format!("{} calls {operation}, its call {}", self.client, self.number),
@@ -253,7 +258,7 @@ impl<'a> Call<'a> {
         let parts: Vec<String> = parts.map(|(count, what)| format!("{count} {what}")).collect();
         let until = match attempts.len() {
             1 => String::new(),
-            _ => format!(" until {}", seconds(last.at.micros)),
+            _ => format!(" until {}", format_micros_as_seconds(last.at.micros)),
         };
         Line::at(first.at, format!("{} asks {target}{until}: {}", self.client, parts.join(", ")))
     }
@@ -261,14 +266,18 @@ impl<'a> Call<'a> {
     /// Returns the history line that shows the call's result and which server sent it.
     pub(super) fn answered(&self, answer: &Answer<'_>) -> Line {
         let by = self.answered_by().map_or(String::new(), |server| format!(" by {server}"));
-        let result = table::result(self.op, self.key, last_characters(&answer.output));
+        let result =
+            table::format_operation_with_result(self.op, self.key, last_characters(&answer.output));
         Line::at(answer.at, format!("{} is answered{by}: {result}", self.client))
     }
 }
 
-/// Returns the last `VALUE_CHARACTERS` characters of a value, which is as much as an event records.
+/// Returns the last `RECORDED_VALUE_CHARACTERS_MAX` characters of a value, which is as much as an
+/// event records.
 fn last_characters(text: &str) -> &str {
-    text.char_indices().nth_back(VALUE_CHARACTERS - 1).map_or(text, |(at, _)| &text[at..])
+    text.char_indices()
+        .nth_back(RECORDED_VALUE_CHARACTERS_MAX - 1)
+        .map_or(text, |(at, _)| &text[at..])
 }
 
 /// Formats fields as the trace does, such as `` `client=7 seq=2` ``.

@@ -1,7 +1,7 @@
 //! Finds the key that a failure is about.
 
 use super::Subject;
-use crate::{Trace, What};
+use crate::{EventKind, Trace};
 
 /// The prefix of a failure that names a write that was applied too often.
 const EXACTLY_ONCE: &str = "Exactly once ";
@@ -12,17 +12,19 @@ const LINEARIZABILITY: &str = "Linearizability ";
 /// the key that a client has just read, or else the key for which a client has waited longest.
 pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
     let event = trace.events.get(index)?;
-    match event.what() {
-        What::Calls { key, .. } | What::IsAnswered { key, .. } => {
+    match event.kind() {
+        EventKind::Calls { key, .. } | EventKind::IsAnswered { key, .. } => {
             Some(Subject::Key(key.to_owned()))
         }
-        What::Serves { shard, .. } | What::Moves { shard, .. } => Some(Subject::Shard(shard)),
-        What::Fails { why, .. } => {
+        EventKind::Serves { shard, .. } | EventKind::Moves { shard, .. } => {
+            Some(Subject::Shard(shard))
+        }
+        EventKind::Fails { why, .. } => {
             let before = &trace.events[..index];
             let read = before.iter().rev().take_while(|earlier| earlier.micros() == event.micros());
             let read =
-                read.filter(|_| is_about_a_value(why)).find_map(|earlier| match earlier.what() {
-                    What::IsAnswered { key, .. } => Some(key),
+                read.filter(|_| is_about_a_value(why)).find_map(|earlier| match earlier.kind() {
+                    EventKind::IsAnswered { key, .. } => Some(key),
                     _ => None,
                 });
             read.or_else(|| longest_pending_key(trace, index))
@@ -36,9 +38,9 @@ pub fn by(trace: &Trace, index: usize) -> Option<Subject> {
 fn longest_pending_key(trace: &Trace, index: usize) -> Option<&str> {
     let mut open: Vec<(&str, &str)> = Vec::new();
     for event in &trace.events[..index] {
-        match event.what() {
-            What::Calls { client, key, .. } => open.push((client, key)),
-            What::IsAnswered { client, .. } => open.retain(|(other, _)| *other != client),
+        match event.kind() {
+            EventKind::Calls { client, key, .. } => open.push((client, key)),
+            EventKind::IsAnswered { client, .. } => open.retain(|(other, _)| *other != client),
             _ => {}
         }
     }

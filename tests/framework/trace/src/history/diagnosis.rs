@@ -10,7 +10,7 @@ use super::{
     evidence::{Evidence, Findings, server_name},
     wrong_read::{self, Fault},
 };
-use crate::{Trace, What, gid_of, invariants::suspect, seconds};
+use crate::{EventKind, Trace, format_micros_as_seconds, gid_of, invariants::suspect};
 
 /// The maximum number of lines of evidence.
 const EVIDENCE_MAX: usize = 11;
@@ -34,7 +34,7 @@ impl fmt::Display for Diagnosis {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}:", self.summary)?;
         for line in &self.evidence {
-            writeln!(f, "{:>11}  {}", seconds(line.micros), line.text)?;
+            writeln!(f, "{:>11}  {}", format_micros_as_seconds(line.micros), line.text)?;
         }
         writeln!(f, "cause: {}", self.cause.as_deref().unwrap_or(Self::UNKNOWN))
     }
@@ -66,8 +66,8 @@ impl Diagnosis {
 /// storage that has grown too large.
 pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     let (event, why, file) =
-        trace.events.iter().enumerate().find_map(|(at, event)| match event.what() {
-            What::Fails { why, file, .. } => Some((at, why, file)),
+        trace.events.iter().enumerate().find_map(|(at, event)| match event.kind() {
+            EventKind::Fails { why, file, .. } => Some((at, why, file)),
             _ => None,
         })?;
     let end = Moment { event, micros: trace.events[event].micros() };
@@ -96,7 +96,7 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     if says(&["in minority completed"]) {
         return evidence.answered_alone(if says(&["Get"]) { "Get" } else { "Put" });
     }
-    let misfit = suspect::misfit(trace).map(|found| found.event);
+    let misfit = suspect::find_non_linearizable_answer(trace).map(|found| found.event);
     let reads = evidence.calls.iter().filter(|call| {
         let is_checked = |at: Moment| misfit.map_or(at.micros == end.micros, |bad| bad == at.event);
         call.op == "Get" && call.answer.as_ref().is_some_and(|answer| is_checked(answer.at))
@@ -112,7 +112,9 @@ pub fn diagnose(trace: &Trace) -> Option<Diagnosis> {
     };
     // The causes that a diagnosis gives assume a correct Raft, so omit the cause if the failure
     // also reports an earlier Raft violation.
-    diagnosis.cause.take_if(|_| why.lines().any(|line| line.starts_with(Failure::EARLIER)));
+    diagnosis
+        .cause
+        .take_if(|_| why.lines().any(|line| line.starts_with(Failure::EARLIER_WARNING_PREFIX)));
     Some(diagnosis)
 }
 

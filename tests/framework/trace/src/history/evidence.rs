@@ -13,7 +13,7 @@ use super::{
         Contents, Entry, Log, Snapshot, contains, contains_string, encoded_number, group_of,
     },
 };
-use crate::{Message, Messages, Trace, What, cut, gid_of};
+use crate::{EventKind, Message, Messages, Trace, gid_of, truncate_with_ellipsis};
 
 /// How much larger than a client's request its log entry may be.
 pub(super) const ENTRY_OVERHEAD_MAX: usize = 64;
@@ -251,7 +251,7 @@ impl<'a> Evidence<'a> {
         for (event, fields) in self.trace.events.iter().enumerate() {
             if fields.topic() == "CRASH"
                 && fields.server() == server
-                && fields.what() == What::Starts
+                && fields.kind() == EventKind::Starts
             {
                 let snapshot =
                     self.snapshots_of(server).rfind(|snapshot| snapshot.at.event < event);
@@ -369,5 +369,5 @@ pub(super) fn snapshot_name(snapshot: &Snapshot<'_>) -> String {
 
 /// Shortens the text of a message and puts it in backticks.
 pub(super) fn shown(text: &str) -> String {
-    format!("`{}`", cut(text, SHOWN))
+    format!("`{}`", truncate_with_ellipsis(text, SHOWN))
 }

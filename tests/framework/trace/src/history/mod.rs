@@ -36,7 +36,7 @@ use calls::Call;
 pub use diagnosis::{Diagnosis, diagnose};
 use shards::Shards;
 
-use crate::{Event, Name, Trace, What, gid_of, invariants::suspect};
+use crate::{Event, EventKind, Name, Trace, gid_of, invariants::suspect};
 
 /// A point in a run: the index of an event, and its time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -202,7 +202,7 @@ pub struct Way {
 /// Returns the history up to the first bad event, if that event is about a key or a shard of Lab
 /// 4B. [`shortened`] limits it to `most` lines.
 pub fn way(trace: &Trace, most: usize) -> Option<Way> {
-    let found = suspect::first_bad(trace)?;
+    let found = suspect::find_first_bad_event(trace)?;
     let subject = concerned::by(trace, found.event)?;
     let history = History::new(trace);
     let lines = history.lines(&subject);
@@ -222,5 +222,5 @@ pub fn cause(trace: &Trace) -> String {
 fn is_step(event: &Event, shard: u64) -> bool {
     event.topic() == "SHARD"
         && event.number(Name::Shard) == Some(shard)
-        && !matches!(event.what(), What::Serves { .. } | What::Carries { .. })
+        && !matches!(event.kind(), EventKind::Serves { .. } | EventKind::Carries { .. })
 }

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, ops::Range};
 
 use super::{Line, Moment};
-use crate::{Trace, What, gid_of};
+use crate::{EventKind, Trace, gid_of};
 
 /// The course's number of shards, which is assumed if there is no configuration.
 const DEFAULT_SHARD_COUNT: usize = 10;
@@ -50,19 +50,19 @@ impl<'a> Shards<'a> {
             trace.events.iter().enumerate().filter(|(_, event)| event.topic() == "SHARD")
         {
             let (micros, server) = (fields.micros(), fields.server());
-            match fields.what() {
-                What::Configuration { num, shards: owners, .. } => {
+            match fields.kind() {
+                EventKind::Configuration { num, shards: owners, .. } => {
                     shards.configurations.entry(num).or_insert(Configuration {
                         micros,
                         event,
                         owners,
                     });
                 }
-                What::Hears { num } => {
+                EventKind::Hears { num } => {
                     let gid = gid_of(server).unwrap_or(0);
                     shards.heard.entry((gid, num)).or_insert((micros, event, server));
                 }
-                What::Carries { to, shard, keys, .. } => {
+                EventKind::Carries { to, shard, keys, .. } => {
                     shards.carried.push(ShardMessage {
                         micros,
                         event,

@@ -62,7 +62,7 @@ fn trace(events: &[Value]) -> Trace {
     };
     let text =
         [header.to_line(), events.iter().map(event).collect::<String>().into_bytes()].concat();
-    Trace::hear(&text[..]).expect("the trace has a header")
+    Trace::from_reader(&text[..]).expect("the trace has a header")
 }
 
 /// Asserts that `text` contains each of `parts`.

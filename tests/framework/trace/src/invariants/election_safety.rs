@@ -10,7 +10,7 @@ use super::{
     tables::Table,
     violation,
 };
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "Election Safety (Figure 3, §5.2)";
 
@@ -50,7 +50,8 @@ impl ElectionSafety {
 
     /// Checks a granted vote.
     pub(super) fn check_vote(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
-        let What::Votes { candidate, candidate_term: term, vote_granted: true, .. } = state.what
+        let EventKind::Votes { candidate, candidate_term: term, vote_granted: true, .. } =
+            state.what
         else {
             return None;
         };

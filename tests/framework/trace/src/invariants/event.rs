@@ -1,7 +1,7 @@
 //! An event as the checks see it.
 
 use super::tables::Table;
-use crate::{Fields, Name, What};
+use crate::{EventKind, Fields, Name};
 
 /// Identifies a server by numbers instead of its name, so that the checks need not compare strings
 /// for every event.
@@ -54,7 +54,7 @@ pub(super) struct ReportedState<'a> {
     pub(super) who: ServerIndex,
     pub(super) server: &'a str,
     pub(super) topic: &'a str,
-    pub(super) what: What<'a>,
+    pub(super) what: EventKind<'a>,
     /// Which incarnation of the server this is, if the event says so.
     pub(super) incarnation: Option<u64>,
     pub(super) term: u64,
@@ -75,7 +75,7 @@ impl<'a> ReportedState<'a> {
             who: names.index_of(server),
             server,
             topic: event.text(Name::Topic)?,
-            what: What::of(event),
+            what: EventKind::from_event(event),
             incarnation: event.number(Name::Incarnation),
             term: event.number(Name::Term)?,
             is_leader: event.text(Name::Role) == Some("leader"),

@@ -5,7 +5,7 @@
 //! clients appended it, a command was applied twice.
 
 use super::{Violation, tables::Table, violation};
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "Exactly once (Lab 3, §8)";
 
@@ -29,8 +29,9 @@ struct KeyState {
 }
 
 impl ExactlyOnceCheck {
-    pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
-        let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
+    pub(super) fn observe(&mut self, what: &EventKind<'_>) -> Option<Violation> {
+        let (EventKind::Calls { key: name, .. } | EventKind::IsAnswered { key: name, .. }) = *what
+        else {
             return None;
         };
         // Calls to a state machine that is not a key/value store have no key, and are not checked.
@@ -42,8 +43,8 @@ impl ExactlyOnceCheck {
         }
         let key = self.keys.get_mut(name)?;
         let mark = match *what {
-            What::IsAnswered { output, .. } => key.find_duplicated_append(output)?,
-            What::Calls { value, .. } if is_append_mark(value) => {
+            EventKind::IsAnswered { output, .. } => key.find_duplicated_append(output)?,
+            EventKind::Calls { value, .. } if is_append_mark(value) => {
                 *key.asked.entry(value.to_owned()).or_default() += 1;
                 return None;
             }

@@ -7,7 +7,7 @@
 //! test.
 
 use super::{Violation, tables::Table, violation};
-use crate::{VALUE_CHARACTERS, What};
+use crate::{EventKind, RECORDED_VALUE_CHARACTERS_MAX};
 
 const RULE: &str = "Linearizability (Lab 3, §8)";
 /// The number of characters of a value that a failure message shows.
@@ -43,8 +43,9 @@ struct KeyState {
 }
 
 impl StaleReadCheck {
-    pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
-        let (What::Calls { key: name, .. } | What::IsAnswered { key: name, .. }) = *what else {
+    pub(super) fn observe(&mut self, what: &EventKind<'_>) -> Option<Violation> {
+        let (EventKind::Calls { key: name, .. } | EventKind::IsAnswered { key: name, .. }) = *what
+        else {
             return None;
         };
         // Calls to a state machine that is not a key/value store have no key, and are not checked.
@@ -59,11 +60,13 @@ impl StaleReadCheck {
         }
         let key = self.keys.get_mut(name)?;
         let wrong = match *what {
-            What::Calls { client, op, value, .. } => {
+            EventKind::Calls { client, op, value, .. } => {
                 key.record_call(client, op, value);
                 return None;
             }
-            What::IsAnswered { client, op, output, .. } => key.check_answer(client, op, output)?,
+            EventKind::IsAnswered { client, op, output, .. } => {
+                key.check_answer(client, op, output)?
+            }
             _ => return None,
         };
         violation!("a read of key {name:?} {wrong}")
@@ -117,10 +120,12 @@ impl KeyState {
             return None;
         };
         // A trace keeps only the end of a long value.
-        if value == output || value.ends_with(output) && output.len() >= VALUE_CHARACTERS {
+        if value == output
+            || value.ends_with(output) && output.len() >= RECORDED_VALUE_CHARACTERS_MAX
+        {
             return None;
         }
-        let shown = |text: &str| crate::cut(text, SHOWN_CHARACTERS_MAX);
+        let shown = |text: &str| crate::truncate_with_ellipsis(text, SHOWN_CHARACTERS_MAX);
         if let Some(missing) = missing_part_of_value(value, &self.starts, output).map(shown) {
             return Some(format!(
                 "has returned a value without {missing:?}, which was written before the read began"

@@ -5,7 +5,7 @@
 //! the election restriction that ensures the property (§5.4.1).
 
 use super::{Violation, event::ReportedState, state_machine_safety::StateMachineSafety, violation};
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "Leader Completeness (Figure 3, §5.4)";
 
@@ -34,7 +34,7 @@ pub(super) fn check_new_leaders_log(
 
 /// Checks a granted vote.
 pub(super) fn check_granted_vote(state: &ReportedState<'_>) -> Option<Violation> {
-    let What::Votes {
+    let EventKind::Votes {
         candidate,
         candidate_last_index,
         candidate_last_term,

@@ -11,7 +11,7 @@ use super::{
     tables::Table,
     violation,
 };
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "Log Matching (Figure 3, §5.3)";
 
@@ -29,7 +29,7 @@ impl LogMatching {
         }
         // Unchanged entries have already been compared.
         let changed_from = match state.what {
-            What::Appends { index: from } | What::Stores { from, .. } => from,
+            EventKind::Appends { index: from } | EventKind::Stores { from, .. } => from,
             _ => 0,
         };
         let mut previous = None;

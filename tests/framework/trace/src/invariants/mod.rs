@@ -6,8 +6,8 @@
 //! two sources:
 //!
 //! * **What any solution shows** through the labs' interface and in the harness: terms and roles
-//!   ([`Invariants::state`]), what appliers deliver, and what clients receive. These checks also
-//!   work for code that emits no events.
+//!   ([`Invariants::check_reported_state`]), what appliers deliver, and what clients receive. These
+//!   checks also work for code that emits no events.
 //! * **What the reference solution reports** in the events of `raft`, `shardkv` and `tests`, which
 //!   also make up a trace: votes, logs, commits and saves. These checks do not apply to a solution
 //!   that emits no such events.
@@ -54,7 +54,7 @@ mod tests;
 
 use event::{ReportedState, ServerNames};
 
-use crate::{Fields, Name, What};
+use crate::{EventKind, Fields, Name};
 pub use state_machine_safety::RULE as STATE_MACHINE_SAFETY;
 use tables::PerServer;
 
@@ -89,7 +89,7 @@ pub fn is_checked(topic: &str) -> bool {
 }
 
 /// Returns how many saves a server's storage has observed.
-pub type Saves = std::sync::Arc<dyn Fn() -> Seen + Send + Sync>;
+pub type SaveCountReader = std::sync::Arc<dyn Fn() -> Seen + Send + Sync>;
 
 /// The saves that a server's storage has observed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -133,16 +133,16 @@ impl Invariants {
     pub fn observe(&mut self, event: &dyn Fields) -> Option<Violation> {
         match event.text(Name::Topic)? {
             "CLIENT" => {
-                let what = What::of(event);
+                let what = EventKind::from_event(event);
                 let (doubled, old) =
                     (self.exactly_once.observe(&what), self.fresh_reads.observe(&what));
                 return doubled.or(old);
             }
-            "SHARD" => return self.one_owner.observe(&What::of(event)),
-            "CRASH" if What::of(event) == What::NewDisk => {
+            "SHARD" => return self.one_owner.observe(&EventKind::from_event(event)),
+            "CRASH" if EventKind::from_event(event) == EventKind::NewDisk => {
                 self.record_disk_replacement(event.text(Name::Server)?)
             }
-            "CRASH" if What::of(event) == What::Removed => {
+            "CRASH" if EventKind::from_event(event) == EventKind::Removed => {
                 self.names.forget(event.text(Name::Server)?);
             }
             "CRASH" => return self.handle_crash_event(event),
@@ -166,7 +166,12 @@ impl Invariants {
     }
 
     /// Checks the state that a server reports through the labs' `GetState`.
-    pub fn state(&mut self, server: &str, term: u64, is_leader: bool) -> Option<Violation> {
+    pub fn check_reported_state(
+        &mut self,
+        server: &str,
+        term: u64,
+        is_leader: bool,
+    ) -> Option<Violation> {
         let who = self.names.index_of(server);
         self.monotonic
             .record_term(&who, server, term)
@@ -176,12 +181,12 @@ impl Invariants {
     /// Records that `get_state` on `server` has reported it as the leader of `term`. Returns a
     /// violation if `get_state` has reported another leader for that term. This check uses only the
     /// interface that the lab requires, and no events.
-    pub fn confirmed_leader(&mut self, server: &str, term: u64) -> Option<Violation> {
+    pub fn check_confirmed_leader(&mut self, server: &str, term: u64) -> Option<Violation> {
         self.confirmed_leaders.check_leader(&self.names.index_of(server), server, term)
     }
 
     /// Registers the storage that `server` uses from now on.
-    pub fn storage(&mut self, server: &str, saves: Saves) {
+    pub fn register_storage(&mut self, server: &str, saves: SaveCountReader) {
         let who = self.names.index_of(server);
         self.persisted.register_storage(&who, saves);
     }
@@ -193,7 +198,7 @@ impl Invariants {
 
     /// Checks an event in which a server is elected leader. Other events are ignored.
     fn check_elected_leader(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
-        let What::Leads { last_log_index } = state.what else { return None };
+        let EventKind::Leads { last_log_index } = state.what else { return None };
         self.election_safety.check_leader(&state.who, state.server, state.term).or_else(|| {
             leader_completeness::check_new_leaders_log(state, last_log_index, &self.committed)
         })
@@ -221,7 +226,7 @@ impl Invariants {
         }
         self.leader_append_only.record_crash(&who);
         self.committed.record_crash(&who);
-        if What::of(event) != What::Crashes {
+        if EventKind::from_event(event) != EventKind::Crashes {
             return None;
         }
         self.monotonic.note_crash(&who);
@@ -242,7 +247,7 @@ impl Invariants {
     /// keep running for a while, but it is cut off from the network and storage.
     fn is_from_current_incarnation(&mut self, state: &ReportedState<'_>) -> bool {
         let Some(incarnation) = state.incarnation else { return true };
-        if state.what == What::ComesUp {
+        if state.what == EventKind::ComesUp {
             self.incarnations.insert(state.who.server, incarnation);
         }
         self.incarnations.get(state.who.server).copied().unwrap_or(0) == incarnation

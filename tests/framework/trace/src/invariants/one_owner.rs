@@ -5,7 +5,7 @@
 //! configuration at that time.
 
 use super::{Violation, tables::Table, violation};
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "One owner per shard and configuration (Lab 4B)";
 
@@ -16,8 +16,8 @@ pub(super) struct OneOwnerPerShardCheck {
 }
 
 impl OneOwnerPerShardCheck {
-    pub(super) fn observe(&mut self, what: &What<'_>) -> Option<Violation> {
-        let What::Serves { gid, num, shard, owner } = *what else { return None };
+    pub(super) fn observe(&mut self, what: &EventKind<'_>) -> Option<Violation> {
+        let EventKind::Serves { gid, num, shard, owner } = *what else { return None };
         if gid != owner {
             return violation!(
                 "group {gid} serves shard {shard}, which configuration {num} assigns to group {owner}"

@@ -5,13 +5,13 @@
 //! entry that it covers.
 
 use super::{Violation, event::ReportedState, violation};
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "No commit of an older term by counting (Figure 8, §5.4.2)";
 
 /// Checks a leader's commit.
 pub(super) fn check_commit_is_of_own_term(state: &ReportedState<'_>) -> Option<Violation> {
-    let What::Commits { index, entry_term } = state.what else { return None };
+    let EventKind::Commits { index, entry_term } = state.what else { return None };
     let (server, term) = (state.server, state.term);
     if entry_term >= term {
         return None;

@@ -14,12 +14,12 @@
 use std::collections::VecDeque;
 
 use super::{
-    Saves, Violation,
+    SaveCountReader, Violation,
     event::{ReportedState, ServerIndex},
     tables::PerServer,
     violation,
 };
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "Persisted before answered (Figure 2, §5.1)";
 const MAJORITY_RULE: &str = "A majority decides (§5.2, §5.3)";
@@ -35,7 +35,7 @@ pub(super) struct SavedState {
 /// What is known about one server's storage.
 struct Storage {
     group: usize,
-    saves: Saves,
+    saves: SaveCountReader,
     /// The saves that the server has announced in events, but that are not yet known to be durable.
     /// Each comes with the number of saves that the storage had observed when it was announced.
     announced: VecDeque<(u64, SavedState)>,
@@ -76,7 +76,7 @@ pub(super) struct PersistenceCheck {
 
 impl PersistenceCheck {
     /// Registers a server's storage, or a copy that replaces it.
-    pub(super) fn register_storage(&mut self, who: &ServerIndex, saves: Saves) {
+    pub(super) fn register_storage(&mut self, who: &ServerIndex, saves: SaveCountReader) {
         match self.storages.get_mut(who.server) {
             Some(storage) => {
                 // Saves that the old storage has not observed are lost.
@@ -151,9 +151,9 @@ impl PersistenceCheck {
         }
         match state.what {
             // In a recorded run, a crash may have come between the announcement and the save.
-            What::ComesUp if !self.is_recorded => self.check_restart(state),
-            What::Leads { .. } => self.check_votes_are_saved(state),
-            What::Commits { index, .. } => self.check_committed_entry_is_saved(state, index),
+            EventKind::ComesUp if !self.is_recorded => self.check_restart(state),
+            EventKind::Leads { .. } => self.check_votes_are_saved(state),
+            EventKind::Commits { index, .. } => self.check_committed_entry_is_saved(state, index),
             _ => None,
         }
     }

@@ -10,7 +10,7 @@ use super::{
     tables::PerServer,
     violation,
 };
-use crate::What;
+use crate::EventKind;
 
 const RULE: &str = "A snapshot covers what is committed, and never goes back (§7)";
 
@@ -22,7 +22,9 @@ pub(super) struct SnapshotCheck {
 
 impl SnapshotCheck {
     pub(super) fn observe(&mut self, state: &ReportedState<'_>) -> Option<Violation> {
-        let (What::TakesSnapshot { index } | What::InstallsSnapshot { index }) = state.what else {
+        let (EventKind::TakesSnapshot { index } | EventKind::InstallsSnapshot { index }) =
+            state.what
+        else {
             return None;
         };
         let ReportedState { server, commit, .. } = *state;

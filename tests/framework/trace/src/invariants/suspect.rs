@@ -10,7 +10,7 @@ use std::sync::{
 
 use protocol::{Clock, Failure};
 
-use crate::{Event, Trace, What, invariants::Invariants};
+use crate::{Event, EventKind, Trace, invariants::Invariants};
 
 /// The prefix of a finding that only repeats the test's failure.
 static TEST_FAILURE_PREFIX: &str = "here the test noticed: ";
@@ -27,28 +27,30 @@ pub struct Finding {
 /// Returns the first event that violates an invariant, or else the first client answer that is not
 /// linearizable, or else the event at which the test failed. Returns `None` if there is no such
 /// event.
-pub fn first_bad(trace: &Trace) -> Option<Finding> {
+pub fn find_first_bad_event(trace: &Trace) -> Option<Finding> {
     let mut invariants = Invariants::default();
     trust_announced_saves(&mut invariants, trace);
     let broken = trace.events.iter().enumerate().find_map(|(event, fields)| {
         let violation = invariants.observe(fields)?;
         Some(Finding { event, why: violation.message() })
     });
-    broken.or_else(|| misfit(trace)).or_else(|| test_failure_finding(trace))
+    broken.or_else(|| find_non_linearizable_answer(trace)).or_else(|| test_failure_finding(trace))
 }
 
 /// If `found` is a test failure that quotes the referee, moves it back to the last event of the
 /// accused server at the time that the referee gives. Returns any other finding unchanged. The
 /// referee ends its line of a failure message with that time (`…, at 1.276 s`), which may be long
 /// before the test noticed.
-pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
+pub fn move_finding_to_cause(trace: &Trace, found: Finding) -> Finding {
     let earlier = || {
         let mut lines = found.why.strip_prefix(TEST_FAILURE_PREFIX)?.lines();
         let first = lines.next()?;
         // Use only a rule that the referee found broken, and not one of its suspicions, because a
         // suspicion does not prove that any event is wrong.
-        let cause =
-            lines.next().and_then(|line| line.strip_prefix(Failure::EARLIER)).unwrap_or(first);
+        let cause = lines
+            .next()
+            .and_then(|line| line.strip_prefix(Failure::EARLIER_WARNING_PREFIX))
+            .unwrap_or(first);
         let seconds: f64 = cause.strip_suffix(" s")?.rsplit_once("), at ")?.1.parse().ok()?;
         // The time is rounded to milliseconds.
         let micros = (seconds * 1e6) as u64 + 500;
@@ -65,9 +67,9 @@ pub fn at_its_cause(trace: &Trace, found: Finding) -> Finding {
 
 /// Returns the answer that makes a history non-linearizable. The test checks the history only at
 /// its end, long after that answer.
-pub fn misfit(trace: &Trace) -> Option<Finding> {
-    let found = trace.events.iter().find_map(|event| match event.what() {
-        What::NotLinearizable { client, op, until, .. } => {
+pub fn find_non_linearizable_answer(trace: &Trace) -> Option<Finding> {
+    let found = trace.events.iter().find_map(|event| match event.kind() {
+        EventKind::NotLinearizable { client, op, until, .. } => {
             Some((format!("client {client}"), op, until))
         }
         _ => None,
@@ -75,7 +77,7 @@ pub fn misfit(trace: &Trace) -> Option<Finding> {
     let (name, op, until) = found?;
     let is_answer = |event: &Event| {
         event.micros() == until
-            && matches!(event.what(), What::IsAnswered { client, .. } if client == name)
+            && matches!(event.kind(), EventKind::IsAnswered { client, .. } if client == name)
     };
     let event = trace.events.iter().position(is_answer)?;
     Some(Finding { event, why: format!("not linearizable: {name}, {op}") })
@@ -92,7 +94,7 @@ fn trust_announced_saves(invariants: &mut Invariants, trace: &Trace) {
     invariants.mark_run_as_recorded();
     for server in trace.servers() {
         let looked_at = AtomicU64::new(0);
-        invariants.storage(
+        invariants.register_storage(
             &server,
             Arc::new(move || (looked_at.fetch_add(1, Ordering::Relaxed) + 1).into()),
         );
@@ -101,8 +103,8 @@ fn trust_announced_saves(invariants: &mut Invariants, trace: &Trace) {
 
 /// Returns the event at which the test failed, as a finding.
 fn test_failure_finding(trace: &Trace) -> Option<Finding> {
-    trace.events.iter().enumerate().find_map(|(event, fields)| match fields.what() {
-        What::Fails { why, .. } => {
+    trace.events.iter().enumerate().find_map(|(event, fields)| match fields.kind() {
+        EventKind::Fails { why, .. } => {
             Some(Finding { event, why: format!("{TEST_FAILURE_PREFIX}{why}") })
         }
         _ => None,

@@ -135,9 +135,9 @@ fn election_safety() {
 #[test]
 fn states_reported_by_servers_are_checked_too() {
     let mut invariants = Invariants::default();
-    assert_eq!(invariants.state("0", 1, true), None);
-    assert_eq!(invariants.state("1", 1, false), None);
-    let violation = invariants.state("1", 1, true).expect("two servers lead term 1");
+    assert_eq!(invariants.check_reported_state("0", 1, true), None);
+    assert_eq!(invariants.check_reported_state("1", 1, false), None);
+    let violation = invariants.check_reported_state("1", 1, true).expect("two servers lead term 1");
     assert!(violation.message().starts_with("Election Safety (Figure 3, §5.2): servers 0 and 1"));
     assert!(
         invariants
@@ -146,7 +146,7 @@ fn states_reported_by_servers_are_checked_too() {
     );
     assert_eq!(invariants.observe(&event(&commit_by_leader_event("2", 3, 0, ""))), None);
     assert_eq!(
-        invariants.state("2", 2, false),
+        invariants.check_reported_state("2", 2, false),
         None,
         "on the real clock, a reported term may be older than the term of the last event"
     );

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{End, Hang, STUCK_AFTER, ShardData, Wait, member};
 use crate::{
-    Message, What, gid_of,
+    EventKind, Message, gid_of,
     history::{
         contents::{Transfer, contains},
         shards::Move,
@@ -82,11 +82,11 @@ impl<'e> Hang<'e> {
             .iter()
             .filter(|event| event.topic() == "CRASH")
         {
-            match event.what() {
-                What::Starts if gid_of(event.server()) == Some(gid) => {
+            match event.kind() {
+                EventKind::Starts if gid_of(event.server()) == Some(gid) => {
                     running.insert(event.server())
                 }
-                What::Crashes => running.remove(event.server()),
+                EventKind::Crashes => running.remove(event.server()),
                 _ => false,
             };
         }

@@ -15,7 +15,7 @@ use super::{
     contents::{Leader, contains, contains_string, group_of},
     evidence::{Evidence, Findings, group_name, server_name, shown},
 };
-use crate::{Message, Name, gid_of, seconds};
+use crate::{Message, Name, format_micros_as_seconds, gid_of};
 
 /// A call that has been pending for this many microseconds counts as stuck.
 const STUCK_AFTER: u64 = 1_000_000;
@@ -196,7 +196,7 @@ impl<'e> Hang<'e> {
             ),
             None => format!(
                 "the clerk keeps retrying, and has got no reply since {}",
-                seconds(self.recently.micros)
+                format_micros_as_seconds(self.recently.micros)
             ),
         });
     }

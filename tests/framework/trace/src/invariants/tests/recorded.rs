@@ -3,7 +3,7 @@
 use protocol::Clock;
 
 use super::*;
-use crate::{Header, Trace, VERSION, invariants::suspect::first_bad};
+use crate::{Header, Trace, VERSION, invariants::suspect::find_first_bad_event};
 
 /// Returns the index of the first bad event and the reason.
 fn first_bad_event(events: &[Value]) -> Option<(usize, String)> {
@@ -21,7 +21,7 @@ fn first_bad_event_on_clock(clock: Clock, events: &[Value]) -> Option<(usize, St
         payloads: Vec::new(),
         broken: Vec::new(),
     };
-    first_bad(&trace).map(|found| (found.event, found.why))
+    find_first_bad_event(&trace).map(|found| (found.event, found.why))
 }
 
 /// A cause is reported in preference to its effects. The trace has two leaders, a wrong answer and

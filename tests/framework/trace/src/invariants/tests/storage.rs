@@ -48,7 +48,7 @@ fn rule_violated_after_more_saves(before: u64, saves: u64, last: Value) -> Optio
     let count = Arc::new(AtomicU64::new(before));
     for server in ["0", "1", "2"] {
         let count = count.clone();
-        invariants.storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
+        invariants.register_storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
     }
     for server in ["1", "2"] {
         assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, "1:4 2:4"))), None);
@@ -63,7 +63,7 @@ fn rule_violated_by_restart(term: u64, voted_for: Option<u64>, log: &str) -> Opt
     let mut invariants = Invariants::default();
     let count = Arc::new(AtomicU64::new(0));
     let shared = count.clone();
-    invariants.storage("0", Arc::new(move || shared.load(Ordering::Relaxed).into()));
+    invariants.register_storage("0", Arc::new(move || shared.load(Ordering::Relaxed).into()));
     let mut saved = save_event("0", 4, 0, "1:4 2:4");
     saved["voted_for"] = json!(1);
     assert_eq!(invariants.observe(&event(&saved)), None);
@@ -114,7 +114,8 @@ fn after_a_crash_on_real_threads_the_restart_state_is_not_checked() {
         let (mut invariants, saves) = (Invariants::default(), Arc::new(AtomicU64::new(0)));
         for server in ["0", "1"] {
             let saves = saves.clone();
-            invariants.storage(server, Arc::new(move || saves.load(Ordering::Relaxed).into()));
+            invariants
+                .register_storage(server, Arc::new(move || saves.load(Ordering::Relaxed).into()));
         }
         assert_eq!(invariants.observe(&event(&save_event("1", 3, 0, ""))), None);
         saves.store(1, Ordering::Relaxed);
@@ -145,8 +146,8 @@ fn an_active_server_must_have_saved_before_it_crashes() {
     let crash = event(&json!({"topic": "CRASH", "event": "crash", "server": "0"}));
     let crashes = |saves: u64, term: u64| {
         let mut invariants = Invariants::default();
-        invariants.storage("0", Arc::new(move || saves.into()));
-        invariants.state("0", term, false);
+        invariants.register_storage("0", Arc::new(move || saves.into()));
+        invariants.check_reported_state("0", term, false);
         Some(invariants.observe(&crash)?.rule)
     };
     assert_eq!(crashes(1, 3), None);
@@ -195,7 +196,7 @@ fn rule_violated_by_election(seen: [Seen; 3]) -> Option<&'static str> {
     for (server, seen) in ["0", "1", "2"].iter().zip(seen) {
         let is_later = is_later.clone();
         let now = move || if is_later.load(Ordering::Relaxed) { seen } else { Seen::from(0) };
-        invariants.storage(server, Arc::new(now));
+        invariants.register_storage(server, Arc::new(now));
     }
     for server in ["1", "2"] {
         assert_eq!(invariants.observe(&event(&save_event(server, 4, 0, ""))), None);
@@ -231,7 +232,7 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
             durable: Some(durable.load(Ordering::Relaxed)),
         };
         let seen = counts.clone();
-        invariants.storage("0", Arc::new(move || storage(&seen)));
+        invariants.register_storage("0", Arc::new(move || storage(&seen)));
         for (saved_term, durable) in [(3, 1), (4, 1)] {
             assert_eq!(invariants.observe(&event(&save_event("0", saved_term, 1, ""))), None);
             counts[0].fetch_add(1, Ordering::Relaxed);
@@ -242,12 +243,12 @@ fn an_unfinished_disk_write_may_survive_a_crash() {
             None,
             "the save of term 5 is announced, but never reaches the disk"
         );
-        assert_eq!(invariants.state("0", 4, false), None);
+        assert_eq!(invariants.check_reported_state("0", 4, false), None);
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
         assert_eq!(invariants.observe(&event(&crash)), None);
-        invariants.storage("0", Arc::new(move || storage(&counts)));
+        invariants.register_storage("0", Arc::new(move || storage(&counts)));
         assert_eq!(
-            invariants.state("0", 3, false),
+            invariants.check_reported_state("0", 3, false),
             None,
             "the server may restart in the last term that was synced to its disk"
         );
@@ -269,7 +270,7 @@ fn a_majority_is_counted_within_one_group() {
             let looked_at = AtomicU64::new(0);
             // The count of saves grows each time that it is queried, so every announced save
             // appears to have completed.
-            invariants.storage(
+            invariants.register_storage(
                 server,
                 Arc::new(move || looked_at.fetch_add(1, Ordering::Relaxed).into()),
             );
@@ -289,7 +290,7 @@ fn a_majority_is_counted_within_one_group() {
 #[test]
 fn a_server_that_announces_no_save_may_restart_in_any_term() {
     let mut invariants = Invariants::default();
-    invariants.storage("0", Arc::new(|| Seen::from(1)));
+    invariants.register_storage("0", Arc::new(|| Seen::from(1)));
     let up =
         raft_event(("TERM", "comes up"), "0", 3, "follower", 0, "1:1", json!({"voted_for": 1}));
     assert_eq!(invariants.observe(&event(&up)), None);
@@ -306,7 +307,7 @@ fn a_vote_binds_a_server_only_once_it_is_on_disk() {
             let saves = saves.load(Ordering::Relaxed);
             Seen { saves, durable: Some(saves.min(durable)) }
         };
-        invariants.storage("0", Arc::new(seen));
+        invariants.register_storage("0", Arc::new(seen));
         let crash = json!({"topic": "CRASH", "event": "crash", "server": "0"});
         let vote = |candidate: u64| granted_vote_event("0", candidate, 4, (0, 0), (0, 0));
         assert_eq!(invariants.observe(&event(&save_event("0", 4, 1, ""))), None);
@@ -325,7 +326,7 @@ fn a_vote_binds_a_server_only_once_it_is_on_disk() {
 fn a_disk_may_lose_its_newest_snapshot() {
     let after_a_crash = |durable: Option<u64>| {
         let mut invariants = Invariants::default();
-        invariants.storage("0", Arc::new(move || Seen { saves: 1, durable }));
+        invariants.register_storage("0", Arc::new(move || Seen { saves: 1, durable }));
         let taken = |index: u64| {
             event(&raft_event(
                 ("SNAP", "taken by the service"),
@@ -353,7 +354,7 @@ fn entries_in_a_snapshot_count_for_a_majority() {
     let (mut invariants, count) = (Invariants::default(), Arc::new(AtomicU64::new(1)));
     for server in ["0", "1", "2"] {
         let count = count.clone();
-        invariants.storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
+        invariants.register_storage(server, Arc::new(move || count.load(Ordering::Relaxed).into()));
     }
     let mut discarded = save_event("1", 4, 0, "");
     discarded["commit"] = json!(2);
