@@ -45,5 +45,5 @@ pub fn lab() -> PathBuf {
 
 /// Returns the tests of all suites, in the course's order.
 pub fn cases() -> Vec<TestCase> {
-    suites::cases_of(&suites::in_folder(folder()))
+    suites::tests_in_suites(&suites::load_from_folder(folder()))
 }

@@ -149,7 +149,7 @@ impl Stage {
         self.visit.wait_for(&format!("tries.length > {tries}"));
         self.assert_no_errors();
         assert!(
-            !self.holds("answer.never.includes(latest(order.lines).text)"),
+            !self.holds("answer.never.includes(lastItem(order.lines).text)"),
             "the fault was chosen in the menu, but the run never reached it"
         );
     }

@@ -31,8 +31,8 @@ use std::{io, process::ExitCode};
 use anyhow::{Error, Result, anyhow, bail};
 use runner::{
     exit::USAGE,
-    output::{complain, note},
-    replace::{HISTORY_PAGE, may_replace},
+    output::{note, report_io_error},
+    replace::{HISTORY_PAGE_MARKER, check_may_overwrite},
 };
 
 use self::{
@@ -56,12 +56,14 @@ fn main() -> ExitCode {
 
 /// Reads the history, checks it, and prints the verdict. Returns the exit code.
 fn run(args: &CheckArgs) -> u8 {
-    if let Some(error) = args.out.as_ref().and_then(|page| may_replace(page, HISTORY_PAGE).err()) {
+    if let Some(error) =
+        args.out.as_ref().and_then(|page| check_may_overwrite(page, HISTORY_PAGE_MARKER).err())
+    {
         note(&format!("error: {error}"));
         return USAGE;
     }
     match check_file(args) {
-        Ok(written) => written.unwrap_or_else(|error| complain(&error)),
+        Ok(written) => written.unwrap_or_else(|error| report_io_error(&error)),
         Err(error) => {
             note(&format!("error: {}: {error:#}", args.history.display()));
             USAGE

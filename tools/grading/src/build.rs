@@ -295,7 +295,7 @@ fn cargo_home() -> PathBuf {
 /// Collects Cargo's JSON messages, and shows the number of compiled crates on a terminal.
 async fn read_cargo_messages(stdout: Option<ChildStdout>) -> io::Result<Vec<Value>> {
     let Some(stdout) = stdout else { return Ok(Vec::new()) };
-    let bar = Bar::counting("crates compiled");
+    let bar = Bar::with_unknown_length("crates compiled");
     let (mut lines, mut messages, mut compiled) =
         (BufReader::new(stdout).split(b'\n'), Vec::new(), 0);
     while let Some(line) = lines.next_segment().await? {

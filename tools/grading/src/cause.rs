@@ -11,7 +11,7 @@ use std::{cell::RefCell, fs, io, path::Path, process::Stdio, time::Duration};
 
 use futures::{StreamExt, stream};
 use protocol::{Clock, Failure, FailureKind, Kind, TraceMode, course};
-use runner::{child, family, order::order, suites};
+use runner::{child, family, order::new_run_spec, suites};
 use serde_json::Value;
 use tokio::{
     io::AsyncReadExt,
@@ -107,7 +107,7 @@ impl Grader {
         slot: usize,
     ) -> io::Result<Vec<String>> {
         let name = Path::new("waited.jsonl");
-        let spec = order(
+        let spec = new_run_spec(
             &planned.case,
             seed,
             planned.clock,
@@ -179,7 +179,7 @@ async fn shrink(
     ]);
     command.args(["--seed", &seed.to_string(), "--", &test]).kill_on_drop(true);
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null());
-    let (mut child, _group) = family::start(suites::elsewhere(&mut command, suites))?;
+    let (mut child, _group) = family::start(suites::set_suites_folder(&mut command, suites))?;
     let mut output = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         stdout.take(SHRINKER_OUTPUT_BYTES_MAX).read_to_end(&mut output).await?;

@@ -17,7 +17,7 @@ use protocol::{
     Clock, FailureKind, Kind, Play, RunSpec, SearchOrder, THREADS_FORBIDDEN_MESSAGE, TraceMode,
     course::{MY_TESTS, is_my_test},
 };
-use runner::{bar::Bar, child, machine::lack_of, order::order, suites};
+use runner::{bar::Bar, child, machine::describe_resource_shortage, order::new_run_spec, suites};
 use tempfile::TempDir;
 use tokio::time::{Instant, timeout_at};
 
@@ -126,7 +126,7 @@ impl Grader {
         let deadline = self.started_at.get().0
             + if self.has_no_deadline { NO_DEADLINE } else { self.total_limit };
         let count = sheet.borrow().grade.tests.len();
-        let (bar, done) = (Bar::of(count as u64, "tests"), Cell::new(0));
+        let (bar, done) = (Bar::with_length(count as u64, "tests"), Cell::new(0));
         let tests = stream::iter((0..count).map(Ok::<usize, io::Error>));
         let all = tests.try_for_each_concurrent(self.jobs, async |index| {
             self.grade_test(index, sheet).await?;
@@ -337,7 +337,7 @@ impl Grader {
             self.programs_folder()
         };
         let is_mine = is_my_test(planned.case.name);
-        let suite = if is_mine { MY_TESTS } else { suites::of_part(planned.case.part) };
+        let suite = if is_mine { MY_TESTS } else { suites::crate_for_part(planned.case.part) };
         let program = folder.join(suite);
         if !program.is_file() {
             return Err(io::Error::other(format!(
@@ -391,8 +391,13 @@ fn failed_to_start_thread(run: &RunGrade) -> bool {
 /// Builds the specification of a run.
 fn spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec {
     if planned.case.kind != Kind::World {
-        let usual =
-            order(&planned.case, seed.value, planned.clock, TraceMode::Off, Some(planned.wall));
+        let usual = new_run_spec(
+            &planned.case,
+            seed.value,
+            planned.clock,
+            TraceMode::Off,
+            Some(planned.wall),
+        );
         return RunSpec { strict: usual.strict || planned.strict, ..usual };
     }
     // The search stops by itself, but only after it finishes the current schedule.
@@ -410,7 +415,7 @@ fn spec(planned: &PlannedTest, seed: Seed, faults: usize, own: &Path) -> RunSpec
     };
     RunSpec {
         play: Play::Search(search),
-        ..order(&planned.case, seed.value, Clock::Virtual, TraceMode::Off, Some(wall))
+        ..new_run_spec(&planned.case, seed.value, Clock::Virtual, TraceMode::Off, Some(wall))
     }
 }
 
@@ -423,7 +428,7 @@ fn corpus_folder() -> Option<PathBuf> {
 /// Returns the kind of failure and the message for a run that could not start. Such a failure does
 /// not count against the submission.
 fn describe_start_failure(error: &io::Error) -> (FailureKind, String) {
-    match lack_of(error) {
+    match describe_resource_shortage(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be prepared; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be prepared: {error}")),
     }

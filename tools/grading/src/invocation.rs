@@ -94,7 +94,7 @@ impl Upload {
         match archive::unpack(packed) {
             // A problem with the machine is not held against the submission. No report is written,
             // so it will be graded again.
-            Err(why) if Lack::shown_by(&why.to_string()).is_some() => Err(why),
+            Err(why) if Lack::from_error_message(&why.to_string()).is_some() => Err(why),
             folder => {
                 let dir = folder.as_ref().map_or(given, TempDir::path).to_owned();
                 Ok(Self { name: name.to_owned(), dir, unpacked: Some(folder) })

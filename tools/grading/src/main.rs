@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
-use runner::{machine, output::complain, usage};
+use runner::{machine, output::report_io_error, usage};
 
 #[derive(Parser)]
 #[command(name = "lab", version, about = "Creates the archive to hand in, and grades it")]
@@ -24,5 +24,5 @@ fn main() -> ExitCode {
     grading::run_sandbox_helper_if_requested();
     machine::explain_panics();
     let Command::HandIn(options) = usage::parse::<Cli>(Cli::command()).command;
-    grading::hand_in(&options).unwrap_or_else(|error| complain(&error)).into()
+    grading::hand_in(&options).unwrap_or_else(|error| report_io_error(&error)).into()
 }

@@ -17,7 +17,7 @@ mod system {
         unistd::{Pid, getpid},
     };
 
-    use runner::family::started;
+    use runner::family::lock_child_pids;
 
     /// Makes this process the parent of all orphaned descendants from now on.
     pub(crate) fn adopt_orphans() -> io::Result<()> {
@@ -26,7 +26,7 @@ mod system {
 
     /// Kills the children that we did not start, and then their children, which we inherit.
     pub(crate) fn kill_orphaned_processes() {
-        let ours = started();
+        let ours = lock_child_pids();
         loop {
             let strays: Vec<Pid> =
                 children().into_iter().filter(|pid| !ours.contains(&pid.as_raw())).collect();

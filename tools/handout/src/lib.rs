@@ -341,7 +341,7 @@ pub fn hand_out(scope: &Scope, rules: Option<&Rules>, dir: &Path) -> Result<Stri
     let mut text = format!("{}: {task}\n", dir.display());
     // Suggest `make reuse` as a separate command and not as part of the test command. It discards
     // the handout's build, and users run the test command repeatedly.
-    if runner::build::directories(&reference)
+    if runner::build::query_cargo_directories(&reference)
         .is_ok_and(|built| built.build_dir.join("debug").is_dir())
     {
         text += &format!(

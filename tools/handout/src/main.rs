@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
 use handout::command::{HELP, Options, hand_out};
-use runner::{output::complain, usage};
+use runner::{output::report_io_error, usage};
 
 #[derive(Parser)]
 #[command(name = "lab", version, about = "Creates handouts of the labs")]
@@ -22,5 +22,5 @@ enum Command {
 
 fn main() -> ExitCode {
     let Command::Handout(options) = usage::parse::<Cli>(Cli::command()).command;
-    hand_out(&options, None).unwrap_or_else(|error| complain(&error)).into()
+    hand_out(&options, None).unwrap_or_else(|error| report_io_error(&error)).into()
 }

@@ -2,12 +2,16 @@
 //! determinism is being checked, or if it fails and is repeated to record a trace.
 
 use protocol::{Clock, TraceMode};
-use runner::child::Live;
+use runner::child::StepCallback;
 
 use super::{determinism, plan::Job, replay, report::Outcome, session::Session};
 
 /// Executes `job`, and repeats the run if that is needed to check determinism or to record a trace.
-pub(crate) async fn execute_job(session: &Session, job: &Job, live: Option<&Live>) -> Outcome {
+pub(crate) async fn execute_job(
+    session: &Session,
+    job: &Job,
+    live: Option<&StepCallback>,
+) -> Outcome {
     // Runs on the real clock always differ, so only runs on the virtual clock can be compared.
     let comparable = job.case.clock(session.plan.clock) == Clock::Virtual;
     if let Some(scratch) = session.scratch.as_ref().filter(|_| comparable) {

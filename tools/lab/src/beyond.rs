@@ -97,7 +97,7 @@ impl ExtraTestResults {
     pub(super) fn add(&mut self, job: &Job, outcome: Outcome) {
         let name = job.case.name;
         self.tried.insert(name);
-        if let Some(why) = outcome.why_skipped() {
+        if let Some(why) = outcome.skip_reason() {
             self.skipped.insert(name, why.to_owned());
             return;
         }

@@ -174,11 +174,11 @@ pub(super) struct TestArgs {
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]
     pub(super) jobs: Option<NonZeroUsize>,
     /// Whether to run in virtual or in real time
-    #[arg(long, value_parser = usage::clock(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
+    #[arg(long, value_parser = usage::clock_parser(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
     pub(super) clock: Clock,
     /// Time limit per run: CPU time on the virtual clock [default: 60], wall time on the real clock
     /// [default: 200]
-    #[arg(long, value_name = "SECS", value_parser = usage::seconds, env = "LAB_TIME_LIMIT", hide_env = true)]
+    #[arg(long, value_name = "SECS", value_parser = usage::parse_seconds, env = "LAB_TIME_LIMIT", hide_env = true)]
     pub(super) timeout: Option<Duration>,
     /// Execute every run twice and compare all events (virtual clock only)
     #[arg(long, conflicts_with = "trace")]

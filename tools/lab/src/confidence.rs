@@ -1,6 +1,6 @@
 //! Computes a statistical upper bound on a test's failure rate, from how many of its runs failed.
 
-use runner::output::grouped;
+use runner::output::format_with_commas;
 
 /// The confidence level. There is at most a 5 % chance that the true failure rate is above the
 /// computed bound.
@@ -51,19 +51,19 @@ fn probability_of_at_most(failed: u64, runs: u64, rate: f64) -> f64 {
 /// Returns the sentence that states the number of failed runs and the bound on the failure rate. It
 /// is printed after many runs, and has no line break.
 pub(super) fn failure_rate_sentence(failed: u64, runs: u64) -> String {
-    let found = format!("{} of {} failed", grouped(failed), grouped(runs));
+    let found = format!("{} of {} failed", format_with_commas(failed), format_with_commas(runs));
     if failed >= runs {
         return format!("{found}: the failure rate may be as high as 100 %");
     }
     format!(
         "{found}: failure rate below {} with 95 % confidence",
-        percent(failure_rate_upper_bound(failed, runs))
+        format_percentage(failure_rate_upper_bound(failed, runs))
     )
 }
 
 /// Formats a rate as a percentage with two significant digits. It rounds up, so that the statement
 /// "failure rate below X" stays true.
-pub(super) fn percent(rate: f64) -> String {
+pub(super) fn format_percentage(rate: f64) -> String {
     let percent = 100.0 * rate;
     let exponent = percent.log10().floor();
     let unit = 10_f64.powf(exponent - 1.0);
@@ -130,10 +130,10 @@ mod tests {
     #[test]
     fn rates_are_rounded_up() {
         for (rate, text) in [(1.0, "100 %"), (0.5, "50 %"), (0.1234, "13 %"), (0.012_01, "1.3 %")] {
-            assert_eq!(percent(rate), text);
+            assert_eq!(format_percentage(rate), text);
         }
         for (rate, text) in [(0.000_998, "0.1 %"), (0.001, "0.1 %"), (0.000_020_1, "0.0021 %")] {
-            assert_eq!(percent(rate), text);
+            assert_eq!(format_percentage(rate), text);
         }
     }
 }

@@ -37,19 +37,21 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
         note("error: the current folder is not inside a workspace of the labs");
         return Ok(USAGE);
     };
-    let wanted =
-        args.test.as_deref().map_or_else(|| suites::all_crates().collect(), suites::of_pattern);
+    let wanted = args
+        .test
+        .as_deref()
+        .map_or_else(|| suites::all_crates().collect(), suites::crates_for_pattern);
     let Some(folder) = build_for_debugging(&root, &build::programs(wanted))? else {
         return Ok(BUILD_FAILED);
     };
-    let built = suites::in_folder(&folder);
+    let built = suites::load_from_folder(&folder);
     let Some(test) = &args.test else {
         for suite in &built {
             line(&format!("{} debug TEST SEED", shell::quote_path(&folder.join(&suite.name))))?;
         }
         return Ok(PASSED);
     };
-    let cases = match select(&suites::cases_of(&built), std::slice::from_ref(test), true) {
+    let cases = match select(&suites::tests_in_suites(&built), std::slice::from_ref(test), true) {
         Ok(cases) => cases,
         Err(unmatched) => return Ok(RequestError::Unmatched(unmatched).print()),
     };
@@ -76,12 +78,13 @@ pub(super) fn debug(args: &cli::DebugArgs) -> io::Result<u8> {
 
 /// Builds the programs and returns their folder, or `None` if the build fails.
 fn build_for_debugging(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
-    let directories = build::directories(root)?;
+    let directories = build::query_cargo_directories(root)?;
     let debug_target_dir = directories.target_dir.join(DEBUGGER_TARGET_SUBFOLDER);
     if !debug_target_dir.exists() {
         note("--- building for a debugger, which takes a minute or two the first time");
     }
-    let building = build::for_debugger(root, programs, &directories.build_dir, &debug_target_dir);
+    let building =
+        build::build_for_debugger(root, programs, &directories.build_dir, &debug_target_dir);
     Builder::new_current_thread().enable_all().build()?.block_on(building)
 }
 

@@ -7,7 +7,7 @@ use std::{
 };
 
 use protocol::{Failure, FailureKind, RunRecord, TraceMode};
-use runner::child::Live;
+use runner::child::StepCallback;
 
 use super::{plan::Job, replay::is_hang, report::Outcome, session::Session};
 
@@ -23,13 +23,13 @@ pub(super) async fn run_twice_and_compare(
     session: &Session,
     job: &Job,
     scratch: &Path,
-    live: Option<&Live>,
+    live: Option<&StepCallback>,
 ) -> Outcome {
     let files = ["-1st", "-2nd"].map(|which| scratch.join(format!("{}{which}.jsonl", job.index)));
     let first = session.run(job, TraceMode::File(files[0].clone()), live).await;
     let second = session.run(job, TraceMode::File(files[1].clone()), None).await.record;
     let mut outcome = Outcome::from(first);
-    let difference = difference(&outcome.record, &second);
+    let difference = describe_difference(&outcome.record, &second);
     if difference.is_some() || !outcome.passed() {
         outcome.trace = keep_trace_copy(session, job, &files[0], "", &mut outcome.notes);
     }
@@ -70,7 +70,7 @@ fn keep_trace_copy(
 }
 
 /// Describes how two runs of one seed differ, if they do.
-fn difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
+fn describe_difference(first: &RunRecord, second: &RunRecord) -> Option<String> {
     let hung = |record: &RunRecord| record.failure.as_ref().is_some_and(is_hang);
     if hung(first) || hung(second) {
         // If both runs hung, do not compare them, because the point at which a hung run is stopped

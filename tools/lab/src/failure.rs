@@ -5,9 +5,9 @@ use std::{fs, path::PathBuf};
 
 use protocol::{Failure, FailureKind, shell};
 use runner::{
-    failure::{fail_line, is_to_be_written, name, report_of},
+    failure::{fail_line, format_failure_report, is_to_be_written, name},
     output::indented,
-    replace::may_replace,
+    replace::check_may_overwrite,
 };
 use trace::{
     Trace,
@@ -64,7 +64,7 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     let file = outcome.trace.as_deref().filter(|_| !is_to_be_written(failure));
     let trace = file.and_then(|file| Some((file, Trace::read(file).ok()?)));
     let diagnosis = trace.as_ref().and_then(|(_, trace)| diagnose(trace));
-    let whole = report_of(job.case.name, failure) + &notes;
+    let whole = format_failure_report(job.case.name, failure) + &notes;
     let mut evidence = trace
         .as_ref()
         .map_or_else(String::new, |(_, trace)| last_events::first_violation(trace, &whole));
@@ -88,10 +88,11 @@ pub(super) fn report(job: &Job, outcome: &Outcome) -> Report {
     ending.extend(commands.first().map(|(_, line)| format!("    next: {line}\n")));
     let lines = |text: &str| text.lines().count();
     let room = SCREEN_LINES.saturating_sub(lines(&notes) + lines(&evidence) + lines(&ending));
-    let mut screen =
-        report_of(job.case.name, &shorten_for_screen(failure, diagnosis.as_ref(), room))
-            + &notes
-            + &evidence;
+    let mut screen = format_failure_report(
+        job.case.name,
+        &shorten_for_screen(failure, diagnosis.as_ref(), room),
+    ) + &notes
+        + &evidence;
     if let (Some((_, trace)), None) = (&trace, &diagnosis) {
         screen += &last_events::last_server_events(
             trace,
@@ -146,7 +147,9 @@ fn suggested_commands(
 fn save_full_report(job: &Job, text: &str) -> Option<PathBuf> {
     let name = trace::file_name(job.case.part, job.case.name, job.seed, "");
     let file = trace::failed_runs_folder().join(name).with_extension("txt");
-    may_replace(&file, "--- FAIL: ").or_else(|_| may_replace(&file, "apply error: ")).ok()?;
+    check_may_overwrite(&file, "--- FAIL: ")
+        .or_else(|_| check_may_overwrite(&file, "apply error: "))
+        .ok()?;
     fs::create_dir_all(trace::failed_runs_folder()).and_then(|()| fs::write(&file, text)).ok()?;
     Some(file)
 }
@@ -297,7 +300,10 @@ mod tests {
         let failure = Failure::new(FailureKind::TimeLimit, many(40).join("\n"), 1.0);
         let failure =
             Failure { step: "a step".into(), places: many(17), servers: many(12), ..failure };
-        assert_eq!(report_of("TestA", &shorten_for_screen(&failure, None, 21)).lines().count(), 21);
+        assert_eq!(
+            format_failure_report("TestA", &shorten_for_screen(&failure, None, 21)).lines().count(),
+            21
+        );
     }
 
     #[test]

@@ -76,7 +76,12 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
         Ok(())
     }
 
-    fn finished(&mut self, job: &Job, mut outcome: Outcome, totals: &Totals) -> io::Result<()> {
+    fn on_run_finished(
+        &mut self,
+        job: &Job,
+        mut outcome: Outcome,
+        totals: &Totals,
+    ) -> io::Result<()> {
         progress::advance(&self.bar, totals);
         let sentences = std::mem::take(&mut outcome.record.sentences);
         if outcome.record.failure.is_some() && !sentences.iter().any(|sentence| sentence.broken) {
@@ -110,13 +115,13 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
         Ok(())
     }
 
-    fn left_out(&mut self, totals: &Totals) {
+    fn on_run_left_out(&mut self, totals: &Totals) {
         progress::advance(&self.bar, totals);
     }
 
-    fn close(&mut self, totals: &Totals) -> io::Result<()> {
+    fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
-        self.out.write_all(table(&self.rows).as_bytes())?;
+        self.out.write_all(format_rule_table(&self.rows).as_bytes())?;
         if let Some(replay) = &self.unexplained {
             writeln!(
                 self.out,
@@ -130,7 +135,7 @@ impl<W: Write> Reporter for Figure2Reporter<W> {
 }
 
 /// Formats the state of every rule as a table for the terminal, followed by a summary line.
-fn table(rows: &[RuleResults]) -> String {
+fn format_rule_table(rows: &[RuleResults]) -> String {
     let mut text = "    kept  sentence\n".to_owned();
     let details = |run: &FailedRun| format!("{0:10}{1}\n{0:10}{2}\n", "", run.message, run.replay);
     for row in rows {
@@ -169,7 +174,7 @@ fn summary_line(rows: &[RuleResults]) -> String {
 fn save_page(rows: &[RuleResults]) -> String {
     let file = trace::failed_runs_folder().join("figure2.html");
     match fs::create_dir_all(trace::failed_runs_folder())
-        .and_then(|()| fs::write(&file, page::page(rows, &summary_line(rows))))
+        .and_then(|()| fs::write(&file, page::render_html_page(rows, &summary_line(rows))))
     {
         Ok(()) => format!("page: {}\n", file.display()),
         Err(error) => format!("no page: {}: {error}\n", file.display()),
@@ -214,14 +219,14 @@ mod tests {
     fn the_table_shows_the_state_of_each_rule() {
         let expected = "    kept  sentence\n      12  one vote (Figure 2, RequestVote 2)\n  BROKEN  no gap (Figure 2, Leaders)\n          server 1 has <one>\n          \
                         make test-2B\nuntested  a snapshot (Figure 2, Leaders)\n1 of 3 sentences kept, 1 broken, 1 untested\n";
-        assert_eq!(table(&sample_rules()), expected);
+        assert_eq!(format_rule_table(&sample_rules()), expected);
     }
 
     #[test]
     fn a_guess_is_not_counted_as_a_broken_rule() {
         let mut rows = sample_rules();
         rows[1].broken.as_mut().expect("this row has a failed run").is_guess = true;
-        let table = table(&rows);
+        let table = format_rule_table(&rows);
         assert!(
             table.contains(" SUSPECT  no gap") && table.contains("0 broken, 1 suspected"),
             "{table}"
@@ -232,7 +237,7 @@ mod tests {
     /// and escapes HTML in failure messages.
     #[test]
     fn the_page_has_a_colour_for_each_state() {
-        let page = page::page(&sample_rules(), "");
+        let page = page::render_html_page(&sample_rules(), "");
         let parts = [
             "<h2>RequestVote</h2>\n<p class=\"kept\">one vote<small><b>kept 12 ×",
             "<h2>Leaders</h2>\n<p class=\"broken\">no gap",

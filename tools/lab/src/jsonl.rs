@@ -11,7 +11,7 @@ use super::{
     confidence::failure_rate_upper_bound,
     plan::{Job, Plan},
     progress,
-    report::{Outcome, Reporter, Totals, note_end},
+    report::{Outcome, Reporter, Totals, print_closing_lines},
 };
 use crate::failure::replay_line;
 
@@ -85,14 +85,19 @@ impl<W: Write> Reporter for JsonlReporter<W> {
         Ok(())
     }
 
-    fn finished(&mut self, job: &Job, mut outcome: Outcome, totals: &Totals) -> io::Result<()> {
+    fn on_run_finished(
+        &mut self,
+        job: &Job,
+        mut outcome: Outcome,
+        totals: &Totals,
+    ) -> io::Result<()> {
         let passed = outcome.passed();
         let output = std::mem::take(&mut outcome.output).text();
         // Omit the results for Figure 2's rules from the JSON, because only `--figure2` shows them.
         outcome.record.sentences.clear();
         let line = Run {
             status: if passed { "passed" } else { "failed" },
-            skipped: outcome.why_skipped(),
+            skipped: outcome.skip_reason(),
             title: job.case.title,
             kind: job.case.kind.name(),
             replay: replay_line(job, &outcome),
@@ -106,14 +111,14 @@ impl<W: Write> Reporter for JsonlReporter<W> {
         Ok(())
     }
 
-    fn left_out(&mut self, totals: &Totals) {
+    fn on_run_left_out(&mut self, totals: &Totals) {
         progress::advance(&self.bar, totals);
     }
 
-    fn close(&mut self, totals: &Totals) -> io::Result<()> {
+    fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
         let summary = Summary {
-            summary: verdict(totals),
+            summary: overall_result_word(totals),
             passed: totals.passed,
             skipped: totals.skipped,
             failed: totals.failed,
@@ -124,13 +129,13 @@ impl<W: Write> Reporter for JsonlReporter<W> {
             seed: self.seed,
         };
         self.write(&summary)?;
-        note_end(totals);
+        print_closing_lines(totals);
         Ok(())
     }
 }
 
 /// Returns the word for the overall result, for the JSON field `summary`.
-fn verdict(totals: &Totals) -> &'static str {
+fn overall_result_word(totals: &Totals) -> &'static str {
     match totals.exit_code() {
         exit::PASSED => "passed",
         exit::FAILED => "failed",

@@ -59,7 +59,7 @@ mod writers;
 
 use std::{io, process::ExitCode};
 
-use runner::output::complain;
+use runner::output::report_io_error;
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
@@ -76,7 +76,7 @@ fn main() -> ExitCode {
         cli::Command::Doctor => doctor::run_all_checks(),
         cli::Command::Scenario(args) => scenario::show(&args),
     };
-    code.unwrap_or_else(|error| complain(&error)).into()
+    code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
 
 /// Runs `lab test`, and returns its exit status.

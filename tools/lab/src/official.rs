@@ -6,7 +6,10 @@ use std::io::{self, Write};
 use protocol::{Failure, Message, TestCase};
 use runner::{
     child::Step,
-    words::{clock_name, clock_option, package_end, pass_line, passed_line, title_line},
+    words::{
+        clock_name, clock_option, package_summary_lines, passed_line, title_line,
+        untitled_test_pass_line,
+    },
 };
 
 use super::{
@@ -137,7 +140,8 @@ impl<W: Write> GoTestReporter<W> {
             return writeln!(self.out, "SKIP\t{package}\t{seconds:.3}s");
         }
         self.out.write_all(
-            package_end(package, seconds, failed, self.whole.contains(&package)).as_bytes(),
+            package_summary_lines(package, seconds, failed, self.whole.contains(&package))
+                .as_bytes(),
         )
     }
 
@@ -160,25 +164,25 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         self.out.flush()
     }
 
-    fn wants_steps(&self) -> bool {
+    fn needs_step_events(&self) -> bool {
         true
     }
 
-    fn step(&mut self, index: u64, step: Step) -> io::Result<()> {
+    fn on_run_progress(&mut self, index: u64, step: Step) -> io::Result<()> {
         let text = step.printed.text() + &step_line(&step.message);
         self.buffered_run(index).text += &text;
         self.write_ready_output()
     }
 
-    fn finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
+    fn on_run_finished(&mut self, job: &Job, outcome: Outcome, _totals: &Totals) -> io::Result<()> {
         let (passed, seconds) = (outcome.passed(), outcome.record.seconds);
-        let skipped = outcome.why_skipped().is_some();
+        let skipped = outcome.skip_reason().is_some();
         let report = (!passed).then(|| report(job, &outcome));
         let mut text = without_panics(&outcome.output.text(), outcome.record.failure.as_ref());
         // Print no `--- PASS` line for a skipped run, which has already printed that it was
         // skipped.
         if passed && !skipped {
-            text += &pass_line(job.case.title, job.case.name, seconds);
+            text += &untitled_test_pass_line(job.case.title, job.case.name, seconds);
         }
         let slot = self.buffered_run(job.index);
         slot.text += &text;
@@ -187,7 +191,7 @@ impl<W: Write> Reporter for GoTestReporter<W> {
         self.write_ready_output()
     }
 
-    fn close(&mut self, totals: &Totals) -> io::Result<()> {
+    fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
         self.write_remaining_output()?;
         if self.failures > 1 {
             let files = trace::failed_runs_folder().join("PART-TEST-SEED.txt");

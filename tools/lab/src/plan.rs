@@ -13,9 +13,9 @@ use std::{
 use protocol::{Clock, Kind, Play, RunSpec, TestCase, TraceMode, schedule::Schedule};
 use runner::{
     exit::{NOTHING_MATCHED, USAGE},
-    order::order,
+    order::new_run_spec,
     output::note,
-    replace::{TRACE, may_replace},
+    replace::{TRACE_MARKER, check_may_overwrite},
     seed,
     select::Unmatched,
     suites::{self, Suite},
@@ -210,7 +210,7 @@ impl Plan {
         RunSpec {
             play,
             strict: job.strict,
-            ..order(&job.case, job.seed, self.clock, trace, self.timeout)
+            ..new_run_spec(&job.case, job.seed, self.clock, trace, self.timeout)
         }
     }
 
@@ -248,7 +248,7 @@ impl Plan {
 /// Checks that `file` can be opened for writing, as the run will later open it, without changing
 /// its contents.
 fn check_writable(file: &Path) -> io::Result<()> {
-    may_replace(file, TRACE)?;
+    check_may_overwrite(file, TRACE_MARKER)?;
     let existed = file.exists();
     OpenOptions::new().append(true).create(true).open(file).map_err(|error| {
         io::Error::other(format!("cannot write the trace to {}: {error}", file.display()))

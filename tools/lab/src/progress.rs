@@ -7,7 +7,7 @@ use super::{plan::Plan, report::Totals};
 /// Returns a progress bar for all runs of a plan. It is hidden if each test runs only once, because
 /// that takes little time.
 pub(crate) fn bar(plan: &Plan) -> Bar {
-    if plan.runs.get() == 1 { Bar::hidden() } else { Bar::of(plan.len(), "runs") }
+    if plan.runs.get() == 1 { Bar::hidden() } else { Bar::with_length(plan.len(), "runs") }
 }
 
 /// Updates the bar after a run has finished or been left out.

@@ -6,7 +6,7 @@ use protocol::{
     course::{self, Edition},
     shell::{self, make_variables_of_this_run},
 };
-use runner::{child::Ended, failure::is_to_be_written};
+use runner::{child::FinishedRun, failure::is_to_be_written};
 
 use super::{determinism, hints, plan::Job, report::Outcome, session::Session, view};
 
@@ -116,7 +116,8 @@ pub(super) async fn rerun_failure_with_tracing(
         // depend on it.
         Err(lost) => return outcome.notes.push(lost.to_string()),
     };
-    let Ended { record, output } = session.run(job, TraceMode::File(file.clone()), None).await;
+    let FinishedRun { record, output } =
+        session.run(job, TraceMode::File(file.clone()), None).await;
     let again = record.failure;
     // If the traced run could not write its whole trace, it printed a note. Copy that note, because
     // only the first run's output is shown.
@@ -127,7 +128,7 @@ pub(super) async fn rerun_failure_with_tracing(
     outcome.notes.extend(lost.map(|why| {
         format!("the trace is incomplete, because its last events could not be written: {why}")
     }));
-    if let Some(difference) = difference(failure, again.as_ref()) {
+    if let Some(difference) = describe_difference(failure, again.as_ref()) {
         // A difference is a fault of the framework, unless one of the runs was stopped for taking
         // too long, which depends on the machine's speed.
         outcome.fault = !is_hang(failure) && !again.as_ref().is_some_and(is_hang);
@@ -155,7 +156,7 @@ pub(super) fn is_hang(failure: &Failure) -> bool {
 
 /// Describes how the repeated run (`second`, which is `None` if it passed) differs from the first
 /// failure. Returns `None` if both failed in the same way.
-fn difference(first: &Failure, second: Option<&Failure>) -> Option<String> {
+fn describe_difference(first: &Failure, second: Option<&Failure>) -> Option<String> {
     let Some(second) = second else { return Some("it passed".to_owned()) };
     let place = |failure: &Failure| (failure.file.clone(), failure.line, failure.seconds.to_bits());
     // Two hangs always count as equal, because a real-time limit stops each at a different point.
@@ -191,17 +192,25 @@ mod tests {
     #[test]
     fn a_repeated_run_must_fail_in_the_same_way() {
         let first = failure(FailureKind::Check, "no leader");
-        assert_eq!(difference(&first, Some(&first.clone())), None);
-        assert_eq!(difference(&first, None).as_deref(), Some("it passed"));
-        assert!(difference(&first, Some(&failure(FailureKind::Check, "two leaders"))).is_some());
-        assert!(difference(&first, Some(&failure(FailureKind::Panic, "no leader"))).is_some());
+        assert_eq!(describe_difference(&first, Some(&first.clone())), None);
+        assert_eq!(describe_difference(&first, None).as_deref(), Some("it passed"));
+        assert!(
+            describe_difference(&first, Some(&failure(FailureKind::Check, "two leaders")))
+                .is_some()
+        );
+        assert!(
+            describe_difference(&first, Some(&failure(FailureKind::Panic, "no leader"))).is_some()
+        );
         let later = Failure { seconds: 1.501, ..first.clone() };
-        assert!(difference(&first, Some(&later)).is_some());
+        assert!(describe_difference(&first, Some(&later)).is_some());
     }
 
     #[test]
     fn two_hangs_match_even_if_stopped_at_different_times() {
         let first = failure(FailureKind::Hang, "after 2.0 s");
-        assert_eq!(difference(&first, Some(&failure(FailureKind::Hang, "after 2.1 s"))), None);
+        assert_eq!(
+            describe_difference(&first, Some(&failure(FailureKind::Hang, "after 2.1 s"))),
+            None
+        );
     }
 }

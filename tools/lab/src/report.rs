@@ -9,7 +9,7 @@ use std::{
 
 use protocol::{RunRecord, Section};
 use runner::{
-    child::{Ended, Step},
+    child::{FinishedRun, Step},
     exit::{FAILED, HARNESS_FAULT, PASSED},
     failure::is_to_be_written,
     output::note,
@@ -26,8 +26,8 @@ use super::{
 
 /// What the workers report.
 pub(super) enum WorkerEvent {
-    /// A section of the run with this index began or ended. Sent only if [`Reporter::wants_steps`]
-    /// returns true.
+    /// A section of the run with this index began or ended. Sent only if
+    /// [`Reporter::needs_step_events`] returns true.
     Step(u64, Box<Step>),
     /// A run was left out because its test has hung too often.
     LeftOut(Job),
@@ -49,8 +49,8 @@ pub(super) struct Outcome {
     pub(super) fault: bool,
 }
 
-impl From<Ended> for Outcome {
-    fn from(ended: Ended) -> Self {
+impl From<FinishedRun> for Outcome {
+    fn from(ended: FinishedRun) -> Self {
         Self {
             record: ended.record,
             output: ended.output,
@@ -68,7 +68,7 @@ impl Outcome {
 
     /// Returns why the run was skipped, if it was. A skipped run has not failed, but proves
     /// nothing.
-    pub(super) fn why_skipped(&self) -> Option<&str> {
+    pub(super) fn skip_reason(&self) -> Option<&str> {
         self.record.sections.iter().find_map(Section::why_skipped).filter(|_| self.passed())
     }
 
@@ -149,7 +149,7 @@ impl Totals {
             self.first = Some(*job);
         }
         *(if passed { &mut self.passed } else { &mut self.failed }) += 1;
-        self.skipped += u64::from(outcome.why_skipped().is_some());
+        self.skipped += u64::from(outcome.skip_reason().is_some());
         self.faults += u64::from(outcome.is_framework_or_machine_fault());
         self.differences += u64::from(
             outcome.record.failure.as_ref().is_some_and(crate::determinism::reports_nondeterminism),
@@ -157,13 +157,13 @@ impl Totals {
         self.is_unwritten |= outcome.record.failure.as_ref().is_some_and(is_to_be_written);
         self.table.add(passed, &outcome.record);
         self.warnings.add(job, outcome);
-        self.note_end();
+        self.stop_timer_if_complete();
     }
 
     /// Records that this run is left out.
     pub(super) fn leave_out(&mut self, job: &Job) {
         *self.left_out.entry((job.case.part, job.case.name)).or_default() += 1;
-        self.note_end();
+        self.stop_timer_if_complete();
     }
 
     /// Returns the number of runs that were left out because their tests hung too often.
@@ -177,7 +177,7 @@ impl Totals {
     }
 
     /// Returns whether all runs are over.
-    pub(super) fn are_complete(&self) -> bool {
+    pub(super) fn are_all_runs_over(&self) -> bool {
         self.finished_or_left_out_count() == self.planned
     }
 
@@ -204,8 +204,8 @@ impl Totals {
     }
 
     /// Stops the timer after the last run, so that later work is not counted.
-    fn note_end(&mut self) {
-        self.took = self.are_complete().then(|| self.started.elapsed());
+    fn stop_timer_if_complete(&mut self) {
+        self.took = self.are_all_runs_over().then(|| self.started.elapsed());
     }
 
     /// Returns the exit status. An error of the test framework takes precedence over failures,
@@ -254,23 +254,23 @@ impl Totals {
 pub(super) trait Reporter {
     /// Called before the first run.
     fn start(&mut self, plan: &Plan) -> io::Result<()>;
-    /// Returns whether [`Reporter::step`] should be called.
-    fn wants_steps(&self) -> bool {
+    /// Returns whether [`Reporter::on_run_progress`] should be called.
+    fn needs_step_events(&self) -> bool {
         false
     }
     /// Called when run number `index` makes progress.
-    fn step(&mut self, _index: u64, _step: Step) -> io::Result<()> {
+    fn on_run_progress(&mut self, _index: u64, _step: Step) -> io::Result<()> {
         Ok(())
     }
     /// Called when a run is left out. `totals` already includes it.
-    fn left_out(&mut self, _totals: &Totals) {}
+    fn on_run_left_out(&mut self, _totals: &Totals) {}
     /// Called when a run has finished. `totals` already includes it.
-    fn finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()>;
+    fn on_run_finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()>;
     /// Called after the last run.
-    fn close(&mut self, totals: &Totals) -> io::Result<()>;
+    fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()>;
 }
 
 /// Prints the closing lines to standard error, for formats whose standard output is for programs.
-pub(crate) fn note_end(totals: &Totals) {
+pub(crate) fn print_closing_lines(totals: &Totals) {
     totals.closing_lines().lines().for_each(note);
 }

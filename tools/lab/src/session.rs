@@ -8,7 +8,7 @@ use std::{
 
 use protocol::TraceMode;
 use runner::{
-    child::{self, Ended, Live},
+    child::{self, FinishedRun, StepCallback},
     suites,
 };
 
@@ -60,8 +60,14 @@ impl Session {
     }
 
     /// Executes one run.
-    pub(crate) async fn run(&self, job: &Job, trace: TraceMode, live: Option<&Live>) -> Ended {
-        let suite = suites::of(&job.case).expect("every test in the plan belongs to a suite");
+    pub(crate) async fn run(
+        &self,
+        job: &Job,
+        trace: TraceMode,
+        live: Option<&StepCallback>,
+    ) -> FinishedRun {
+        let suite =
+            suites::suite_containing(&job.case).expect("every test in the plan belongs to a suite");
         child::run(suite.command().into(), &self.plan.spec(job, trace), live).await
     }
 }

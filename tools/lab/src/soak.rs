@@ -45,7 +45,7 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
         self.out.flush()
     }
 
-    fn finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()> {
+    fn on_run_finished(&mut self, job: &Job, outcome: Outcome, totals: &Totals) -> io::Result<()> {
         progress::advance(&self.bar, totals);
         if outcome.passed() {
             return Ok(());
@@ -59,11 +59,11 @@ impl<W: Write> Reporter for ManyRunsReporter<W> {
         self.bar.suspend(|| out.write_all(text.as_bytes()).and_then(|()| out.flush()))
     }
 
-    fn left_out(&mut self, totals: &Totals) {
+    fn on_run_left_out(&mut self, totals: &Totals) {
         progress::advance(&self.bar, totals);
     }
 
-    fn close(&mut self, totals: &Totals) -> io::Result<()> {
+    fn on_all_runs_over(&mut self, totals: &Totals) -> io::Result<()> {
         self.bar.clear();
         self.out.write_all(totals.table.text().as_bytes())?;
         if totals.unskipped_count() > 0 {

@@ -67,7 +67,8 @@ fn workspace_lab() -> Option<PathBuf> {
     if has_suites || suites::folder().ok()? != folder {
         return None;
     }
-    let built = build::directories(&workspace::find()?).ok()?.target_dir.join("debug/lab");
+    let built =
+        build::query_cargo_directories(&workspace::find()?).ok()?.target_dir.join("debug/lab");
     // If the workspace's `lab` is the running program, executing it again would loop forever.
     if built.canonicalize().is_ok_and(|built| built == program) {
         return None;

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fmt::Write};
 
 use protocol::{Clock, RunRecord, Section};
 
-use super::confidence::{failure_rate_upper_bound, percent};
+use super::confidence::{failure_rate_upper_bound, format_percentage};
 
 /// How many failing seeds are listed per test. The smallest are kept, since runs finish in no
 /// particular order.
@@ -71,7 +71,7 @@ impl TestStatistics {
             self.name.to_owned(),
             self.passed.to_string(),
             self.failed.to_string(),
-            percent(failure_rate_upper_bound(self.failed, self.passed + self.failed)),
+            format_percentage(failure_rate_upper_bound(self.failed, self.passed + self.failed)),
             format!("{:.3}", self.wall_seconds_max),
             format!("{:.3}", self.clock_seconds_max),
             self.failing_seeds(),

@@ -6,7 +6,7 @@ use std::{
     sync::atomic::{AtomicU64, AtomicUsize, Ordering},
 };
 
-use runner::replace::{TRACE, may_replace};
+use runner::replace::{TRACE_MARKER, check_may_overwrite};
 
 use super::plan::Job;
 
@@ -46,7 +46,7 @@ impl TraceFileAllocator {
         }
         let file =
             self.folder.join(trace::file_name(job.case.part, job.case.name, job.seed, suffix));
-        may_replace(&file, TRACE).map_err(|error| {
+        check_may_overwrite(&file, TRACE_MARKER).map_err(|error| {
             io::Error::other(format!("the run's events could not be kept: {error}"))
         })?;
         // Truncate the file, so that an earlier trace is not mistaken for this run's.

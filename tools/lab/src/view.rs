@@ -9,7 +9,7 @@ use std::{
 use runner::{
     exit::{PASSED, USAGE},
     output,
-    replace::{VIEW_PAGE, may_replace},
+    replace::{VIEW_PAGE_MARKER, check_may_overwrite},
 };
 use trace::{EventKind, Trace, history_page_path, view_page_path};
 
@@ -30,7 +30,7 @@ pub(super) fn view(args: &cli::ViewArgs) -> io::Result<u8> {
 /// `history` is the path of its clients' history page, if there is one.
 pub(super) fn write_diagram(trace: &Trace, page: &Path, history: Option<&Path>) -> io::Result<()> {
     let history = history.map(|history| link_path(page, history));
-    may_replace(page, VIEW_PAGE)?;
+    check_may_overwrite(page, VIEW_PAGE_MARKER)?;
     let text = trace::diagram::render_page(trace, history)?;
     fs::write(page, text)
         .map_err(|error| io::Error::other(format!("{} cannot be written: {error}", page.display())))
@@ -53,7 +53,7 @@ fn write_requested_diagram(args: &cli::ViewArgs) -> io::Result<u8> {
     let page = args.out.clone().unwrap_or_else(|| view_page_path(file));
     let trace = Trace::read(file)
         .map_err(|error| io::Error::other(format!("{}: {error}", file.display())))?;
-    if same_file(file, &page) {
+    if is_same_file(file, &page) {
         return Err(io::Error::other(format!(
             "the page would overwrite the trace {}; choose another file with --out FILE.html",
             file.display()
@@ -104,7 +104,7 @@ fn link_path(page: &Path, other: &Path) -> String {
     other.to_string_lossy().into_owned()
 }
 
-fn same_file(one: &Path, other: &Path) -> bool {
+fn is_same_file(one: &Path, other: &Path) -> bool {
     let real = |path: &Path| -> PathBuf { path.canonicalize().unwrap_or_else(|_| path.to_owned()) };
     real(one) == real(other)
 }

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use runner::words::WARNED_RUN;
+use runner::words::SINGLE_RUN_WARNING_HEADING;
 
 use super::{plan::Job, replay, report::Outcome};
 
@@ -53,7 +53,7 @@ impl Warnings {
         let shown = if has_failures { 1 } else { TESTS_SHOWN_MAX };
         let mut text = match self.runs {
             0 => String::new(),
-            1 => WARNED_RUN.to_owned(),
+            1 => SINGLE_RUN_WARNING_HEADING.to_owned(),
             runs => format!(
                 "warning: {runs} runs passed, but extra checks, which the course's tests do not make, found a problem\n"
             ),

@@ -11,7 +11,7 @@ use std::{
 
 use protocol::Clock;
 use runner::{
-    child::Live,
+    child::StepCallback,
     exit::{FAILED, PASSED},
     output::note,
     signals::Signals,
@@ -41,7 +41,7 @@ pub(super) fn run(plan: Plan) -> io::Result<u8> {
         note(&format!("warning: {warning}"));
     }
     for suite in plan.suites() {
-        if let Some(source) = suite.stale() {
+        if let Some(source) = suite.source_changed_since_build() {
             let (name, source) = (&suite.name, source.display());
             note(&format!(
                 "warning: {name} is older than {source}; to rebuild it: cargo build --workspace --bin {name}"
@@ -76,7 +76,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
     let mut reporter = reporter(&session.plan);
     reporter.start(&session.plan)?;
     let (events, receiver) = mpsc::channel(EVENT_CHANNEL_CAPACITY);
-    let mut workers = start_workers(&session, &events, reporter.wants_steps());
+    let mut workers = start_workers(&session, &events, reporter.needs_step_events());
     drop(events);
     let collected =
         collect_results(receiver, &session.plan, &mut signals, reporter.as_mut(), &mut totals)
@@ -90,7 +90,7 @@ async fn run_plan(plan: Plan) -> io::Result<u8> {
         totals.beyond =
             smallest::shrink_failed_run(&job, session.plan.jobs.get(), &mut signals).await?;
     }
-    reporter.close(&totals)?;
+    reporter.on_all_runs_over(&totals)?;
     Ok(totals.exit_code())
 }
 
@@ -154,7 +154,7 @@ impl Worker {
 }
 
 /// Returns a callback that forwards a run's steps.
-fn step_forwarding_callback(index: u64, events: mpsc::Sender<WorkerEvent>) -> Box<Live> {
+fn step_forwarding_callback(index: u64, events: mpsc::Sender<WorkerEvent>) -> Box<StepCallback> {
     Box::new(move |step| {
         let events = events.clone();
         // Ignore a send error, because a closed channel means that the run is about to be killed.
@@ -174,10 +174,10 @@ async fn collect_results(
 ) -> io::Result<ExtraTestResults> {
     let mut beyond = ExtraTestResults::default();
     let mut extra_deadline = None;
-    while !totals.are_complete()
+    while !totals.are_all_runs_over()
         || (matches!(totals.exit_code(), PASSED | FAILED) && !totals.is_unwritten)
     {
-        if totals.are_complete() && extra_deadline.is_none() {
+        if totals.are_all_runs_over() && extra_deadline.is_none() {
             extra_deadline =
                 Some(Instant::now() + beyond::extra_tests_time_limit(totals.exit_code() == PASSED));
         }
@@ -189,19 +189,19 @@ async fn collect_results(
         tokio::select! {
             code = signals.next() => {
                 // A signal counts as an interruption only if requested runs are still unfinished.
-                totals.interrupted = (!totals.are_complete()).then_some(code);
+                totals.interrupted = (!totals.are_all_runs_over()).then_some(code);
                 break;
             }
             event = events.recv() => match event {
                 None => break,
-                Some(WorkerEvent::Step(index, step)) => reporter.step(index, *step)?,
+                Some(WorkerEvent::Step(index, step)) => reporter.on_run_progress(index, *step)?,
                 Some(WorkerEvent::LeftOut(job)) => {
                     totals.leave_out(&job);
-                    reporter.left_out(totals);
+                    reporter.on_run_left_out(totals);
                 }
                 Some(WorkerEvent::Finished(job, outcome)) if plan.is_requested(&job) => {
                     totals.add(&job, &outcome);
-                    reporter.finished(&job, *outcome, totals)?;
+                    reporter.on_run_finished(&job, *outcome, totals)?;
                 }
                 Some(WorkerEvent::Finished(job, outcome)) => beyond.add(&job, *outcome),
             },

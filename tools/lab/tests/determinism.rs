@@ -27,7 +27,7 @@ fn run_and_parse_records(code: i32, arguments: &[&str]) -> Vec<Value> {
 }
 
 /// Returns the distinct trace hashes of these runs.
-fn hashes(records: &[Value]) -> HashSet<&str> {
+fn distinct_trace_hashes(records: &[Value]) -> HashSet<&str> {
     records.iter().map(|record| record["trace_hash"].as_str().expect("a trace hash")).collect()
 }
 
@@ -41,7 +41,7 @@ fn code_that_uses_system_randomness_is_deterministic() {
         &["TestCarelessCode", "--runs", "10", "--seed", "1", "--check-determinism"],
     );
     assert_eq!(records.len(), 10);
-    assert_eq!(hashes(&records).len(), 10, "different seeds must differ");
+    assert_eq!(distinct_trace_hashes(&records).len(), 10, "different seeds must differ");
 }
 
 /// The fixture writes its process ID into the trace, so two runs differ in the first event after
@@ -61,7 +61,7 @@ fn seeds_differ_even_on_a_reliable_network() {
         0,
         &["TestBasicAgree2B", "--runs", "30", "--seed", "1", "--check-determinism"],
     );
-    let distinct = hashes(&records).len();
+    let distinct = distinct_trace_hashes(&records).len();
     assert_eq!(distinct, 30, "traces of 30 seeds");
 }
 

@@ -409,7 +409,7 @@ fn a_closed_pipe_does_not_cause_a_panic() {
 
 /// Sends `signal` to the process with this PID.
 #[cfg(target_os = "linux")]
-fn send(signal: Signal, process: u32) {
+fn send_signal(signal: Signal, process: u32) {
     let process = Pid::from_raw(i32::try_from(process).expect("process numbers are small"));
     kill(process, signal).expect("it is still alive");
 }
@@ -431,7 +431,7 @@ fn ctrl_c_ends_the_runs_and_shows_the_table() {
         });
         thread::sleep(Duration::from_millis(500));
         let runs = descendants(process);
-        send(signal, process);
+        send_signal(signal, process);
         let output = child.wait_with_output().expect("it ends");
         assert_eq!(output.status.code(), Some(code));
         let text = text(&output.stdout);
@@ -452,7 +452,7 @@ fn runs_end_even_if_lab_is_killed() {
     let mut child = command.stdout(Stdio::null()).spawn().expect("lab can be started");
     let runs = || Some(descendants(child.id())).filter(|runs| !runs.is_empty());
     let runs = eventually("a run is under way", runs);
-    send(Signal::SIGKILL, child.id());
+    send_signal(Signal::SIGKILL, child.id());
     assert_eq!(child.wait().expect("it ends").code(), None);
     all_end(&runs);
 }
@@ -467,7 +467,7 @@ fn json_output_stays_valid_after_a_kill() {
     let mut lines = BufReader::new(child.stdout.take().expect("it is piped")).lines();
     let first: Vec<String> =
         lines.by_ref().take(5).map(|line| line.expect("it can be read")).collect();
-    send(Signal::SIGKILL, child.id());
+    send_signal(Signal::SIGKILL, child.id());
     child.wait().expect("it ends");
     let rest: Vec<String> = lines.map_while(Result::ok).collect();
     assert!(json_lines(&[first, rest].concat().join("\n")).len() >= 5);

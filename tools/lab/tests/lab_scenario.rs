@@ -22,15 +22,15 @@ fn temporary_folder() -> TempDir {
     tempfile::tempdir().expect("a folder can be made")
 }
 
-fn text(bytes: &[u8]) -> String {
+fn bytes_to_string(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
 /// Returns the names of all scenarios.
 fn scenario_names() -> Vec<String> {
     let output = run_lab_scenario(temporary_folder().path(), &[]);
-    assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
-    let list = text(&output.stdout);
+    assert_eq!(output.status.code(), Some(0), "{}", bytes_to_string(&output.stderr));
+    let list = bytes_to_string(&output.stdout);
     assert!(
         list.lines().all(|line| line.contains(['?'])),
         "every line should contain a question:\n{list}"
@@ -49,8 +49,13 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
     for name in names {
         let folder = temporary_folder();
         let output = run_lab_scenario(folder.path(), &[&name, "--out", "kept.html"]);
-        let printed = text(&output.stdout);
-        assert_eq!(output.status.code(), Some(0), "{name}:\n{printed}{}", text(&output.stderr));
+        let printed = bytes_to_string(&output.stdout);
+        assert_eq!(
+            output.status.code(),
+            Some(0),
+            "{name}:\n{printed}{}",
+            bytes_to_string(&output.stderr)
+        );
         assert!(scene.find_iter(&printed).count() >= 4, "{name} prints too little:\n{printed}");
         assert!(printed.contains("Answer: ") && printed.contains("page:   kept.html"), "{printed}");
         let page = fs::read_to_string(folder.path().join("kept.html")).expect("the page is there");
@@ -63,7 +68,7 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
             .current_dir(folder.path())
             .output()
             .expect("lab can be run");
-        let shown = text(&shown.stdout);
+        let shown = bytes_to_string(&shown.stdout);
         assert!(shown.contains("scene") && shown.lines().count() > 10, "{look}:\n{shown}");
     }
 }
@@ -72,8 +77,9 @@ fn every_scenario_is_reported_and_can_be_looked_at() {
 #[test]
 fn a_seed_decides_what_is_printed() {
     let folder = temporary_folder();
-    let play =
-        |seed| text(&run_lab_scenario(folder.path(), &["two-leaders", "--seed", seed]).stdout);
+    let play = |seed| {
+        bytes_to_string(&run_lab_scenario(folder.path(), &["two-leaders", "--seed", seed]).stdout)
+    };
     assert_eq!(play("7"), play("7"));
     assert_ne!(play("7"), play("8"));
     assert!(play("7").contains("(seed 7, virtual clock)"));
@@ -84,7 +90,7 @@ fn invalid_arguments_are_refused() {
     let folder = temporary_folder();
     let refused = |code: i32, arguments: &[&str], words: &str| {
         let output = run_lab_scenario(folder.path(), arguments);
-        let complaint = text(&output.stderr);
+        let complaint = bytes_to_string(&output.stderr);
         assert_eq!(output.status.code(), Some(code), "{arguments:?}: {complaint}");
         assert!(complaint.contains(words), "{arguments:?}: {complaint}");
     };

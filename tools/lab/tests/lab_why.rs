@@ -24,13 +24,14 @@ struct SyntheticTrace {
 impl SyntheticTrace {
     fn new() -> Self {
         let mut run = SyntheticTrace { lines: vec![TRACE_HEADER.to_owned()], calls: 0 };
-        (0..3)
-            .for_each(|server| run.event(0, "CRASH", "start", &format!(r#""server":"{server}""#)));
+        (0..3).for_each(|server| {
+            run.add_event(0, "CRASH", "start", &format!(r#""server":"{server}""#));
+        });
         run
     }
 
     /// Adds an event at time `ms`. `more` contains its other JSON fields.
-    fn event(&mut self, ms: u64, topic: &str, event: &str, more: &str) {
+    fn add_event(&mut self, ms: u64, topic: &str, event: &str, more: &str) {
         self.lines
             .push(format!(r#"{{"t":{},"topic":"{topic}","event":"{event}",{more}}}"#, ms * 1000));
     }
@@ -49,17 +50,24 @@ impl SyntheticTrace {
         let sent = format!(
             r#"{call},"from":"{from}","to":"{to}","bytes":9,"method":"{method}","says":"{request}""#
         );
-        self.event(ms, "NET", "send", &sent);
+        self.add_event(ms, "NET", "send", &sent);
         if !reply.is_empty() {
-            self.event(ms + 1, "NET", "deliver", &call);
-            self.event(ms + 1, "NET", "reply", &format!(r#"{call},"says":"{reply}""#));
-            self.event(ms + 2, "NET", "return", &format!(r#"{call},"bytes":7"#));
+            self.add_event(ms + 1, "NET", "deliver", &call);
+            self.add_event(ms + 1, "NET", "reply", &format!(r#"{call},"says":"{reply}""#));
+            self.add_event(ms + 2, "NET", "return", &format!(r#"{call},"bytes":7"#));
         }
     }
 
     /// Adds a vote request and its reply. The method and field names differ from the reference
     /// solution's, and the servers emit no events, so `lab why` must rely on the messages alone.
-    fn vote(&mut self, ms: u64, between: [u64; 2], term: u64, last: (u64, u64), reply: &str) {
+    fn add_vote_exchange(
+        &mut self,
+        ms: u64,
+        between: [u64; 2],
+        term: u64,
+        last: (u64, u64),
+        reply: &str,
+    ) {
         let request =
             format!("term={term} candidate=9 lastLogIndex={} lastLogTerm={}", last.0, last.1);
         self.add_request_and_reply(ms, between, ["Peer.ask", &request], reply);
@@ -67,7 +75,7 @@ impl SyntheticTrace {
 
     /// Adds an accepted AppendEntries request with one entry of `term`. `prev` is the index and
     /// term of the preceding entry.
-    fn append(&mut self, ms: u64, between: [u64; 2], term: u64, prev: (u64, u64)) {
+    fn add_accepted_append(&mut self, ms: u64, between: [u64; 2], term: u64, prev: (u64, u64)) {
         let request = format!(
             "Term={term} PrevLogIndex={} PrevLogTerm={} Entries[(Term={term} Cmd=<3 bytes>)] LeaderCommit=0",
             prev.0, prev.1
@@ -87,7 +95,7 @@ impl SyntheticTrace {
 
     /// Returns the answer of `lab why` about server 2 at the end of the run.
     fn run_lab_why(mut self, ms: u64, more: &[&str]) -> String {
-        self.event(ms, "TEST", "begin", r#""title":"the end""#);
+        self.add_event(ms, "TEST", "begin", r#""title":"the end""#);
         let folder = tempfile::tempdir().expect("a folder can be made");
         let file = folder.path().join("trace.jsonl").display().to_string();
         fs::write(&file, self.lines.join("\n") + "\n").expect("a file can be written");
@@ -104,10 +112,10 @@ impl SyntheticTrace {
 #[test]
 fn each_refused_vote_is_listed_with_its_reason() {
     let mut run = SyntheticTrace::new();
-    run.vote(100, [0, 1], 1, (0, 0), "term=1 granted=true");
-    run.append(110, [0, 1], 1, (0, 0));
-    run.vote(200, [2, 0], 2, (0, 0), "term=2 granted=false");
-    run.vote(200, [2, 1], 2, (0, 0), "term=2 granted=false");
+    run.add_vote_exchange(100, [0, 1], 1, (0, 0), "term=1 granted=true");
+    run.add_accepted_append(110, [0, 1], 1, (0, 0));
+    run.add_vote_exchange(200, [2, 0], 2, (0, 0), "term=2 granted=false");
+    run.add_vote_exchange(200, [2, 1], 2, (0, 0), "term=2 granted=false");
     assert_eq!(
         run.ask_why_not_leader(300),
         "server 2 is not the leader at 0.300 s: it stood for election in term 2 at 0.200 s, and had 1 of 3 votes\n  \
@@ -115,9 +123,9 @@ fn each_refused_vote_is_listed_with_its_reason() {
          server 1 refused at 0.201 s: it had entry 1 of term 1, and the log of server 2 is empty (RequestVote 2; §5.4.1)\n"
     );
     let mut run = SyntheticTrace::new();
-    run.vote(100, [1, 0], 5, (0, 0), "term=5 granted=true");
-    run.vote(200, [2, 0], 5, (0, 0), "term=5 granted=false");
-    run.vote(200, [2, 1], 5, (0, 0), "term=6 granted=false");
+    run.add_vote_exchange(100, [1, 0], 5, (0, 0), "term=5 granted=true");
+    run.add_vote_exchange(200, [2, 0], 5, (0, 0), "term=5 granted=false");
+    run.add_vote_exchange(200, [2, 1], 5, (0, 0), "term=6 granted=false");
     let answer = run.ask_why_not_leader(300);
     assert!(answer.contains("server 0 refused at 0.201 s: it had voted for server 1 in term 5 at 0.101 s (RequestVote 2; §5.2)\n"), "{answer}");
     assert!(
@@ -132,7 +140,7 @@ fn each_refused_vote_is_listed_with_its_reason() {
 #[test]
 fn no_reason_is_given_without_evidence_in_the_trace() {
     let mut run = SyntheticTrace::new();
-    run.vote(200, [2, 0], 1, (0, 0), "term=1 granted=false");
+    run.add_vote_exchange(200, [2, 0], 1, (0, 0), "term=1 granted=false");
     run.add_request_and_reply(210, [2, 1], ["Peer.hello", "mood=3"], "mood=4");
     run.add_request_and_reply(220, [0, 1], ["Peer.heartbeat", "term=1"], "term=1");
     assert_eq!(
@@ -162,14 +170,14 @@ fn rpcs_with_unknown_field_names_get_a_note_instead_of_an_answer() {
 fn an_election_lost_long_ago_is_not_given_as_the_reason() {
     let lost = || {
         let mut run = SyntheticTrace::new();
-        run.vote(50, [2, 0], 1, (0, 0), "");
-        run.append(100, [0, 2], 2, (0, 0));
+        run.add_vote_exchange(50, [2, 0], 1, (0, 0), "");
+        run.add_accepted_append(100, [0, 2], 2, (0, 0));
         run
     };
     let recent = lost().ask_why_not_leader(300);
     assert!(recent.contains("before that, it stood for election in term 1 at 0.050 s"), "{recent}");
     let mut run = lost();
-    run.vote(200, [1, 2], 3, (0, 0), "term=3 granted=false");
+    run.add_vote_exchange(200, [1, 2], 3, (0, 0), "term=3 granted=false");
     assert_eq!(
         run.ask_why_not_leader(2000),
         "server 2 is not the leader at 2.000 s: it follows server 0, and last heard from it at 0.101 s; it has not stood for election since\n  \
@@ -183,7 +191,7 @@ fn an_election_lost_long_ago_is_not_given_as_the_reason() {
 fn a_server_that_never_campaigned_is_reported_as_following_or_down() {
     let follower = || {
         let mut run = SyntheticTrace::new();
-        run.append(100, [0, 2], 1, (0, 0));
+        run.add_accepted_append(100, [0, 2], 1, (0, 0));
         run
     };
     let follows =
@@ -193,13 +201,13 @@ fn a_server_that_never_campaigned_is_reported_as_following_or_down() {
         format!("server 2 is not the leader at 0.300 s: {follows}")
     );
     let mut run = follower();
-    run.event(150, "NET", "disconnect", r#""server":"2""#);
+    run.add_event(150, "NET", "disconnect", r#""server":"2""#);
     assert!(
         run.ask_why_not_leader(300)
             .ends_with(&format!("{follows}  it has been cut off since 0.150 s\n"))
     );
     let mut run = follower();
-    run.event(150, "CRASH", "crash", r#""server":"2""#);
+    run.add_event(150, "CRASH", "crash", r#""server":"2""#);
     assert_eq!(
         run.ask_why_not_leader(300),
         "server 2 is not the leader at 0.300 s: it crashed at 0.150 s\n"
@@ -211,12 +219,12 @@ fn a_server_that_never_campaigned_is_reported_as_following_or_down() {
 #[test]
 fn a_stale_leader_is_reported_as_stale() {
     let mut run = SyntheticTrace::new();
-    run.vote(100, [2, 1], 1, (0, 0), "term=1 granted=true");
-    run.append(110, [2, 1], 1, (0, 0));
-    run.event(150, "NET", "disconnect", r#""server":"2""#);
-    run.vote(200, [0, 2], 2, (9, 1), "");
-    run.vote(200, [0, 1], 2, (9, 1), "term=2 granted=true");
-    run.append(210, [0, 1], 2, (9, 1));
+    run.add_vote_exchange(100, [2, 1], 1, (0, 0), "term=1 granted=true");
+    run.add_accepted_append(110, [2, 1], 1, (0, 0));
+    run.add_event(150, "NET", "disconnect", r#""server":"2""#);
+    run.add_vote_exchange(200, [0, 2], 2, (9, 1), "");
+    run.add_vote_exchange(200, [0, 1], 2, (9, 1), "term=2 granted=true");
+    run.add_accepted_append(210, [0, 1], 2, (9, 1));
     assert_eq!(
         run.ask_why_not_leader(300),
         "server 2 does lead at 0.300 s: it has led term 1 since 0.110 s\n  \
@@ -234,9 +242,11 @@ fn an_uncommitted_entry_is_explained_by_a_missing_majority_or_leader() {
     };
     let leader = |followers: &[u64]| {
         let mut run = SyntheticTrace::new();
-        run.vote(100, [2, 1], 1, (0, 0), "term=1 granted=true");
-        run.event(105, "NET", "disconnect", r#""server":"0""#);
-        followers.iter().for_each(|&follower| run.append(110, [2, follower], 1, (0, 0)));
+        run.add_vote_exchange(100, [2, 1], 1, (0, 0), "term=1 granted=true");
+        run.add_event(105, "NET", "disconnect", r#""server":"0""#);
+        followers
+            .iter()
+            .for_each(|&follower| run.add_accepted_append(110, [2, follower], 1, (0, 0)));
         run
     };
     let mut alone = leader(&[]);
@@ -272,7 +282,7 @@ fn repeated_refusals_explain_an_uncommitted_entry() {
     let refused = |[leader, follower]: [u64; 2], indices: &[u64]| {
         let mut run = SyntheticTrace::new();
         run.add_request_and_reply(50, [leader, follower], ["Peer.append", FIRST_ENTRY_REQUEST], "");
-        run.vote(100, [leader, follower], 2, (9, 1), "term=2 granted=true");
+        run.add_vote_exchange(100, [leader, follower], 2, (9, 1), "term=2 granted=true");
         for (ms, index) in (200..).step_by(100).zip(indices) {
             let request = format!(
                 "Term=2 PrevLogIndex={index} PrevLogTerm=1 Entries[(Term=1 Cmd=<3 bytes>)] LeaderCommit=0"
@@ -295,7 +305,7 @@ fn repeated_refusals_explain_an_uncommitted_entry() {
     );
     contains(&why(refused([2, 1], &[9, 3])), &["prevLogIndex has gone from 9 to 3\n"]);
     let mut over = refused([2, 1], &[9, 8, 7]);
-    over.append(600, [2, 1], 2, (6, 1));
+    over.add_accepted_append(600, [2, 1], 2, (6, 1));
     assert!(!why(over).contains("refused"));
 }
 

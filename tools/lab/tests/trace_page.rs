@@ -54,7 +54,7 @@ note("cycle", `${Math.round(performance.now() - loadMs)}`);
 </script>"#;
 
 /// Runs `lab` with these arguments in `folder`.
-fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
+fn run_lab(folder: &TempDir, arguments: &[&str]) -> Output {
     Command::new(test_support::lab())
         .args(arguments)
         .current_dir(folder.path())
@@ -66,7 +66,7 @@ fn lab(folder: &TempDir, arguments: &[&str]) -> Output {
 /// standard error.
 #[track_caller]
 fn run_lab_expecting_status(code: i32, folder: &TempDir, arguments: &[&str]) -> (String, String) {
-    let output = lab(folder, arguments);
+    let output = run_lab(folder, arguments);
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
     let (stdout, stderr) = (text(&output.stdout), text(&output.stderr));
     assert_eq!(output.status.code(), Some(code), "lab {arguments:?}\n{stdout}{stderr}");

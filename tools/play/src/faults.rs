@@ -29,16 +29,16 @@ pub(crate) fn faults_to_offer(trace: &Trace, command: char) -> Vec<Fault> {
     let mut faults = FaultCollector { command, ..FaultCollector::default() };
     let messages = Messages::new(order.iter().copied());
     // All events of one millisecond happen before any fault can be injected.
-    for tick in order.chunk_by(|one, other| millisecond(one) == millisecond(other)) {
+    for tick in order.chunk_by(|one, other| event_time_ms(one) == event_time_ms(other)) {
         for event in tick {
             match messages.message_of_event(event) {
                 Some(message) => {
-                    faults.offer_message_faults(event, message, millisecond(order[message.sent]));
+                    faults.offer_message_faults(event, message, event_time_ms(order[message.sent]));
                 }
                 None => faults.update_server_state(event),
             }
         }
-        faults.offer_server_faults(millisecond(tick[0]));
+        faults.offer_server_faults(event_time_ms(tick[0]));
     }
     let mut all =
         [sample_faults_evenly(faults.messages), sample_faults_evenly(faults.server_faults)]
@@ -66,7 +66,7 @@ fn sample_faults_evenly(found: Vec<(String, Fault)>) -> Vec<Fault> {
     found.into_iter().filter_map(is_kept).collect()
 }
 
-fn millisecond(event: &Event) -> u64 {
+fn event_time_ms(event: &Event) -> u64 {
     event.micros() / 1000
 }
 
@@ -118,7 +118,7 @@ impl<'a> FaultCollector<'a> {
         let (about, kind, at_ms, actions) = match event.name() {
             "deliver" => (name, kind, sent_ms, actions),
             "reply" => {
-                (format!("reply to {name}"), format!("reply to {kind}"), millisecond(event), 2)
+                (format!("reply to {name}"), format!("reply to {kind}"), event_time_ms(event), 2)
             }
             _ => return,
         };

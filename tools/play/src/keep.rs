@@ -76,7 +76,7 @@ fn test_module_source(
     seed: u64,
     TestAndModuleNames { test, module }: &TestAndModuleNames,
 ) -> String {
-    let (suite, name) = (suites::of_part(case.part).replace('-', "_"), case.name);
+    let (suite, name) = (suites::crate_for_part(case.part).replace('-', "_"), case.name);
     format!(
         r#"//! Saved from `lab play`: {name} with the schedule next to this file and SEED={seed}.
 

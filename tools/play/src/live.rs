@@ -2,7 +2,7 @@
 
 use std::{io, path::Path, sync::Arc};
 
-use ::watch::Saved;
+use ::watch::SourceWatcher;
 use protocol::shell::make_variables_of_this_run;
 use runner::{build, output::note, workspace};
 use serde::Serialize;
@@ -67,13 +67,13 @@ impl ProgramRebuilder {
         // Scan the source folders on another thread, so that the scan does not delay the browser's
         // first request for the page.
         let below = root.to_owned();
-        let mut saved = spawn_blocking(move || Saved::below(&below)).await??;
+        let mut saved = spawn_blocking(move || SourceWatcher::start_watching(&below)).await??;
         let suite = self.program().suite.name.clone();
         loop {
-            let file = saved.next().await;
+            let file = saved.wait_for_change().await;
             let file = file.strip_prefix(root).unwrap_or(&file).display().to_string();
             self.publish_build_status(&file, true, String::new());
-            let built = build::quietly(root, &build::programs([&*suite])).await?;
+            let built = build::build_quietly(root, &build::programs([&*suite])).await?;
             let errors = match built {
                 Ok(folder) => match self.program().reload_after_rebuild(&folder) {
                     Some(program) => {

@@ -39,7 +39,7 @@ use std::{io, process::ExitCode};
 
 use runner::{
     exit::{NOTHING_MATCHED, PASSED},
-    output::{complain, line, note},
+    output::{line, note, report_io_error},
     signals::Signals,
 };
 use tokio::runtime::Builder;
@@ -47,7 +47,7 @@ use tokio::runtime::Builder;
 fn main() -> ExitCode {
     runner::machine::explain_panics();
     let code = play(&cli::parse());
-    code.unwrap_or_else(|error| complain(&error)).into()
+    code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
 
 /// Serves the page until the user presses Ctrl-C.

@@ -24,7 +24,7 @@ const SCRIPTS: &str = concat!(
 
 /// Returns the page with its first run embedded. For a page without a server, `runs` holds every
 /// run that can be requested. See `pages`.
-pub(crate) fn page(
+pub(crate) fn render_page(
     first: &InitialRun,
     answer: &Answer,
     chance: usize,

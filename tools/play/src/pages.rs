@@ -12,7 +12,7 @@
 //! | --- | --- |
 //! | `first` | the index of the run's first child among all runs |
 //! | `lines` | for each child, the lines that it adds to the schedule |
-//! | `runs` | the children, encoded by [`difference`] and [`transpose_runs`] |
+//! | `runs` | the children, encoded by [`encode_as_difference`] and [`transpose_runs`] |
 //!
 //! The last line holds the interned values that all runs share. See [`Said`].
 
@@ -26,7 +26,7 @@ use std::{
 use base64::{Engine, engine::general_purpose::STANDARD};
 use flate2::{Compression, write::DeflateEncoder};
 use futures::{StreamExt, stream};
-use runner::{output::line, replace::may_replace};
+use runner::{output::line, replace::check_may_overwrite};
 use search::cores;
 use serde_json::{Value, json};
 use trace::{Trace, diagram::Said};
@@ -74,14 +74,14 @@ pub(crate) async fn save(
     faults_max: usize,
     file: &Path,
 ) -> io::Result<()> {
-    may_replace(file, PLAY_PAGE_MARKER)?;
+    check_may_overwrite(file, PLAY_PAGE_MARKER)?;
     let answer = program.run(&first.order).await?;
     if let Some((line, why)) = &answer.error {
         return Err(io::Error::other(format!("line {line} of the schedule: {why}")));
     }
     let order = RunRequest { faults: faults_max, ..first.order.clone() };
-    let runs = all_runs(program, &order, &first.outline).await?;
-    fs::write(file, page::page(first, &answer, program.random_decision_count(), &runs)?)?;
+    let runs = execute_all_reachable_runs(program, &order, &first.outline).await?;
+    fs::write(file, page::render_page(first, &answer, program.random_decision_count(), &runs)?)?;
     line(&file.display().to_string())
 }
 
@@ -90,7 +90,7 @@ pub(crate) async fn save(
 ///
 /// # Errors
 /// Fails if a run cannot be executed.
-pub(crate) async fn all_runs(
+pub(crate) async fn execute_all_reachable_runs(
     program: &Program,
     order: &RunRequest,
     outline: &Step,
@@ -115,7 +115,7 @@ pub(crate) async fn all_runs(
             page.push('\n');
             continue;
         };
-        let asked = parent.children(order.faults).into_iter().map(|added| {
+        let asked = parent.possible_extensions(order.faults).into_iter().map(|added| {
             let schedule = format!("{}{}", parent.schedule, added.lines);
             let order = RunRequest { schedule, ..order.clone() };
             async move { (program.run_and_return_trace(&order).await, order.schedule, added) }
@@ -125,8 +125,8 @@ pub(crate) async fn all_runs(
         while let Some((traced, schedule, added)) = done.next().await {
             let run = ExtendableRun::new(traced?, schedule, added, &mut said)?;
             lines.push(run.added.lines.trim_end().to_owned());
-            differences.push(difference(&parent.news, &run.news));
-            waiting.push_back((!run.children(0).is_empty()).then_some(run));
+            differences.push(encode_as_difference(&parent.news, &run.news));
+            waiting.push_back((!run.possible_extensions(0).is_empty()).then_some(run));
         }
         page += &compress_and_encode(
             &json!({ "first": count, "lines": lines, "runs": transpose_runs(&differences) }),
@@ -167,7 +167,7 @@ impl<'a> ExtendableRun<'a> {
 
     /// Returns the faults and steps that can be added to this run's schedule next. After a step,
     /// `faults_max` faults are allowed again.
-    fn children(&self, faults_max: usize) -> Vec<ScheduleExtension<'a>> {
+    fn possible_extensions(&self, faults_max: usize) -> Vec<ScheduleExtension<'a>> {
         let steps =
             self.added.step.into_iter().flat_map(|step| &step.next).map(|step| ScheduleExtension {
                 lines: step.schedule.clone(),
@@ -187,11 +187,11 @@ impl<'a> ExtendableRun<'a> {
 
 /// Returns a run as a difference from its parent. Each list is stored as the lengths of the common
 /// prefix and suffix, followed by the items between them.
-fn difference(parent: &Value, run: &Value) -> Value {
+fn encode_as_difference(parent: &Value, run: &Value) -> Value {
     match (parent, run) {
         (Value::Object(parent), Value::Object(fields)) => fields
             .iter()
-            .map(|(name, value)| (name.clone(), difference(&parent[name], value)))
+            .map(|(name, value)| (name.clone(), encode_as_difference(&parent[name], value)))
             .collect(),
         (Value::Array(parent), Value::Array(items)) => {
             let is_same = |(one, other): &(&Value, &Value)| one == other;

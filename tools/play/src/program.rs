@@ -10,7 +10,7 @@ use protocol::{
 use runner::{
     child,
     exit::{NOTHING_MATCHED, USAGE},
-    order::order,
+    order::new_run_spec,
     select::select,
     suites::{self, Suite},
 };
@@ -155,7 +155,7 @@ pub(crate) fn failure_message(Failure { kind, message, file, line, .. }: Failure
 }
 
 fn find_suite_containing(case: &TestCase, folder: &Path) -> Option<Suite> {
-    suites::in_folder(folder).into_iter().find(|suite| suite.listing.tests.contains(case))
+    suites::load_from_folder(folder).into_iter().find(|suite| suite.listing.tests.contains(case))
 }
 
 /// The compiled suite that contains the selected test, together with that test.
@@ -191,7 +191,7 @@ impl Program {
     pub(crate) async fn record_random_decisions(&mut self, seed: u64) -> io::Result<()> {
         let folder = tempfile::tempdir()?;
         let recorded = folder.path().join("noted");
-        let usual = order(&self.case, seed, Clock::Virtual, TraceMode::Off, None);
+        let usual = new_run_spec(&self.case, seed, Clock::Virtual, TraceMode::Off, None);
         let spec = RunSpec { play: Play::Noted(recorded.clone()), strict: true, ..usual };
         child::run(self.suite.command().into(), &spec, None).await;
         self.random_decisions = fs::read_to_string(recorded)?;
@@ -227,9 +227,9 @@ impl Program {
         let (folder, begin) = (tempfile::tempdir()?, Instant::now());
         let schedule = folder.path().join("schedule");
         fs::write(&schedule, self.full_schedule(request))?;
-        let reading = TraceReader::begin(folder.path().join("trace"))?;
+        let reading = TraceReader::start_reading(folder.path().join("trace"))?;
         let mode = TraceMode::Picture(reading.file.clone());
-        let usual = order(&self.case, request.seed, Clock::Virtual, mode, None);
+        let usual = new_run_spec(&self.case, request.seed, Clock::Virtual, mode, None);
         let spec = RunSpec { play: Play::Schedule(schedule), strict: true, ..usual };
         let ended = child::run(self.suite.command().into(), &spec, None).await;
         let trace = reading.finish_reading().await?;

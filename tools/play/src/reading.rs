@@ -21,7 +21,7 @@ pub(crate) struct TraceReader {
 
 impl TraceReader {
     /// Creates the named pipe, which must not exist yet.
-    pub(crate) fn begin(file: PathBuf) -> io::Result<TraceReader> {
+    pub(crate) fn start_reading(file: PathBuf) -> io::Result<TraceReader> {
         mkfifo(&file, Mode::S_IRWXU)?;
         // Open it for both reading and writing, because opening only one end blocks until the other
         // is opened.

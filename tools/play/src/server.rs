@@ -82,7 +82,7 @@ impl Server {
                     let shared = self.shared.clone();
                     let answer = service_fn(move |request| {
                         let shared = shared.clone();
-                        async move { Ok::<_, Infallible>(shared.answer(request).await) }
+                        async move { Ok::<_, Infallible>(shared.handle_request(request).await) }
                     });
                     // It is not an error if the browser disconnects.
                     connections.spawn(async move {
@@ -97,7 +97,7 @@ impl Server {
 }
 
 impl SharedServerState {
-    async fn answer(&self, request: Request<Incoming>) -> HttpResponse {
+    async fn handle_request(&self, request: Request<Incoming>) -> HttpResponse {
         let path = request.uri().path().to_owned();
         let Some(route) = self.guard.route(&path, request.headers()) else {
             return response(
@@ -107,10 +107,10 @@ impl SharedServerState {
             );
         };
         let answered = match (request.method(), route) {
-            (&Method::GET, "") => self.page().await,
+            (&Method::GET, "") => self.serve_page().await,
             (&Method::POST, "run") => self.run(request).await,
             (&Method::POST, "find") => self.serve_fault_search(request).await,
-            (&Method::POST, "all-runs") => self.all_runs(request).await,
+            (&Method::POST, "all-runs") => self.serve_all_runs(request).await,
             (&Method::POST, "test") => self.save_run_as_test(request).await,
             (&Method::GET, "code") => self.serve_build_status(request.uri().query()).await,
             _ => {
@@ -122,12 +122,17 @@ impl SharedServerState {
         })
     }
 
-    async fn page(&self) -> io::Result<HttpResponse> {
+    async fn serve_page(&self) -> io::Result<HttpResponse> {
         let answer = self.live.program().run(&self.first.order).await?;
         Ok(response(
             StatusCode::OK,
             "text/html; charset=utf-8",
-            page::page(&self.first, &answer, self.live.program().random_decision_count(), "")?,
+            page::render_page(
+                &self.first,
+                &answer,
+                self.live.program().random_decision_count(),
+                "",
+            )?,
         ))
     }
 
@@ -158,12 +163,12 @@ impl SharedServerState {
     async fn serve_fault_search(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
         let news =
             find::stream_fault_search(self.live.program(), parse_run_request(request).await?);
-        Ok(answer(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
+        Ok(response_with_headers(StatusCode::OK, "application/jsonl", StreamBody::new(news)))
     }
 
     /// Returns all runs that a page without a server needs.
-    async fn all_runs(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
-        let runs = pages::all_runs(
+    async fn serve_all_runs(&self, request: Request<Incoming>) -> io::Result<HttpResponse> {
+        let runs = pages::execute_all_reachable_runs(
             &self.live.program(),
             &parse_run_request(request).await?,
             &Step::default(),
@@ -191,11 +196,11 @@ async fn parse_run_request(request: Request<Incoming>) -> io::Result<RunRequest>
 }
 
 fn response(status: StatusCode, kind: &str, text: impl Into<Bytes>) -> HttpResponse {
-    answer(status, kind, Full::new(text.into()))
+    response_with_headers(status, kind, Full::new(text.into()))
 }
 
 /// Builds a response with the content type `kind` and the security headers.
-fn answer(
+fn response_with_headers(
     status: StatusCode,
     kind: &str,
     body: impl Body<Data = Bytes, Error = Infallible> + Send + 'static,

@@ -34,12 +34,12 @@ impl Bar {
     }
 
     /// Creates a bar that counts up to `length` items of the given unit.
-    pub fn of(length: u64, unit: &str) -> Self {
+    pub fn with_length(length: u64, unit: &str) -> Self {
         Self::visible_from_template(Some(length), TEMPLATE, unit)
     }
 
     /// Creates a counter for items whose total is unknown.
-    pub fn counting(unit: &str) -> Self {
+    pub fn with_unknown_length(unit: &str) -> Self {
         Self::visible_from_template(None, COUNTER_TEMPLATE, unit)
     }
 

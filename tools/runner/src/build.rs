@@ -36,7 +36,7 @@ pub fn arguments<'a>(programs: &[&'a str]) -> Vec<&'a str> {
 /// # Errors
 /// If cargo cannot be started.
 pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>> {
-    build_and_return_folder(cargo(root, &arguments(programs))).await
+    build_and_return_folder(cargo_command(root, &arguments(programs))).await
 }
 
 /// Like `build`, but for a copy of a workspace. The copy's crates must have a different version
@@ -45,23 +45,23 @@ pub async fn build(root: &Path, programs: &[&str]) -> io::Result<Option<PathBuf>
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn of_copy(
+pub async fn build_workspace_copy(
     root: &Path,
     programs: &[&str],
     shared: &Path,
     target: &Path,
 ) -> io::Result<Option<PathBuf>> {
-    let mut command = cargo(root, &arguments(programs));
+    let mut command = cargo_command(root, &arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     build_and_return_folder(command).await
 }
 
-/// Like `of_copy`, but builds the unit tests of the crate in `folder` with all its features, and
-/// returns their executable.
+/// Like `build_workspace_copy`, but builds the unit tests of the crate in `folder` with all its
+/// features, and returns their executable.
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn unit_tests(
+pub async fn build_unit_tests(
     root: &Path,
     folder: &Path,
     shared: &Path,
@@ -69,7 +69,7 @@ pub async fn unit_tests(
 ) -> io::Result<Option<PathBuf>> {
     let manifest = folder.join("Cargo.toml").display().to_string();
     let arguments = ["test", "--no-run", "--lib", "--all-features", "--manifest-path", &manifest];
-    let mut command = cargo(root, &arguments);
+    let mut command = cargo_command(root, &arguments);
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     build_and_return_executable(command).await
 }
@@ -79,13 +79,13 @@ pub async fn unit_tests(
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn for_debugger(
+pub async fn build_for_debugger(
     root: &Path,
     programs: &[&str],
     shared: &Path,
     target: &Path,
 ) -> io::Result<Option<PathBuf>> {
-    let mut command = cargo(root, &arguments(programs));
+    let mut command = cargo_command(root, &arguments(programs));
     command.env("CARGO_BUILD_BUILD_DIR", shared).env("CARGO_TARGET_DIR", target);
     command.env("CARGO_PROFILE_DEV_DEBUG", "full").env("CARGO_PROFILE_DEV_OPT_LEVEL", "0");
     build_and_return_folder(command).await
@@ -99,8 +99,11 @@ pub struct CompileErrors(pub String);
 ///
 /// # Errors
 /// If cargo cannot be started.
-pub async fn quietly(root: &Path, programs: &[&str]) -> io::Result<Result<PathBuf, CompileErrors>> {
-    let mut command = cargo(root, &arguments(programs));
+pub async fn build_quietly(
+    root: &Path,
+    programs: &[&str],
+) -> io::Result<Result<PathBuf, CompileErrors>> {
+    let mut command = cargo_command(root, &arguments(programs));
     let output = command.arg(JSON_MESSAGES).output().await?;
     let errors = || CompileErrors(String::from_utf8_lossy(&output.stderr).into_owned());
     Ok(if output.status.success() {
@@ -116,12 +119,12 @@ pub async fn quietly(root: &Path, programs: &[&str]) -> io::Result<Result<PathBu
 ///
 /// # Errors
 /// Fails if cargo cannot be started, or rejects a manifest.
-pub fn directories(root: &Path) -> io::Result<Metadata> {
+pub fn query_cargo_directories(root: &Path) -> io::Result<Metadata> {
     Metadata::of(root)
 }
 
 /// Returns a quiet cargo command that runs in `root` and is killed when dropped.
-fn cargo(root: &Path, arguments: &[&str]) -> Command {
+fn cargo_command(root: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
     command.current_dir(root).stdin(Stdio::null()).kill_on_drop(true);
     command.args(arguments).arg("--quiet");

@@ -9,7 +9,7 @@ use std::{env, path::Path, process::Command};
 use protocol::{Clock, Kind, LIST_ARGUMENT, Listing, TestCase, TraceMode};
 use tokio::runtime::Builder;
 
-use crate::{child, failure, order::order, seed, words::clock_option, workspace};
+use crate::{child, failure, order::new_run_spec, seed, words::clock_option, workspace};
 
 /// Defines a `#[test]` for each official test of a suite. The arguments are the suite's program and
 /// then, for each part, a module name, the part, and the test names. Write `_` for a space in a
@@ -32,7 +32,7 @@ macro_rules! official {
         #[test]
         fn every_official_test_can_be_called_by_its_name() {
             let here = [$($(($part, stringify!($name)),)+)+];
-            $crate::by_name::compare($program, &here);
+            $crate::by_name::assert_lists_official_tests($program, &here);
         }
     };
 }
@@ -44,7 +44,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
     let case = cases.iter().find(|case| case.part == part && case.name == name);
     let case = case.unwrap_or_else(|| panic!("there is no test {part}/{name}"));
     let (seed, clock) = (seed_of_environment(), clock_of_environment());
-    let spec = order(case, seed, clock, TraceMode::Off, None);
+    let spec = new_run_spec(case, seed, clock, TraceMode::Off, None);
     let mut command = tokio::process::Command::new(program);
     // Run from the workspace root, as `make` does, because file names are relative to it.
     command.current_dir(workspace::find().unwrap_or_else(|| Path::new(".").to_owned()));
@@ -56,7 +56,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
         println!("warning with SEED={seed}: {warning}");
     }
     if let Some(failed) = ended.record.failure {
-        let report = failure::report_of(case.name, &failed);
+        let report = failure::format_failure_report(case.name, &failed);
         let clock = clock_option(if case.real_clock { Clock::Virtual } else { clock });
         panic!(
             "\n{report}    replay: make test-{part} TEST={part}/{} SEED={seed}{clock}\n",
@@ -66,7 +66,7 @@ pub fn run(program: &str, part: &str, identifier: &str) {
 }
 
 /// Panics unless `here` lists exactly the program's official tests.
-pub fn compare(program: &str, here: &[(&str, &str)]) {
+pub fn assert_lists_official_tests(program: &str, here: &[(&str, &str)]) {
     let here: Vec<(&str, String)> = here
         .iter()
         .map(|(part, identifier)| (*part, test_name_from_identifier(identifier)))

@@ -35,7 +35,7 @@ const TIME_LIMIT_EXTENSION_FACTOR_MAX: u32 = 40;
 const EXIT_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// The outcome of a run.
-pub struct Ended {
+pub struct FinishedRun {
     /// The verified result.
     pub record: RunRecord,
     /// What the run printed, apart from what was passed on in [`Step`]s.
@@ -53,18 +53,21 @@ pub struct Step {
 
 /// A callback that is told whenever a section of a run begins or ends. It returns no error, because
 /// if nobody listens any more, the run is about to be killed anyway.
-pub type Live = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
+pub type StepCallback = dyn Fn(Step) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync;
 
 /// Performs one run. If the future is dropped, the process and all its descendants are killed.
 ///
 /// `command` starts either the suite's program, or a sandbox helper with that program as argument.
-pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended {
+pub async fn run(command: Command, spec: &RunSpec, live: Option<&StepCallback>) -> FinishedRun {
     let started = Instant::now();
     let killed = oom_kill_count();
     let mut process = match Process::start(command, spec) {
         Ok(process) => process,
         Err(error) => {
-            return Ended { record: start_failure_record(spec, &error), output: Output::default() };
+            return FinishedRun {
+                record: start_failure_record(spec, &error),
+                output: Output::default(),
+            };
         }
     };
     let mut exit = process.watch(spec, live).await;
@@ -72,7 +75,7 @@ pub async fn run(command: Command, spec: &RunSpec, live: Option<&Live>) -> Ended
         exit = Exit::OutOfMemory(peak_child_memory());
     }
     let Process { inbox, output, .. } = process;
-    Ended {
+    FinishedRun {
         record: final_run_record(spec, inbox, &exit, &output.stderr.peek(), started.elapsed()),
         output,
     }
@@ -132,7 +135,7 @@ impl Process {
     }
 
     /// Reads the process's messages and output until it exits or is killed.
-    async fn watch(&mut self, spec: &RunSpec, live: Option<&Live>) -> Exit {
+    async fn watch(&mut self, spec: &RunSpec, live: Option<&StepCallback>) -> Exit {
         let limit = Duration::from_secs_f64(spec.wall_limit_seconds) + KILL_DELAY_AFTER_TIME_LIMIT;
         let last = Instant::now() + limit * TIME_LIMIT_EXTENSION_FACTOR_MAX;
         let deadline = sleep(limit);
@@ -188,7 +191,7 @@ impl Process {
     }
 
     /// Parses bytes from the socket, and forwards each message together with the output before it.
-    async fn receive(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&Live>) {
+    async fn receive(&mut self, bytes: &[u8], spec: &RunSpec, live: Option<&StepCallback>) {
         for message in self.inbox.receive(bytes, spec) {
             let Some(live) = live else { continue };
             // Output arrives through separate pipes. When a section ends, the pending output

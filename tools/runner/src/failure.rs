@@ -8,7 +8,7 @@ use crate::output::indented;
 const TODO_PREFIX: &str = "not yet implemented: Lab ";
 
 /// Formats a failure, without the events and the replay command that the test framework adds.
-pub fn report_of(name: &str, failure: &Failure) -> String {
+pub fn format_failure_report(name: &str, failure: &Failure) -> String {
     let mut text = String::new();
     if failure.kind == FailureKind::Apply {
         // The course's Go tests abort the whole package here, without a `--- FAIL` line. We print
@@ -17,7 +17,7 @@ pub fn report_of(name: &str, failure: &Failure) -> String {
         text += &format!("apply error: {}\n", first.trim_start_matches("apply error: "));
     }
     text += &fail_line(name, failure.seconds);
-    text += &message(failure);
+    text += &format_failure_message(failure);
     if failure.kind != FailureKind::Check {
         text += &format!("    kind: {}\n", describe_failure_kind(failure));
     }
@@ -55,7 +55,7 @@ pub fn fail_line(name: &str, seconds: f64) -> String {
 
 /// Formats the message as Go does: the first line has four spaces and the source location, and
 /// further lines have eight spaces.
-fn message(failure: &Failure) -> String {
+fn format_failure_message(failure: &Failure) -> String {
     let place = match failure.file.as_str() {
         "" => String::new(),
         file => format!("{file}:{}: ", failure.line),

@@ -18,7 +18,7 @@ use crate::activity::{self, Activity};
 static STARTED: Mutex<BTreeSet<i32>> = Mutex::new(BTreeSet::new());
 
 /// Locks and returns the PIDs of our children. No process is started while the lock is held.
-pub fn started() -> MutexGuard<'static, BTreeSet<i32>> {
+pub fn lock_child_pids() -> MutexGuard<'static, BTreeSet<i32>> {
     STARTED.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
@@ -26,7 +26,7 @@ pub fn started() -> MutexGuard<'static, BTreeSet<i32>> {
 /// across both steps, so that the grader's search for stray processes cannot mistake the new
 /// process for a stray one.
 pub fn start(command: &mut Command) -> io::Result<(Child, Group)> {
-    let mut started = started();
+    let mut started = lock_child_pids();
     let child = command.process_group(0).spawn()?;
     let pid = child.id().and_then(|id| i32::try_from(id).ok());
     started.extend(pid);
@@ -50,7 +50,7 @@ impl Group {
         if let Some(group) = self.0.take() {
             // Ignore the error, because the group has usually exited already.
             killpg(group, Signal::SIGKILL).ok();
-            started().remove(&group.as_raw());
+            lock_child_pids().remove(&group.as_raw());
         }
     }
 }

@@ -65,7 +65,7 @@ static LIMITS: &[Limit] = &[
 
 impl Limit {
     /// Returns this process's soft limit, or `u64::MAX` if it is unlimited.
-    pub fn allowed(&self) -> u64 {
+    pub fn current_soft_limit(&self) -> u64 {
         getrlimit(self.resource).map_or(u64::MAX, |(soft, _)| soft)
     }
 
@@ -110,7 +110,7 @@ const SHORTAGE_MESSAGES: [(&str, Lack); 5] = [
 
 impl Lack {
     /// Returns the missing resource that an error message indicates, if any.
-    pub fn shown_by(text: &str) -> Option<Self> {
+    pub fn from_error_message(text: &str) -> Option<Self> {
         // Match both the `Display` form of an error and the `Debug` form that `unwrap` prints.
         let has = |number: i32| {
             text.contains(&format!("(os error {number})"))
@@ -135,7 +135,7 @@ impl Lack {
 
     /// Returns a limit on this resource that is set lower than runs need, if there is one.
     fn low_limit(self) -> Option<&'static Limit> {
-        self.limits().find(|limit| limit.allowed() < limit.needed)
+        self.limits().find(|limit| limit.current_soft_limit() < limit.needed)
     }
 
     /// Returns whether this machine provides less of the resource than the minimum that runs need.
@@ -159,7 +159,7 @@ impl Lack {
     }
 
     /// Returns a command that fixes the shortage in the shell that started the tests.
-    pub fn fix(self) -> String {
+    pub fn fix_command(self) -> String {
         // The limit on open files is per process, so raising it helps even if it is not low.
         let limit = if self == Self::Files { self.limits().next() } else { self.low_limit() };
         if let Some(limit) = limit {
@@ -180,7 +180,7 @@ impl Lack {
 
     /// Returns two lines that name the missing resource and the fix.
     fn describe_with_fix(self, error: &str) -> String {
-        format!("the machine lacks {}: {error}\nfix: {}", self.name(), self.fix())
+        format!("the machine lacks {}: {error}\nfix: {}", self.name(), self.fix_command())
     }
 }
 
@@ -217,16 +217,16 @@ pub(crate) fn peak_child_memory() -> u64 {
 }
 
 /// If an error is caused by a lack of resources, describes the lack and its fix.
-pub fn lack_of(error: &io::Error) -> Option<String> {
+pub fn describe_resource_shortage(error: &io::Error) -> Option<String> {
     let text = error.to_string();
-    Lack::shown_by(&text).map(|lack| lack.describe_with_fix(&text))
+    Lack::from_error_message(&text).map(|lack| lack.describe_with_fix(&text))
 }
 
-/// Like `lack_of`, for the text of a run's failure. `before_test_started` means that none of the
-/// code under test had run yet.
+/// Like `describe_resource_shortage`, for the text of a run's failure. `before_test_started` means
+/// that none of the code under test had run yet.
 pub(crate) fn describe_shortage_in_output(text: &str, before_test_started: bool) -> Option<String> {
-    let lack = Lack::shown_by(text)?;
-    let is_line = |line: &&str| Lack::shown_by(line).is_some();
+    let lack = Lack::from_error_message(text)?;
+    let is_line = |line: &&str| Lack::from_error_message(line).is_some();
     let line = text.lines().find(is_line).unwrap_or_default().trim();
     (before_test_started || lack.is_scarce()).then(|| lack.describe_with_fix(line))
 }
@@ -237,7 +237,7 @@ pub fn explain_panics() {
     let usual = panic::take_hook();
     panic::set_hook(Box::new(move |info: &PanicHookInfo<'_>| {
         let text = info.payload_as_str().unwrap_or_default();
-        match Lack::shown_by(text) {
+        match Lack::from_error_message(text) {
             Some(lack) => {
                 note(&format!("error: {}", lack.describe_with_fix(text)));
                 std::process::exit(HARNESS_FAULT.into());
@@ -256,16 +256,22 @@ mod tests {
         for (error, lack) in SHORTAGE_ERROR_CODES {
             let error = io::Error::from_raw_os_error(error as i32);
             assert_eq!(
-                Lack::shown_by(&format!("cannot do it: {error}; sorry")),
+                Lack::from_error_message(&format!("cannot do it: {error}; sorry")),
                 Some(lack),
                 "{error}"
             );
-            assert_eq!(Lack::shown_by(&format!("{error:?}")), Some(lack), "{error:?}");
-            assert!(lack_of(&error).is_some_and(|lack| lack.contains("\nfix: ")), "{error}");
+            assert_eq!(Lack::from_error_message(&format!("{error:?}")), Some(lack), "{error:?}");
+            assert!(
+                describe_resource_shortage(&error).is_some_and(|lack| lack.contains("\nfix: ")),
+                "{error}"
+            );
         }
-        assert_eq!(Lack::shown_by("memory allocation of 8 bytes failed"), Some(Lack::Memory));
-        assert_eq!(Lack::shown_by("no such file (os error 2)"), None);
-        assert_eq!(Lack::shown_by("index 11 of 12"), None);
+        assert_eq!(
+            Lack::from_error_message("memory allocation of 8 bytes failed"),
+            Some(Lack::Memory)
+        );
+        assert_eq!(Lack::from_error_message("no such file (os error 2)"), None);
+        assert_eq!(Lack::from_error_message("index 11 of 12"), None);
     }
 
     /// The suggested command works as typed, and uses sudo only if that is necessary.

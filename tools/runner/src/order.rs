@@ -22,7 +22,7 @@ fn default_time_limit(clock: Clock) -> Duration {
 /// Returns the specification of one run of this test, with a new random secret that authenticates
 /// the run's result. `clock` is ignored if the test supports only one clock. `wall_limit` replaces
 /// the default time limit; see [`RunSpec::wall_limit_seconds`].
-pub fn order(
+pub fn new_run_spec(
     case: &TestCase,
     seed: u64,
     clock: Clock,

@@ -7,7 +7,7 @@ use std::{
 
 use crate::{
     exit::{BROKEN_PIPE, HARNESS_FAULT},
-    machine::lack_of,
+    machine::describe_resource_shortage,
 };
 
 /// Writes a line to standard error. Errors are ignored, because there is nowhere to report them.
@@ -31,7 +31,7 @@ pub fn indented(text: &str, width: usize) -> String {
 }
 
 /// Formats a number with thousands separators, as in 41,233.
-pub fn grouped(number: u64) -> String {
+pub fn format_with_commas(number: u64) -> String {
     let digits = number.to_string();
     let mut text = String::new();
     for (place, digit) in digits.chars().enumerate() {
@@ -45,17 +45,20 @@ pub fn grouped(number: u64) -> String {
 
 /// Prints an I/O error and returns the exit code for it, which differs from the code of a failed
 /// test. For a broken pipe nothing is printed, as is usual on Unix.
-pub fn complain(error: &io::Error) -> u8 {
+pub fn report_io_error(error: &io::Error) -> u8 {
     if error.kind() == io::ErrorKind::BrokenPipe {
         return BROKEN_PIPE;
     }
-    note(&format!("error: {}", lack_of(error).unwrap_or_else(|| error.to_string())));
+    note(&format!(
+        "error: {}",
+        describe_resource_shortage(error).unwrap_or_else(|| error.to_string())
+    ));
     HARNESS_FAULT
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{grouped, indented};
+    use super::{format_with_commas, indented};
 
     #[test]
     fn every_line_is_indented() {
@@ -65,6 +68,9 @@ mod tests {
 
     #[test]
     fn numbers_get_thousands_separators() {
-        assert_eq!([0, 999, 1000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
+        assert_eq!(
+            [0, 999, 1000, 1_234_567].map(format_with_commas),
+            ["0", "999", "1,000", "1,234,567"]
+        );
     }
 }

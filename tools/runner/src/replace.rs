@@ -8,11 +8,11 @@ use std::{
 };
 
 /// What the first line of a trace begins with.
-pub const TRACE: &str = "{\"trace\":";
+pub const TRACE_MARKER: &str = "{\"trace\":";
 /// The text that identifies an HTML page written by `lab view`.
-pub const VIEW_PAGE: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Trace</title>";
+pub const VIEW_PAGE_MARKER: &str = "<link rel=\"icon\" href=\"data:,\">\n<title>Trace</title>";
 /// The text that identifies an HTML page written by the linearizability checker.
-pub const HISTORY_PAGE: &str =
+pub const HISTORY_PAGE_MARKER: &str =
     "<link rel=\"icon\" href=\"data:,\">\n<title>Linearizability</title>";
 
 /// How many bytes at the start of a file are searched for the text that identifies it as earlier
@@ -24,7 +24,7 @@ const MARKER_SEARCH_BYTES: u64 = 1024;
 ///
 /// # Errors
 /// Fails if the file has other contents or cannot be read. The message names the file.
-pub fn may_replace(file: &Path, mark: &str) -> io::Result<()> {
+pub fn check_may_overwrite(file: &Path, mark: &str) -> io::Result<()> {
     let cannot = |error| io::Error::other(format!("cannot read {}: {error}", file.display()));
     let is_regular = match file.metadata() {
         // If something is wrong with the path, the code that writes the file will report it.
@@ -57,13 +57,13 @@ mod tests {
     fn only_earlier_results_are_replaced() {
         let folder = tempfile::tempdir().expect("a temporary folder");
         let file = folder.path().join("file");
-        assert!(may_replace(&file, TRACE).is_ok());
-        assert!(may_replace(Path::new("/dev/null"), TRACE).is_ok());
+        assert!(check_may_overwrite(&file, TRACE_MARKER).is_ok());
+        assert!(check_may_overwrite(Path::new("/dev/null"), TRACE_MARKER).is_ok());
         for (text, is_free) in
-            [("", true), ("{\"trace\":1,", true), ("my notes", false), (VIEW_PAGE, false)]
+            [("", true), ("{\"trace\":1,", true), ("my notes", false), (VIEW_PAGE_MARKER, false)]
         {
             std::fs::write(&file, text).expect("it can be written");
-            assert_eq!(may_replace(&file, TRACE).is_ok(), is_free, "{text}");
+            assert_eq!(check_may_overwrite(&file, TRACE_MARKER).is_ok(), is_free, "{text}");
         }
     }
 }

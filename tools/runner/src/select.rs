@@ -289,7 +289,7 @@ pub fn pattern<'a>(case: &TestCase, known: impl IntoIterator<Item = &'a TestCase
 }
 
 /// Returns the name that `typed` was probably meant to be, or `None` if no name is similar.
-pub fn most_alike<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> Option<&'a str> {
+pub fn most_similar_name<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> Option<&'a str> {
     let scored = names.map(|name| (similarity(name, typed), name));
     let nearest =
         scored.max_by(|a, b| a.0.total_cmp(&b.0)).filter(|(score, _)| *score >= SIMILARITY_MIN);

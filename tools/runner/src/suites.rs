@@ -30,12 +30,12 @@ const SUITES_VARIABLE: &str = "LAB_SUITES";
 
 /// Returns the name of the suite crate that contains a part's tests. A part that belongs to no lab
 /// gets the suite that tests the provided code, such as labrpc.
-pub fn of_part(part: &str) -> &'static str {
+pub fn crate_for_part(part: &str) -> &'static str {
     lab_of(part).suite
 }
 
 /// Returns the crates of the current workspace whose tests a pattern may match.
-pub fn of_pattern(pattern: &str) -> Vec<&'static str> {
+pub fn crates_for_pattern(pattern: &str) -> Vec<&'static str> {
     if is_my_test(pattern) {
         return vec![MY_TESTS];
     }
@@ -87,7 +87,7 @@ impl Suite {
 
     /// Returns a source file that was changed after the program was built, if any. The program then
     /// does not contain those changes.
-    pub fn stale(&self) -> Option<PathBuf> {
+    pub fn source_changed_since_build(&self) -> Option<PathBuf> {
         stale::newer_source(&self.location)
     }
 }
@@ -125,16 +125,16 @@ impl OpenExecutable {
 /// Returns the suites next to this program. They are queried once per process.
 pub fn all() -> &'static [Suite] {
     static ALL: OnceLock<Vec<Suite>> = OnceLock::new();
-    ALL.get_or_init(|| folder().map(|folder| in_folder(&folder)).unwrap_or_default())
+    ALL.get_or_init(|| folder().map(|folder| load_from_folder(&folder)).unwrap_or_default())
 }
 
 /// Returns the tests of all suites, in the course's order.
 pub fn cases() -> Vec<TestCase> {
-    cases_of(all())
+    tests_in_suites(all())
 }
 
 /// Returns all tests of these suites. A test that every suite contains is listed once.
-pub fn cases_of(suites: &[Suite]) -> Vec<TestCase> {
+pub fn tests_in_suites(suites: &[Suite]) -> Vec<TestCase> {
     let mut cases: Vec<TestCase> = Vec::new();
     for case in suites.iter().flat_map(|suite| &suite.listing.tests) {
         if !cases.contains(case) {
@@ -145,7 +145,7 @@ pub fn cases_of(suites: &[Suite]) -> Vec<TestCase> {
 }
 
 /// Returns the suite that contains this test.
-pub fn of(case: &TestCase) -> Option<&'static Suite> {
+pub fn suite_containing(case: &TestCase) -> Option<&'static Suite> {
     all().iter().find(|suite| suite.listing.tests.contains(case))
 }
 
@@ -162,7 +162,7 @@ pub fn folder() -> io::Result<PathBuf> {
 }
 
 /// Makes `command`, which runs `lab`, take its suites from `folder`.
-pub fn elsewhere<'a>(
+pub fn set_suites_folder<'a>(
     command: &'a mut tokio::process::Command,
     folder: &Path,
 ) -> &'a mut tokio::process::Command {
@@ -170,7 +170,7 @@ pub fn elsewhere<'a>(
 }
 
 /// Returns the suites in a folder. They are queried in parallel, as each takes a few milliseconds.
-pub fn in_folder(folder: &Path) -> Vec<Suite> {
+pub fn load_from_folder(folder: &Path) -> Vec<Suite> {
     let pending: Vec<_> = programs(folder)
         .into_iter()
         .map(|location| (request_listing(&location), location))
@@ -255,13 +255,13 @@ mod tests {
 
     #[test]
     fn patterns_select_their_suites() {
-        assert_eq!(of_pattern("2"), ["raft-suite"]);
-        assert_eq!(of_pattern("4"), ["shardctrler-suite", "shardkv-suite"]);
-        assert_eq!(of_pattern("3a/TestBasic3A"), ["kvraft-suite"]);
-        assert_eq!(of_pattern("TestBackup2B"), ["raft-suite"]);
-        assert_eq!(of_pattern("labrpc"), ["ground-suite"]);
-        assert_eq!(of_pattern("TestMine2B"), [MY_TESTS]);
-        assert_eq!(of_pattern("raft1/3A"), ["raft-suite"]);
-        assert_eq!(of_pattern("Test.*2B"), all_crates().collect::<Vec<_>>());
+        assert_eq!(crates_for_pattern("2"), ["raft-suite"]);
+        assert_eq!(crates_for_pattern("4"), ["shardctrler-suite", "shardkv-suite"]);
+        assert_eq!(crates_for_pattern("3a/TestBasic3A"), ["kvraft-suite"]);
+        assert_eq!(crates_for_pattern("TestBackup2B"), ["raft-suite"]);
+        assert_eq!(crates_for_pattern("labrpc"), ["ground-suite"]);
+        assert_eq!(crates_for_pattern("TestMine2B"), [MY_TESTS]);
+        assert_eq!(crates_for_pattern("raft1/3A"), ["raft-suite"]);
+        assert_eq!(crates_for_pattern("Test.*2B"), all_crates().collect::<Vec<_>>());
     }
 }

@@ -26,7 +26,7 @@ pub fn without_empty_variables(command: Command) -> Command {
 }
 
 /// Returns a parser for clock names, with help text for each clock.
-pub fn clock() -> impl TypedValueParser<Value = Clock> {
+pub fn clock_parser() -> impl TypedValueParser<Value = Clock> {
     let help = |clock| match clock {
         Clock::Virtual => {
             "Simulated time on one thread: sleeping takes no time, and the same seed gives the same run"
@@ -82,7 +82,7 @@ impl Error for InvalidSeconds {}
 ///
 /// # Errors
 /// Fails unless the text is a positive number of at most a million.
-pub fn seconds(text: &str) -> Result<Duration, InvalidSeconds> {
+pub fn parse_seconds(text: &str) -> Result<Duration, InvalidSeconds> {
     let seconds: f64 = text.parse().map_err(|_| InvalidSeconds::NotANumber)?;
     // The upper limit, about eleven days, keeps later sums of times from overflowing.
     if seconds > 0.0 && seconds <= 1e6 {

@@ -171,7 +171,7 @@ fn verified_record(
         Exit::Ended(Err(error)) => {
             Some((FailureKind::Harness, format!("its exit status could not be read: {error}")))
         }
-        Exit::OutOfMemory(held) => Some(out_of_memory(*held)),
+        Exit::OutOfMemory(held) => Some(classify_oom_kill(*held)),
         Exit::Killed => {
             Some((FailureKind::Hang, "its process did not end and was killed".to_owned()))
         }
@@ -198,7 +198,7 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
             FailureKind::Harness,
             format!("the exit status of the process could not be read: {error}"),
         ),
-        Exit::OutOfMemory(held) => out_of_memory(*held),
+        Exit::OutOfMemory(held) => classify_oom_kill(*held),
         Exit::Killed => (
             FailureKind::Hang,
             format!("no result after {:.1} s of wall time, process killed", wall.as_secs_f64()),
@@ -208,14 +208,14 @@ fn failure_without_result(exit: &Exit, wall: Duration) -> (FailureKind, String) 
 
 /// Classifies an OOM kill, given the peak memory use `held` in bytes. The run is at fault if it
 /// used at least `MEMORY_MIN`. Otherwise the machine has too little memory.
-fn out_of_memory(held: u64) -> (FailureKind, String) {
+fn classify_oom_kill(held: u64) -> (FailureKind, String) {
     let kind = if held < MEMORY_MIN { FailureKind::Machine } else { FailureKind::Died };
     (kind, format!("{KILLED_FOR_MEMORY}; the process was using up to {} MB", held >> 20))
 }
 
 /// Returns the record of a run that could not be started.
 pub(crate) fn start_failure_record(spec: &RunSpec, error: &io::Error) -> RunRecord {
-    let (kind, message) = match machine::lack_of(error) {
+    let (kind, message) = match machine::describe_resource_shortage(error) {
         Some(lack) => (FailureKind::Machine, format!("the run could not be started; {lack}")),
         None => (FailureKind::Harness, format!("the run could not be started: {error}")),
     };

@@ -3,7 +3,7 @@
 use protocol::{Clock, Section};
 
 /// The line that introduces the warning of a single run that passed. `lab watch` looks for it.
-pub const WARNED_RUN: &str = "warning: 1 run passed, but an extra check, which the course's tests do not make, found a problem\n";
+pub const SINGLE_RUN_WARNING_HEADING: &str = "warning: 1 run passed, but an extra check, which the course's tests do not make, found a problem\n";
 
 /// Returns a clock's name, for messages.
 pub fn clock_name(clock: Clock) -> &'static str {
@@ -34,7 +34,7 @@ pub fn passed_line(section: &Section) -> String {
 }
 
 /// Returns the `--- PASS` line of `go test -v` for a test without a title, and nothing otherwise.
-pub fn pass_line(title: &str, name: &str, seconds: f64) -> String {
+pub fn untitled_test_pass_line(title: &str, name: &str, seconds: f64) -> String {
     if title.is_empty() { format!("--- PASS: {name} ({seconds:.2}s)\n") } else { String::new() }
 }
 
@@ -43,7 +43,7 @@ pub fn pass_line(title: &str, name: &str, seconds: f64) -> String {
 const LAB_1_PACKAGE: &str = "6.824/mr";
 
 /// Returns the lines that end a package's tests. `whole` means that all its official tests ran.
-pub fn package_end(package: &str, seconds: f64, failed: bool, whole: bool) -> String {
+pub fn package_summary_lines(package: &str, seconds: f64, failed: bool, whole: bool) -> String {
     if package == LAB_1_PACKAGE {
         return match (failed, whole) {
             (true, _) => "*** FAILED SOME TESTS\n".into(),
@@ -71,14 +71,14 @@ mod tests {
     #[test]
     fn rare_messages_keep_the_wording_of_the_course() {
         assert_eq!(
-            [true, false].map(|whole| package_end(LAB_1_PACKAGE, 1.0, false, whole)),
+            [true, false].map(|whole| package_summary_lines(LAB_1_PACKAGE, 1.0, false, whole)),
             ["*** PASSED ALL TESTS\n", ""]
         );
         let (warning, line) = ("warning: term changed".into(), "  ... Passed".into());
         let section = Section { warning, line, ..Section::skipped(String::new(), "", 0.0) };
         assert_eq!(passed_line(&section), "warning: term changed  ... Passed\n");
         let failure = Failure::new(FailureKind::Apply, "apply error: server 1".into(), 0.0);
-        let report = crate::failure::report_of("TestX", &failure);
+        let report = crate::failure::format_failure_report("TestX", &failure);
         assert!(report.starts_with("apply error: server 1\n--- FAIL: TestX (0.00s)\n"), "{report}");
     }
 }

@@ -38,7 +38,7 @@ pub(crate) struct Explore {
     #[arg(long, value_name = "K", default_value = "2", env = "LAB_FAULTS", hide_env = true)]
     pub(crate) faults: usize,
     /// Stop after this many seconds, and report what has been tried
-    #[arg(long, value_name = "SECS", value_parser = usage::seconds, default_value = "60", env = "LAB_SECONDS", hide_env = true)]
+    #[arg(long, value_name = "SECS", value_parser = usage::parse_seconds, default_value = "60", env = "LAB_SECONDS", hide_env = true)]
     pub(crate) seconds: Duration,
     /// The seed that determines the servers' timers
     #[arg(long, value_name = "S", default_value = "1", env = "LAB_SEED", hide_env = true)]
@@ -64,7 +64,7 @@ pub(crate) struct Shrink {
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: u64,
     /// Stop after this many seconds, and report the smallest schedule found so far
-    #[arg(long, value_name = "SECS", value_parser = usage::seconds, default_value = "30", env = "LAB_SECONDS", hide_env = true)]
+    #[arg(long, value_name = "SECS", value_parser = usage::parse_seconds, default_value = "30", env = "LAB_SECONDS", hide_env = true)]
     pub(crate) seconds: Duration,
     /// Number of parallel runs [default: the number of cores]
     #[arg(long, value_name = "J", env = "LAB_JOBS", hide_env = true)]

@@ -32,7 +32,8 @@ pub(crate) async fn explore(args: &cli::Explore) -> io::Result<u8> {
         jobs: args.jobs(),
         start: None,
     };
-    let with_suites = scenarios.into_iter().filter_map(|case| Some((case, suites::of(&case)?)));
+    let with_suites =
+        scenarios.into_iter().filter_map(|case| Some((case, suites::suite_containing(&case)?)));
     let mut search = Search::new(&options, with_suites);
     let found = search.all_levels(|text| note(&text)).await?;
     let report = match &found {

@@ -11,8 +11,8 @@ use protocol::{
     shell::{self, make_variables_of_this_run},
 };
 use runner::{
-    child::Ended,
-    output::{grouped, indented, note},
+    child::FinishedRun,
+    output::{format_with_commas, indented, note},
     select, suites,
 };
 use search::{Found, Limits};
@@ -122,8 +122,8 @@ pub(crate) async fn run(
     play: Play,
     trace: TraceMode,
     limits: Limits,
-) -> Ended {
-    let suite = suites::of(case).expect("the caller has it from a suite");
+) -> FinishedRun {
+    let suite = suites::suite_containing(case).expect("the caller has it from a suite");
     search::run(suite, case, seed, play, trace, limits).await
 }
 
@@ -163,7 +163,11 @@ impl FailureReport {
             1 => "1 decision".to_owned(),
             more => format!("{more} decisions"),
         };
-        let runs = if runs == 1 { "1 run".to_owned() } else { format!("{} runs", grouped(runs)) };
+        let runs = if runs == 1 {
+            "1 run".to_owned()
+        } else {
+            format!("{} runs", format_with_commas(runs))
+        };
         let mut text = format!("--- FAIL: {} ({decisions}, {runs})\n", self.test);
         text += &indented(&self.message, 4);
         if !self.decisions.is_empty() {
@@ -188,7 +192,7 @@ impl FailureReport {
         if self.delays > 0 {
             text += &format!(
                 "    message timing matters too: the schedule sets the delays of {} messages\n",
-                grouped(self.delays as u64)
+                format_with_commas(self.delays as u64)
             );
         }
         if self.is_unfinished {

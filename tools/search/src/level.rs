@@ -8,7 +8,7 @@ use std::{
 
 use futures::{StreamExt, stream::FuturesUnordered};
 use protocol::{FailureKind, Line, Play, SearchOrder, Searched, TestCase, TraceMode};
-use runner::{child::Ended, suites::Suite};
+use runner::{child::FinishedRun, suites::Suite};
 
 use crate::{
     Found, SearchOptions,
@@ -119,7 +119,7 @@ impl SearchLevel<'_> {
         }
     }
 
-    async fn run(&self, play: Play, limits: Limits) -> Ended {
+    async fn run(&self, play: Play, limits: Limits) -> FinishedRun {
         run(self.suite, &self.case, self.options.seed, play, TraceMode::Off, limits).await
     }
 }

@@ -6,7 +6,7 @@ use std::{
 };
 
 use protocol::{Start, TestCase};
-use runner::{output::grouped, suites::Suite};
+use runner::{output::format_with_commas, suites::Suite};
 
 use crate::{Found, level::SearchLevel};
 
@@ -124,7 +124,7 @@ impl<'a> Search<'a> {
             progress(format!(
                 "{}: {} schedules in {took:.1} s",
                 with_faults(faults),
-                grouped(runs)
+                format_with_commas(runs)
             ));
         }
         Ok(None)
@@ -143,7 +143,7 @@ impl<'a> Search<'a> {
             // known in advance.
             [_, first] if self.options.start.is_some() && !first.is_whole => format!(
                 "{} schedules with 1 fault tried, but more such schedules exist; none breaks an invariant",
-                grouped(first.tried)
+                format_with_commas(first.tried)
             ),
             levels => {
                 [&[describe_coverage(levels)][..], &self.skipped].concat().join("\nnot tried: ")
@@ -212,15 +212,15 @@ fn describe_coverage(levels: &[LevelCoverage]) -> String {
         _ if all == 0 => return "no scenario can be run with this solution".to_owned(),
         _ => format!(
             "all {} schedules with at most {} tried",
-            grouped(all),
+            format_with_commas(all),
             format_fault_count(whole - 1)
         ),
     };
     if let Some(fraction) = levels.get(whole) {
         text += &format!(
             ", and {} of about {} {}",
-            grouped(fraction.tried),
-            grouped(fraction.total),
+            format_with_commas(fraction.tried),
+            format_with_commas(fraction.total),
             with_faults(whole)
         );
     }

@@ -26,13 +26,13 @@ mod summary;
 
 use std::{io, process::ExitCode};
 
-use runner::{output::complain, signals::Signals};
+use runner::{output::report_io_error, signals::Signals};
 use tokio::runtime::Builder;
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
     let code = run_command(&cli::parse());
-    code.unwrap_or_else(|error| complain(&error)).into()
+    code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
 
 fn run_command(command: &cli::Command) -> io::Result<u8> {

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use protocol::{Clock, Play, RunSpec, TestCase, TraceMode};
 use runner::{
-    child::{self, Ended},
-    order::order,
+    child::{self, FinishedRun},
+    order::new_run_spec,
     suites::Suite,
 };
 
@@ -18,8 +18,8 @@ pub async fn run(
     play: Play,
     trace: TraceMode,
     limits: Limits,
-) -> Ended {
-    let usual = order(case, seed, Clock::Virtual, trace, limits.wall);
+) -> FinishedRun {
+    let usual = new_run_spec(case, seed, Clock::Virtual, trace, limits.wall);
     let spec = RunSpec { play, seconds_max: limits.seconds, strict: true, ..usual };
     child::run(suite.command().into(), &spec, None).await
 }

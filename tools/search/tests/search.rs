@@ -195,7 +195,7 @@ fn repeated_messages_get_faults_only_with_unreduced() {
 async fn a_search_begins_in_the_middle_of_a_run() {
     let (folder, suites) = (
         tempfile::tempdir().expect("a folder can be made"),
-        suites::in_folder(test_support::folder()),
+        suites::load_from_folder(test_support::folder()),
     );
     let of_suite = |suite: &suites::Suite| {
         suite.listing.tests.iter().find(|case| case.name == "TestWorldCounter").copied()

@@ -17,7 +17,7 @@ mod zoo;
 
 use std::process::ExitCode;
 
-use runner::{machine, output::complain};
+use runner::{machine, output::report_io_error};
 
 pub use handout;
 
@@ -36,5 +36,5 @@ pub fn main() -> ExitCode {
         cli::Command::GradeCompare(options) => grading::compare(&options),
         cli::Command::GradeStep(options) => grading::step(&options),
     };
-    code.unwrap_or_else(|error| complain(&error)).into()
+    code.unwrap_or_else(|error| report_io_error(&error)).into()
 }

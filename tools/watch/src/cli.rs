@@ -34,7 +34,7 @@ pub(crate) struct WatchArgs {
     #[arg(long, value_name = "S", env = "LAB_SEED", hide_env = true)]
     pub(crate) seed: Option<u64>,
     /// Whether to run in virtual or in real time
-    #[arg(long, value_parser = usage::clock(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
+    #[arg(long, value_parser = usage::clock_parser(), default_value = "virtual", env = "LAB_CLOCK", hide_env = true)]
     pub(crate) clock: Clock,
 }
 

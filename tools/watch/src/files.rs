@@ -27,17 +27,17 @@ const EXTENSIONS: [&str; 5] = ["rs", "toml", "html", "css", "js"];
 type Snapshot = BTreeMap<PathBuf, (SystemTime, u64)>;
 
 /// Watches the sources of a workspace.
-pub struct Saved {
+pub struct SourceWatcher {
     root: PathBuf,
     known: Snapshot,
 }
 
-impl Saved {
+impl SourceWatcher {
     /// Starts to watch the files below `root`.
     ///
     /// # Errors
     /// Fails if `root` cannot be listed.
-    pub fn below(root: &Path) -> io::Result<Self> {
+    pub fn start_watching(root: &Path) -> io::Result<Self> {
         fs::read_dir(root)
             .map_err(|error| io::Error::other(format!("cannot watch the sources: {error}")))?;
         Ok(Self { root: root.to_owned(), known: scan(root) })
@@ -45,7 +45,7 @@ impl Saved {
 
     /// Waits until a source file is saved, added or removed, and returns its path.
     /// If the future is dropped, the next call still reports the change.
-    pub async fn next(&mut self) -> PathBuf {
+    pub async fn wait_for_change(&mut self) -> PathBuf {
         let (mut previous, mut pause) = (self.known.clone(), SCAN_PAUSE_MIN);
         loop {
             sleep(pause).await;
@@ -64,7 +64,7 @@ impl Saved {
     }
 
     /// Ignores everything that has been saved so far.
-    pub fn forget(&mut self) {
+    pub fn discard_pending_changes(&mut self) {
         self.known = scan(&self.root);
     }
 }
@@ -122,9 +122,10 @@ mod tests {
         let (file, link) = (watched.path().join("rules.rs"), other.path().join("link"));
         fs::write(&file, "one").expect("it can be written");
         fs::hard_link(&file, &link).expect("a link can be made");
-        let mut saved = Saved::below(watched.path()).expect("it can be watched");
-        let mut next =
-            async || tokio::time::timeout(Duration::from_secs(10), saved.next()).await.ok();
+        let mut saved = SourceWatcher::start_watching(watched.path()).expect("it can be watched");
+        let mut next = async || {
+            tokio::time::timeout(Duration::from_secs(10), saved.wait_for_change()).await.ok()
+        };
 
         fs::write(&link, "changed").expect("it can be written");
         assert_eq!(next().await.as_ref(), Some(&file));

@@ -2,4 +2,4 @@
 
 mod files;
 
-pub use files::Saved;
+pub use files::SourceWatcher;

@@ -26,21 +26,21 @@ use std::{
 use runner::{
     build,
     exit::{FAILED, USAGE},
-    output::{complain, line, note},
+    output::{line, note, report_io_error},
     seed,
     signals::Signals,
     suites, workspace,
 };
 use tokio::runtime::Builder;
 
-use watch::Saved;
+use watch::SourceWatcher;
 
 use self::{keyboard::Keyboard, round::FailureMemory};
 
 fn main() -> ExitCode {
     runner::machine::explain_panics();
     let code = watch(cli::parse());
-    code.unwrap_or_else(|error| complain(&error)).into()
+    code.unwrap_or_else(|error| report_io_error(&error)).into()
 }
 
 /// Watches until the user presses Ctrl-C.
@@ -54,9 +54,10 @@ fn watch(args: cli::WatchArgs) -> io::Result<u8> {
 
 async fn watch_until_signal(args: cli::WatchArgs, root: PathBuf) -> io::Result<u8> {
     let mut signals = Signals::new()?;
-    let mut saved = Saved::below(&root)?;
-    let programs =
-        build::programs(args.patterns.iter().flat_map(|pattern| suites::of_pattern(pattern)));
+    let mut saved = SourceWatcher::start_watching(&root)?;
+    let programs = build::programs(
+        args.patterns.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)),
+    );
     let mut watch =
         Watch { args, root, programs, memory: FailureMemory::default(), keyboard: Keyboard::new() };
     tokio::select! {
@@ -78,16 +79,19 @@ struct Watch {
 
 impl Watch {
     /// Builds and tests after every save. Returns only if no test matches the patterns.
-    async fn build_and_test_after_each_save(&mut self, saved: &mut Saved) -> io::Result<u8> {
+    async fn build_and_test_after_each_save(
+        &mut self,
+        saved: &mut SourceWatcher,
+    ) -> io::Result<u8> {
         loop {
             // The coming build includes all changes saved so far, so only later changes should
             // trigger another build.
-            saved.forget();
+            saved.discard_pending_changes();
             print_status("building");
             if let Some(folder) = build::build(&self.root, &self.programs).await? {
                 tokio::select! {
                     result = self.run_tests_until_failure(&folder) => if let Some(code) = result? { return Ok(code) },
-                    file = saved.next() => {
+                    file = saved.wait_for_change() => {
                         self.print_saved(&file);
                         continue;
                     }
@@ -100,20 +104,20 @@ impl Watch {
 
     /// Waits until a file is saved. Meanwhile, each Enter shows the next level of the failed test's
     /// hint.
-    async fn wait(&mut self, saved: &mut Saved) -> io::Result<PathBuf> {
+    async fn wait(&mut self, saved: &mut SourceWatcher) -> io::Result<PathBuf> {
         self.keyboard.discard_typed_input();
-        let Some(test) = self.memory.failing().map(|run| run.test.clone()) else {
+        let Some(test) = self.memory.failing_run().map(|run| run.test.clone()) else {
             print_status("waiting for a file to be saved; Ctrl-C quits");
-            return Ok(saved.next().await);
+            return Ok(saved.wait_for_change().await);
         };
         print_status("waiting for a file to be saved; Enter shows a hint, Ctrl-C quits");
         for level in 1..=programs::HINT_LEVELS {
             tokio::select! {
-                file = saved.next() => return Ok(file),
-                () = self.keyboard.wait_for_enter() => line(&stdout_and_stderr(&programs::hint(&self.root, &test, level).await?))?,
+                file = saved.wait_for_change() => return Ok(file),
+                () = self.keyboard.wait_for_enter() => line(&stdout_and_stderr(&programs::run_lab_hint(&self.root, &test, level).await?))?,
             }
         }
-        Ok(saved.next().await)
+        Ok(saved.wait_for_change().await)
     }
 
     /// Runs tests until one fails. Returns an exit code if no test matches.
@@ -131,10 +135,10 @@ impl Watch {
                 line(&format!("FAIL  {name}\n{}", stdout_and_stderr(&output)))?;
                 return Ok(None);
             }
-            if let Some(why) = programs::why_skipped(run, &output) {
+            if let Some(why) = programs::skip_reason(run, &output) {
                 line(&format!("SKIP  {name}: {why}"))?;
                 skipped.insert(&run.test);
-            } else if let Some(warning) = programs::warning(&output) {
+            } else if let Some(warning) = programs::extract_warning(&output) {
                 // One bug usually shows in many tests, so only the first warning is printed.
                 if warned.is_empty() {
                     line(&format!("ok    {name}\n{warning}"))?;

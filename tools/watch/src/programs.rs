@@ -7,7 +7,7 @@ use std::{
 };
 
 use protocol::{Section, course};
-use runner::{exit::FAILED, suites, words::WARNED_RUN};
+use runner::{exit::FAILED, suites, words::SINGLE_RUN_WARNING_HEADING};
 use serde_json::Value;
 use tokio::process::Command;
 
@@ -23,7 +23,7 @@ pub(super) const HINT_LEVELS: usize = 3;
 /// Returns a command that runs the `lab` in this program's folder, with the suites in `folder`.
 fn lab_command_with_suites(folder: &Path) -> io::Result<Command> {
     let mut command = lab_command()?;
-    suites::elsewhere(&mut command, folder);
+    suites::set_suites_folder(&mut command, folder);
     Ok(command)
 }
 
@@ -35,7 +35,7 @@ fn lab_command() -> io::Result<Command> {
 }
 
 /// Runs `lab hint` for one level of a test's hint.
-pub(super) async fn hint(root: &Path, test: &str, level: usize) -> io::Result<Output> {
+pub(super) async fn run_lab_hint(root: &Path, test: &str, level: usize) -> io::Result<Output> {
     lab_command()?
         .args(["hint", "--level", &level.to_string(), "--", test])
         .current_dir(root)
@@ -105,16 +105,16 @@ pub(super) async fn run(root: &Path, folder: &Path, run: &Run, clock: &str) -> i
 }
 
 /// Returns why the run with this output was skipped, if it was.
-pub(super) fn why_skipped(run: &Run, output: &Output) -> Option<String> {
+pub(super) fn skip_reason(run: &Run, output: &Output) -> Option<String> {
     let (_part, test) = run.test.split_once('/')?;
     let report = String::from_utf8_lossy(&output.stdout);
     report.lines().find_map(|line| Section::skip_reason_in_line(line, test)).map(str::to_owned)
 }
 
 /// Returns the warning in the report of a run that passed, followed by its replay command.
-pub(super) fn warning(output: &Output) -> Option<String> {
+pub(super) fn extract_warning(output: &Output) -> Option<String> {
     let report = String::from_utf8_lossy(&output.stdout);
-    let (_, rest) = report.split_once(WARNED_RUN)?;
+    let (_, rest) = report.split_once(SINGLE_RUN_WARNING_HEADING)?;
     let (message, rest) = rest.split_once("\n    make ")?;
-    Some(format!("{WARNED_RUN}{message}\n    make {}", rest.lines().next()?))
+    Some(format!("{SINGLE_RUN_WARNING_HEADING}{message}\n    make {}", rest.lines().next()?))
 }

@@ -29,7 +29,7 @@ impl FailureMemory {
     }
 
     /// Returns the run that failed and has not passed since.
-    pub(super) fn failing(&self) -> Option<&Run> {
+    pub(super) fn failing_run(&self) -> Option<&Run> {
         self.failing.as_ref()
     }
 

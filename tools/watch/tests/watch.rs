@@ -60,12 +60,16 @@ struct WatchProcess {
 
 impl WatchProcess {
     /// Starts to watch `pattern` in a workspace whose source file contains `state`.
-    fn begin(pattern: &str, state: &str) -> Self {
-        Self::begin_with(pattern, state, |_, _| {})
+    fn start(pattern: &str, state: &str) -> Self {
+        Self::start_with_setup(pattern, state, |_, _| {})
     }
 
-    /// Like `begin`, but lets `more` change the workspace and the command first.
-    fn begin_with(pattern: &str, state: &str, more: impl FnOnce(&Path, &mut Command)) -> Self {
+    /// Like `start`, but lets `more` change the workspace and the command first.
+    fn start_with_setup(
+        pattern: &str,
+        state: &str,
+        more: impl FnOnce(&Path, &mut Command),
+    ) -> Self {
         // Use a folder name with spaces and a quote, to detect paths that are passed to a shell
         // unquoted.
         let folder = tempfile::Builder::new().prefix("pa  ths it's ü").tempdir();
@@ -93,7 +97,7 @@ impl WatchProcess {
             .current_dir(root.join("raft"))
             .env("CARGO", root.join("cargo"))
             .env("REAL_LAB", test_support::lab())
-            .env("WARNED_RUN", runner::words::WARNED_RUN)
+            .env("WARNED_RUN", runner::words::SINGLE_RUN_WARNING_HEADING)
             .env("SUITES", test_support::folder())
             .env_remove("LAB_SEED")
             .env_remove("LAB_CLOCK")
@@ -161,7 +165,7 @@ fn run_result_lines(text: &str) -> Vec<&str> {
 
 #[test]
 fn the_failed_test_runs_first_until_it_is_fixed() {
-    let watched = WatchProcess::begin("labgob", "red");
+    let watched = WatchProcess::start("labgob", "red");
     let first = watched.wait_until_idle(1);
     let [passed, failed] = run_result_lines(&first)[..] else {
         panic!("expected one passed and one failed run:\n{first}")
@@ -195,7 +199,7 @@ fn the_failed_test_runs_first_until_it_is_fixed() {
 
 #[test]
 fn warnings_of_passing_tests_are_shown() {
-    let watched = WatchProcess::begin("labgob", "warned");
+    let watched = WatchProcess::start("labgob", "warned");
     let printed = watched.wait_until_idle(1);
     let first = "  labgob/TestCapital: a rule is broken\n    make test-labgob SEED=1\nok  ";
     let summary = "--- 3 of 3 tests passed, 2 with a warning\n";
@@ -205,7 +209,7 @@ fn warnings_of_passing_tests_are_shown() {
 
 #[test]
 fn a_skipped_test_is_not_counted_as_passed() {
-    let printed = WatchProcess::begin("2A/TestFixtureSkipped2A", "green").wait_until_idle(1);
+    let printed = WatchProcess::start("2A/TestFixtureSkipped2A", "green").wait_until_idle(1);
     let why = "): this test needs the optional method Raft::status()\n";
     test_support::contains(
         &printed,
@@ -216,7 +220,7 @@ fn a_skipped_test_is_not_counted_as_passed() {
 /// After a failure, each Enter shows the next level of the hint. After a pass, no hint is offered.
 #[test]
 fn enter_shows_a_hint() {
-    let mut watched = WatchProcess::begin_with("labgob", "red", |_, command| {
+    let mut watched = WatchProcess::start_with_setup("labgob", "red", |_, command| {
         command.stdin(Stdio::piped());
     });
     let mut keyboard = watched.child.stdin.take().expect("it is a pipe");
@@ -237,7 +241,7 @@ fn enter_shows_a_hint() {
 /// fixture.
 #[test]
 fn a_fault_search_runs_after_all_tests_pass() {
-    let watched = WatchProcess::begin("2A", "green");
+    let watched = WatchProcess::start("2A", "green");
     let printed = watched.wait_until_idle(1);
     let (_, found) = printed.split_once("all green: 3 of 3").expect("the tests come first");
     for part in [
@@ -252,7 +256,7 @@ fn a_fault_search_runs_after_all_tests_pass() {
 
 #[test]
 fn build_output_does_not_trigger_a_rebuild() {
-    let watched = WatchProcess::begin("labgob/TestGOB", "green");
+    let watched = WatchProcess::start("labgob/TestGOB", "green");
     watched.wait_until_idle(1);
     watched.save("target/debug/made.rs", "x");
     watched.save("Cargo.lock", "x");
@@ -265,7 +269,7 @@ fn build_output_does_not_trigger_a_rebuild() {
 /// trigger a rebuild.
 #[test]
 fn temporary_and_unreadable_files_are_ignored() {
-    let watched = WatchProcess::begin_with("labgob/TestGOB", "green", |root, command| {
+    let watched = WatchProcess::start_with_setup("labgob/TestGOB", "green", |root, command| {
         let link = |to: &str, name: &str| symlink(to, root.join(name)).expect("a link can be made");
         link("me@here.1:2", "raft/src/.#rules.rs");
         link("nowhere.rs", "raft/src/gone.rs");
@@ -310,7 +314,7 @@ fn watching_outside_a_workspace_is_refused() {
 
 #[test]
 fn an_unknown_name_exits_with_4() {
-    let mut watched = WatchProcess::begin("TestGOBB", "green");
+    let mut watched = WatchProcess::start("TestGOBB", "green");
     assert_eq!(watched.child.wait().expect("it ends").code(), Some(4));
     assert!(watched.output().contains("did you mean: TestGOB"), "{}", watched.output());
 }

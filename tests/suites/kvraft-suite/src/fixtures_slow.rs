@@ -9,7 +9,7 @@ use linearizability::{
 };
 use simulator::{Case, Sim, cases};
 
-use super::generic::speed_with;
+use super::generic::run_speed_test_with_work;
 
 /// The CPU time per operation. It is too much even if each of three servers has its own CPU.
 const WORK: Duration = Duration::from_millis(110);
@@ -30,7 +30,7 @@ async fn slow_operations_3a(sim: Sim) {
             std::hint::spin_loop();
         }
     };
-    speed_with(sim, None, work).await;
+    run_speed_test_with_work(sim, None, work).await;
 }
 
 /// Records a history in which 24 clients concurrently add numbers to a set, followed by a read

@@ -212,11 +212,11 @@ impl<S: Server> Harness<S> {
 /// Goal: operations do not wait for heartbeats.
 /// Method: one client makes a thousand appends in sequence.
 pub(super) async fn run_speed_test(sim: Sim, raft_state_bytes_max: Option<usize>) {
-    speed_with(sim, raft_state_bytes_max, || ()).await;
+    run_speed_test_with_work(sim, raft_state_bytes_max, || ()).await;
 }
 
 /// Like `run_speed_test`, but also calls `work` for each operation.
-pub(super) async fn speed_with(
+pub(super) async fn run_speed_test_with_work(
     sim: Sim,
     raft_state_bytes_max: Option<usize>,
     work: impl Fn() + Send,

@@ -30,7 +30,7 @@ struct EndpointsState {
 }
 
 impl EndpointsState {
-    fn reaches(&self, server: &str) -> bool {
+    fn can_reach(&self, server: &str) -> bool {
         self.reachable.as_ref().is_none_or(|names| names.iter().any(|name| name == server))
     }
 }
@@ -60,7 +60,7 @@ impl Endpoints {
         let end = self.net.make_end(&name);
         self.net.connect(&name, server);
         self.net.set_owner(&name, &self.name);
-        self.net.enable(&name, state.reaches(server));
+        self.net.enable(&name, state.can_reach(server));
         state.ends.insert(server.to_owned(), end.clone());
         end
     }
@@ -95,7 +95,7 @@ impl Endpoints {
         let mut state = self.state.lock();
         state.reachable = servers;
         for server in state.ends.keys() {
-            self.net.enable(self.end_name(server), state.reaches(server));
+            self.net.enable(self.end_name(server), state.can_reach(server));
         }
     }
 

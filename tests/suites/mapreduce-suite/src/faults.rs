@@ -38,11 +38,11 @@ async fn kill_workers(sim: Sim) {
     for round in 0..ROUNDS {
         let _step = rig.round(format!("round {round}"));
         let coordinator = rig.coordinator(&["--workers=9"]);
-        let mut workers: Vec<Process> = (0..3).map(|_| slow_worker(&rig)).collect();
+        let mut workers: Vec<Process> = (0..3).map(|_| start_slow_worker(&rig)).collect();
         for _ in 0..6 {
             tokio::time::sleep(Duration::from_millis(rng.random_range(0..25))).await;
             let victim = rng.random_range(0..workers.len());
-            std::mem::replace(&mut workers[victim], slow_worker(&rig)).kill().await;
+            std::mem::replace(&mut workers[victim], start_slow_worker(&rig)).kill().await;
         }
         rig.end_well([coordinator].into_iter().chain(workers)).await;
         rig.check_merged("wc", &correct);
@@ -52,7 +52,7 @@ async fn kill_workers(sim: Sim) {
 }
 
 /// Starts a deliberately slow worker, so that it is more likely to be interrupted in a task.
-fn slow_worker(rig: &Rig) -> Process {
+fn start_slow_worker(rig: &Rig) -> Process {
     rig.early_worker("wc", &["--threads=1", "--no-combine"])
 }
 
@@ -66,7 +66,7 @@ async fn kill_coordinator(sim: Sim) {
     for round in 0..ROUNDS {
         let _step = rig.round(format!("round {round}"));
         rig.remove_outputs();
-        let workers = [(); 2].map(|()| slow_worker(&rig));
+        let workers = [(); 2].map(|()| start_slow_worker(&rig));
         let start = || rig.coordinator(&["--checkpoint=save", "--workers=2"]);
         for _ in 0..3 {
             let coordinator = start();
@@ -301,7 +301,7 @@ async fn reported_twice(sim: Sim) {
         let report = Report { job: order.job ^ 1, task, result: Ok(1) };
         client.report(context::current(), report).await.expect("the coordinator answers");
     }
-    let worker = slow_worker(&rig);
+    let worker = start_slow_worker(&rig);
     let is_there = || {
         let names = rig.names();
         let mut jobs = names.iter().filter(|name| name.starts_with("mr-job-"));

@@ -68,12 +68,12 @@ async fn mr_early_exit(sim: Sim) {
     let mut processes = vec![rig.coordinator_ahead(4).await];
     processes.extend((0..4).map(|_| rig.worker("early_exit")));
     select_all(processes.iter_mut().map(|process| Box::pin(process.exit()))).await;
-    let first = output(&rig);
+    let first = sorted_output_lines(&rig);
     wait_for_success(&rig, &mut processes[0]).await;
     for worker in &mut processes[1..] {
         worker.exit().await;
     }
-    let last = output(&rig);
+    let last = sorted_output_lines(&rig);
     let difference = first_difference(&first, &last);
     rig.check(
         first == last,
@@ -94,7 +94,7 @@ async fn mr_crash_worker(sim: Sim) {
         () = wait_for_success(&rig, &mut coordinator) => {}
         _ = join3(keep_replacing(), keep_replacing(), keep_replacing()) => {}
     }
-    check_output(&rig, &output(&rig), &correct);
+    check_output(&rig, &sorted_output_lines(&rig), &correct);
 }
 
 /// Runs a job, and returns its output as it is when the coordinator has exited.
@@ -102,7 +102,7 @@ async fn run_job_and_read_output(rig: &Rig, app: &str, workers: usize) -> Vec<St
     let mut coordinator = rig.coordinator_ahead(workers).await;
     let _workers: Vec<Process> = (0..workers).map(|_| rig.worker(app)).collect();
     wait_for_success(rig, &mut coordinator).await;
-    output(rig)
+    sorted_output_lines(rig)
 }
 
 async fn wait_for_success(rig: &Rig, coordinator: &mut Process) {
@@ -112,7 +112,7 @@ async fn wait_for_success(rig: &Rig, coordinator: &mut Process) {
 
 /// Returns the sorted lines of `mr-out-0` to `mr-out-9`, including empty ones.
 #[track_caller]
-fn output(rig: &Rig) -> Vec<String> {
+fn sorted_output_lines(rig: &Rig) -> Vec<String> {
     let read = |number| std::fs::read(rig.folder().join(format!("mr-out-{number}"))).ok();
     let files: Vec<Vec<u8>> = (0..10).filter_map(read).collect();
     rig.check(!files.is_empty(), "reduce created no mr-out-X output files!");

@@ -7,7 +7,7 @@ fn crate_folder() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-fn page(name: &str) -> String {
+fn read_page(name: &str) -> String {
     fs::read_to_string(crate_folder().join("../../../docs/src").join(name))
         .expect("the page can be read")
 }
@@ -17,7 +17,7 @@ fn rust_code_blocks(page: &str) -> Vec<&str> {
     page.split("```rust\n").skip(1).filter_map(|rest| Some(rest.split_once("```")?.0)).collect()
 }
 
-fn sources() -> Vec<String> {
+fn read_source_files() -> Vec<String> {
     let files = fs::read_dir(crate_folder().join("src")).expect("the sources can be listed");
     let read =
         |file: fs::DirEntry| fs::read_to_string(file.path()).expect("the source file can be read");
@@ -28,8 +28,8 @@ fn sources() -> Vec<String> {
 /// Method: the test looks for each block verbatim in the sources.
 #[test]
 fn code_on_the_pages_is_compiled() {
-    let sources = sources();
-    for page in ["your-own-test.md", "own-program.md"].map(page) {
+    let sources = read_source_files();
+    for page in ["your-own-test.md", "own-program.md"].map(read_page) {
         let blocks = rust_code_blocks(&page);
         assert!(!blocks.is_empty(), "the page has no Rust code");
         for block in blocks {
@@ -44,7 +44,7 @@ fn code_on_the_pages_is_compiled() {
 /// test.
 #[test]
 fn the_page_names_a_test_of_each_lab() {
-    let page = page("your-own-test.md");
+    let page = read_page("your-own-test.md");
     let cases = own_suite::cases();
     for lab in ["1", "2", "3", "4A", "4B"] {
         assert!(

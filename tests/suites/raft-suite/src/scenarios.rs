@@ -76,7 +76,7 @@ async fn crash_after_commit(sim: Sim) {
         "{a} is elected in term {next_term}: {c} and {d} cannot win, and {a} needs their votes"
     ));
     let latest = cfg.one(300, 3, true).await;
-    must_be_committed(&cfg, index..=index, &[200], 3);
+    check_commands_committed(&cfg, index..=index, &[200], 3);
     sim.scene(format!(
         "the new leader commits index {latest} of its own term, and with it index {index}: nothing is lost"
     ));
@@ -85,7 +85,7 @@ async fn crash_after_commit(sim: Sim) {
     cfg.start_server(leader);
     cfg.connect(leader);
     cfg.one(400, 5, true).await;
-    must_be_committed(&cfg, index..=index, &[200], 5);
+    check_commands_committed(&cfg, index..=index, &[200], 5);
     sim.scene(format!(
         "server {leader} is back: all five have applied the same command at index {index}"
     ));
@@ -145,14 +145,14 @@ async fn commit_prefix(sim: Sim) {
     sim.check(own == last + 1, format!("the new command is at index {own}, not {}", last + 1));
     sim.scene(format!("{leader} gets one command: index {own} of its own term {term}"));
     cfg.wait(own, 3, None).await;
-    must_be_committed(&cfg, first..=own, &[201, 202, 203, 500], 3);
+    check_commands_committed(&cfg, first..=own, &[201, 202, 203, 500], 3);
     sim.scene(format!("index {own} is committed, and with it indices {first} to {last}"));
     for i in [fourth, fifth] {
         cfg.start_server(i);
         cfg.connect(i);
     }
     cfg.one(600, 5, true).await;
-    must_be_committed(&cfg, first..=own, &[201, 202, 203, 500], 5);
+    check_commands_committed(&cfg, first..=own, &[201, 202, 203, 500], 5);
     cfg.end("");
     watch.await.expect("the watching task runs until the test ends");
 }
@@ -180,7 +180,7 @@ async fn submit_three_commands_to_minority(
 /// Checks that at least `servers` servers have delivered these commands at these indices, and that
 /// no server delivered a different command there.
 #[track_caller]
-pub(super) fn must_be_committed(
+pub(super) fn check_commands_committed(
     cfg: &Config,
     indices: RangeInclusive<Index>,
     commands: &[u64],

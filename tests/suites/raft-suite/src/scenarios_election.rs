@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::{
     config::Config,
-    scenarios::{must_be_committed, status, submit_to_leader},
+    scenarios::{check_commands_committed, status, submit_to_leader},
 };
 
 pub(super) const CASES: &[Case] = cases! {
@@ -42,15 +42,15 @@ async fn two_leaders(sim: Sim) {
         new_term > old_term,
         format!("the new leader {new} has term {new_term}, which should be later than term {old_term} of the old leader {old}"),
     );
-    must_still_lead(&cfg, old, old_term);
+    check_still_leader(&cfg, old, old_term);
     sim.scene(format!(
         "server {new} is elected in term {new_term}; {old} has not noticed, so there are two leaders, in different terms"
     ));
 
     let (index, _) = submit_to_leader(&cfg, old, 200);
     cfg.one(300, 4, true).await;
-    must_be_committed(&cfg, index..=index, &[300], 4);
-    must_still_lead(&cfg, old, old_term);
+    check_commands_committed(&cfg, index..=index, &[300], 4);
+    check_still_leader(&cfg, old, old_term);
     let commit_index = status(&cfg, old).map_or(0, |status| status.commit_index);
     sim.check(
         commit_index < index,
@@ -65,7 +65,7 @@ async fn two_leaders(sim: Sim) {
     cfg.eventually("the old leader steps down", steps_down).await;
     sim.scene(format!("the partition heals: {old} learns of term {new_term} and steps down"));
     cfg.one(400, 5, true).await;
-    must_be_committed(&cfg, index..=index, &[300], 5);
+    check_commands_committed(&cfg, index..=index, &[300], 5);
     sim.scene(format!(
         "at index {index}, {old} has replaced its own command with that of the new leader"
     ));
@@ -74,7 +74,7 @@ async fn two_leaders(sim: Sim) {
 }
 
 #[track_caller]
-fn must_still_lead(cfg: &Config, i: usize, term: Term) {
+fn check_still_leader(cfg: &Config, i: usize, term: Term) {
     let state = cfg.alive(i).get_state();
     let says = if state.1 { "leads" } else { "does not lead" };
     let message = format!("server {i} should lead term {term}; it {says} term {}", state.0);
@@ -223,13 +223,13 @@ async fn try_election_with_vote_in_flight(cfg: &Config) -> bool {
     let rest = [1, 2].map(|k| (candidate + k) % 3);
     rest.into_iter().for_each(|i| cfg.connect(i));
     let (other, later) = cfg.require_leader(&rest).await;
-    must_still_lead(cfg, candidate, term);
+    check_still_leader(cfg, candidate, term);
     cfg.sim().check(
         later > term,
         format!("the new leader {other} has term {later}, which should be later than term {term} of the isolated leader {candidate}"),
     );
     cfg.one(300, 2, true).await;
-    must_be_committed(cfg, index..=index, &[300], 2);
+    check_commands_committed(cfg, index..=index, &[300], 2);
     must_not_lead_after(cfg, candidate, term, Duration::from_millis(500)).await;
     cfg.sim().scene(format!(
         "{other} is elected in term {later} and commits index {index}: the isolated {candidate} did no harm"

@@ -22,7 +22,7 @@ async fn basic(sim: Sim) {
     let cfg = Config::make(&sim, 3, false);
     let mut ck = cfg.make_client(&cfg.all());
     let seen = check_joins_and_leaves(&cfg, &mut ck).await;
-    historical_queries(&cfg, &mut ck, &seen).await;
+    check_historical_queries(&cfg, &mut ck, &seen).await;
     check_shard_moves(&cfg, &mut ck).await;
     let groups = concurrent_leave_join(&cfg).await;
     check(&sim, &groups, &ck.newest().await);
@@ -61,7 +61,7 @@ async fn check_joins_and_leaves(cfg: &Config, ck: &mut Client) -> [ShardConfig; 
 
 /// Goal: every server keeps old configurations unchanged, even across a crash.
 /// Method: each server in turn is down while the old configurations are queried.
-async fn historical_queries(cfg: &Config, ck: &mut Client, seen: &[ShardConfig]) {
+async fn check_historical_queries(cfg: &Config, ck: &mut Client, seen: &[ShardConfig]) {
     cfg.begin("Test: Historical queries");
     for s in cfg.all() {
         cfg.shutdown_server(s);

@@ -162,7 +162,7 @@ impl Group {
             make_end: self.ends.make_end(&me),
         };
         let server = self.cluster.on_behalf_of(i, || <ShardKvServer as Server>::start(place));
-        let controls = controls(&server);
+        let controls = server_controls(&server);
         self.cluster.install(i, server, controls);
         self.cluster.connect(i);
     }
@@ -181,7 +181,7 @@ impl Group {
 
 /// Returns the callbacks through which the cluster manages a server. The status that they report
 /// includes the server's shards, if the solution reports them.
-fn controls(server: &ShardKvServer) -> Controls {
+fn server_controls(server: &ShardKvServer) -> Controls {
     let (killed, asked) = (server.clone(), server.clone());
     let controls = Controls::new(server.raft(), server.services(), move || killed.kill());
     let of_raft = controls.status;

@@ -71,7 +71,7 @@ pub(super) async fn run(
     if built.is_none() && !slots.is_empty() {
         note("the first submission takes a few minutes longer, because the tests are built for it");
     }
-    let bar = Bar::of(left.len() as u64, "submissions");
+    let bar = Bar::with_length(left.len() as u64, "submissions");
     let (built, stop) = (Sender::new(built), Sender::new(false));
     let work = SharedWorkerState {
         batch,

@@ -8,7 +8,7 @@ use protocol::{
     Clock, Kind, TestCase,
     course::{Edition, MY_TESTS, edition_of, is_my_test},
 };
-use runner::select::most_alike;
+use runner::select::most_similar_name;
 use toml::Spanned;
 
 use super::{
@@ -141,7 +141,7 @@ struct Planner<'a> {
 /// Returns the error message for an unknown test name.
 fn unknown_test_message(all: &[TestCase], name: &str) -> String {
     let named = all.iter().filter(|case| Lab::of_part(case.part).is_some()).map(|case| case.name);
-    let hint = most_alike(named, name)
+    let hint = most_similar_name(named, name)
         .map_or_else(String::new, |nearest| format!("; did you mean {nearest}?"));
     if is_my_test(name) && !all.iter().any(|case| is_my_test(case.name)) {
         return format!(

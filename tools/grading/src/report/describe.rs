@@ -75,7 +75,7 @@ pub(super) fn verdict_and_failed_runs(test: &TestGrade) -> String {
 
 /// Describes a failed run.
 pub(super) fn failed_run_report(test: &TestGrade, run: &RunGrade, failure: &Failure) -> String {
-    let mut text = failure::report_of(&test.name, failure);
+    let mut text = failure::format_failure_report(&test.name, failure);
     if !run.output.is_empty() {
         text += &format!("    printed:\n{}", indented(&run.output, 8));
     }

@@ -2,7 +2,7 @@
 //! grade. A test with several runs is represented by its first failed run if the test failed, and
 //! otherwise by its first passing run.
 
-use runner::words::{package_end, pass_line, passed_line, title_line};
+use runner::words::{package_summary_lines, passed_line, title_line, untitled_test_pass_line};
 
 use super::describe;
 use crate::result::{Grade, RunGrade, Status, TestGrade};
@@ -24,7 +24,8 @@ fn format_go_package(tests: &[TestGrade], grade: &Grade) -> String {
     let seconds =
         tests.iter().filter_map(representative_run).fold(0.0, |sum, run| sum + run.seconds);
     let failed = tests.iter().any(|test| test.status != Status::Passed);
-    tests.iter().map(format_go_test).collect::<String>() + &package_end(name, seconds, failed, true)
+    tests.iter().map(format_go_test).collect::<String>()
+        + &package_summary_lines(name, seconds, failed, true)
 }
 
 /// Formats one test as `go test` prints it.
@@ -36,7 +37,7 @@ fn format_go_test(test: &TestGrade) -> String {
         run.sections.iter().map(|section| title_line(&section.title) + &passed_line(section));
     let end = match &run.failure {
         Some(failure) => describe::failed_run_report(test, run, failure),
-        None => pass_line(&test.title, &test.name, run.seconds),
+        None => untitled_test_pass_line(&test.title, &test.name, run.seconds),
     };
     sections.chain([end]).collect()
 }

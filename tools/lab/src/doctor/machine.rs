@@ -29,7 +29,7 @@ pub(super) fn check_machine() -> Vec<Finding> {
 
 /// Checks that the volume of cargo's target folder has enough free space.
 fn check_disk_space() -> Finding {
-    let folder = nearest_existing(&cargo_target_folder());
+    let folder = nearest_existing_folder(&cargo_target_folder());
     let place = folder.display();
     match free_bytes(&folder) {
         Ok(free) => {
@@ -54,11 +54,12 @@ fn check_disk_space() -> Finding {
 
 /// Returns cargo's target folder, or the current folder if cargo cannot tell.
 fn cargo_target_folder() -> PathBuf {
-    runner::build::directories(Path::new(".")).map_or_else(|_| ".".into(), |found| found.target_dir)
+    runner::build::query_cargo_directories(Path::new("."))
+        .map_or_else(|_| ".".into(), |found| found.target_dir)
 }
 
 /// Returns `path` if that folder exists, or else its nearest ancestor that exists.
-fn nearest_existing(path: &Path) -> PathBuf {
+fn nearest_existing_folder(path: &Path) -> PathBuf {
     path.ancestors().find(|path| path.is_dir()).unwrap_or(Path::new(".")).to_owned()
 }
 
@@ -80,11 +81,17 @@ fn check_temporary_folder() -> Finding {
 
 /// Checks that the system's limit on a resource is high enough. `what` labels the result.
 fn check_resource_limit(what: &'static str, lack: Lack) -> Finding {
-    match lack.limits().next().map_or((u64::MAX, 0), |limit| (limit.allowed(), limit.needed)) {
+    match lack
+        .limits()
+        .next()
+        .map_or((u64::MAX, 0), |limit| (limit.current_soft_limit(), limit.needed))
+    {
         (u64::MAX, _) => Finding::ok(what, "no limit"),
-        (allowed, needed) if lack.is_scarce() => {
-            Finding::missing(what, format!("only {allowed} allowed, {needed} needed"), lack.fix())
-        }
+        (allowed, needed) if lack.is_scarce() => Finding::missing(
+            what,
+            format!("only {allowed} allowed, {needed} needed"),
+            lack.fix_command(),
+        ),
         (allowed, _) => Finding::ok(what, format!("{allowed} allowed")),
     }
 }
@@ -119,7 +126,7 @@ fn check_clock() -> Finding {
 
 /// Returns how far a new file's timestamp is from the current time.
 fn file_timestamp_skew() -> Option<Duration> {
-    let dated = timestamp_of_new_file(&nearest_existing(&cargo_target_folder())).ok()?;
+    let dated = timestamp_of_new_file(&nearest_existing_folder(&cargo_target_folder())).ok()?;
     let now = SystemTime::now();
     Some(now.duration_since(dated).unwrap_or_else(|early| early.duration()))
 }

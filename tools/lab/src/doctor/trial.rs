@@ -19,7 +19,7 @@ pub(super) fn check_trial_runs() -> Vec<Finding> {
 /// Runs tests of the codec and the network with one seed each, if they have been built.
 fn check_provided_code_passes() -> Finding {
     let started = Instant::now();
-    let is_built = suites::all().iter().any(|suite| suite.name == suites::of_part("labrpc"));
+    let is_built = suites::all().iter().any(|suite| suite.name == suites::crate_for_part("labrpc"));
     let trial = ["labgob/TestGOB", "labrpc/TestBasic", "labrpc/TestUnreliable", "--seed", "1"];
     // If the suite of labgob and labrpc is not built, run `TestCarelessCode` instead. Every suite
     // contains that test, and it needs only the simulator.
@@ -32,7 +32,7 @@ fn check_provided_code_passes() -> Finding {
             "make test-sim SEED=1",
         )
     };
-    match lab_test(trial) {
+    match run_lab_test(trial) {
         Ok(()) => Finding::ok("a test run", format!("{what} ({:.1?})", started.elapsed())),
         Err(error) => Finding::missing("a test run", error.to_string(), fix),
     }
@@ -46,7 +46,7 @@ fn check_runs_are_deterministic() -> Finding {
             "hash maps and rand::rng() do not follow the seed on this system; replays may differ";
         return Finding::optional("determinism", note, "make test-sim CHECK=1");
     }
-    match lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
+    match run_lab_test(&["TestCarelessCode", "--check-determinism", "--seed", "1"]) {
         Ok(()) => Finding::ok("determinism", "two runs with the same seed have the same events"),
         Err(error) => {
             Finding::missing("determinism", error.to_string(), "make test-sim CHECK=1 SEED=1")
@@ -55,7 +55,7 @@ fn check_runs_are_deterministic() -> Finding {
 }
 
 /// Runs `lab test` in a separate process, as a user would.
-fn lab_test(arguments: &[&str]) -> io::Result<()> {
+fn run_lab_test(arguments: &[&str]) -> io::Result<()> {
     let program = env::current_exe()?;
     let mut command = Command::new(program);
     command.arg("test").args(arguments).stdin(Stdio::null());

@@ -28,7 +28,7 @@ code { user-select: all; }
 "#;
 
 /// Returns the whole page. `count` is the line that summarizes the rows.
-pub(super) fn page(rows: &[RuleResults], count: &str) -> String {
+pub(super) fn render_html_page(rows: &[RuleResults], count: &str) -> String {
     let mut page = format!("{HTML_HEAD}<h1>{count}</h1>\n<main>\n");
     for rows in rows.chunk_by(|a, b| figure_box_name(a) == figure_box_name(b)) {
         let sentences: String = rows.iter().map(rule_as_html).collect();

@@ -65,7 +65,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
             .iter()
             .filter(|file| crate_sources.is_some_and(|folder| file.starts_with(folder)));
         let (file, description) = std::iter::once(list).chain(others).find_map(|file| {
-            let description = documentation(&fs::read_to_string(file).ok()?, &function)?;
+            let description = function_doc_comment(&fs::read_to_string(file).ok()?, &function)?;
             Some((file.strip_prefix(root).unwrap_or(file).to_owned(), description))
         })?;
         Some(ExtraTestHint { part: found[1].to_owned(), name, function, file, description })
@@ -73,7 +73,7 @@ pub(super) fn find(root: &Path, pattern: &str) -> Option<ExtraTestHint> {
 }
 
 /// Returns a function's doc comment as one paragraph.
-fn documentation(text: &str, function: &str) -> Option<String> {
+fn function_doc_comment(text: &str, function: &str) -> Option<String> {
     let above = &text[..text.find(&format!("async fn {function}("))?];
     let lines = above.lines().rev().skip_while(|line| !line.starts_with("///"));
     let mut description: Vec<&str> =

@@ -3,7 +3,7 @@
 use console::{Color, Style};
 
 /// Returns the colour of a topic.
-pub(super) fn style(topic: &str) -> Style {
+pub(super) fn topic_style(topic: &str) -> Style {
     let color = match topic {
         "TIMER" => Color::White,
         "VOTE" => Color::Yellow,

@@ -119,7 +119,7 @@ impl<'a> Layout<'a> {
         let of_message =
             self.messages.message_of_event(event).and_then(|message| event.message_line(message));
         let (server, text) = of_message.unwrap_or_else(|| (event.server(), event.log_line()));
-        let style = cell::style(event.topic());
+        let style = cell::topic_style(event.topic());
         if self.list {
             let colon = if server.is_empty() { "" } else { ": " };
             return format!("{time}  {server}{colon}{}\n", style.apply_to(text));
@@ -128,7 +128,7 @@ impl<'a> Layout<'a> {
             return format!("{time}  {}\n", style.apply_to(format!("── {text}")));
         };
         let indent = " ".repeat(place * self.column);
-        let lines = wrapped(&text, self.column - 1);
+        let lines = wrap_text(&text, self.column - 1);
         let mut row = String::new();
         for (number, line) in lines.iter().enumerate() {
             let time = if number == 0 { time.as_str() } else { "" };
@@ -148,7 +148,7 @@ fn format_event_time(event: &Event) -> String {
 }
 
 /// Wraps the text into lines no wider than `width`, breaking at spaces where possible.
-fn wrapped(text: &str, width: usize) -> Vec<String> {
+fn wrap_text(text: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
     for word in text.split(' ') {
         let last = lines.last_mut().expect("there is a first line");
@@ -170,11 +170,11 @@ fn split_long_word(line: &str, width: usize) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::wrapped;
+    use super::wrap_text;
 
     #[test]
     fn wrapping_breaks_at_spaces_and_splits_long_words() {
-        assert_eq!(wrapped("one two three", 7), ["one two", "three"]);
-        assert_eq!(wrapped("abcdefghij", 4), ["abcd", "efgh", "ij"]);
+        assert_eq!(wrap_text("one two three", 7), ["one two", "three"]);
+        assert_eq!(wrap_text("abcdefghij", 4), ["abcd", "efgh", "ij"]);
     }
 }

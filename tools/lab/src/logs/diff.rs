@@ -50,5 +50,5 @@ pub(super) fn show(one: &Trace, other: &Trace, question: &cli::LogsArgs) -> io::
 fn format_event_line(event: &Event) -> String {
     let server = event.text(Name::Server).map(|name| format!("{name}: ")).unwrap_or_default();
     let text = format!("{:>10.6}  {server}{}", event.micros() as f64 / 1e6, event.log_line());
-    cell::style(event.topic()).apply_to(text).to_string()
+    cell::topic_style(event.topic()).apply_to(text).to_string()
 }

@@ -17,7 +17,7 @@ use protocol::{Clock, FailureKind, shell};
 use runner::{
     exit::{FAILED, HARNESS_FAULT, NOTHING_MATCHED, PASSED, USAGE},
     output::note,
-    select::most_alike,
+    select::most_similar_name,
     signals::Signals,
     suites,
 };
@@ -71,7 +71,7 @@ fn format_scenario_list() -> String {
 /// Returns the error message for an unknown name.
 fn unknown_scenario_message(name: &str, known: impl Iterator<Item = &'static Question>) -> String {
     let names: Vec<&str> = known.map(|question| question.name).collect();
-    let nearest = most_alike(names.iter().copied(), name);
+    let nearest = most_similar_name(names.iter().copied(), name);
     let hint = nearest.map_or_else(String::new, |name| format!("\n  did you mean: {name}?"));
     let names = if names.is_empty() {
         "none; make scenario builds them".to_owned()
@@ -179,7 +179,7 @@ fn write_page_and_describe_run(
         Some(failure) if failure.kind == FailureKind::Harness => HARNESS_FAULT,
         Some(_) => FAILED,
     };
-    text += &if let Some(why) = played.outcome.why_skipped() {
+    text += &if let Some(why) = played.outcome.skip_reason() {
         format!("Skipped: {why}\n\n")
     } else if code == PASSED {
         format!("Answer: {}\n\n", question.answer)

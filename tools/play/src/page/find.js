@@ -51,11 +51,11 @@ async function handleSearchUpdate({ tried, found, nothing, failed }, begun, from
   if (tried) searched.textContent = `${from}, ${tried}, none breaks an invariant.`;
   if (nothing) searched.textContent = `${from}: ${nothing}.`;
   if (!found) return;
-  const faults = linesOf(found.schedule), failure = found.failure.split("\n")[0];
+  const faults = parseScheduleLines(found.schedule), failure = found.failure.split("\n")[0];
   await enqueue(() => {
     // The user may have switched to another schedule during the search.
     current = begun;
-    return run([...linesOf(tries[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
+    return run([...parseScheduleLines(tries[begun].text), ...faults], `found: ${faults.map(({ text }) => text).join(", and ")}`);
   });
   searched.textContent = answer.failure ? `Found: ${failure}` : `Found a failure that did not recur in a replay: ${failure}`;
   if (data.suspects.length) goTo(data.suspects[0].at);

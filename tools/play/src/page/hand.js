@@ -1,5 +1,5 @@
 // The menus of actions on a server, a message or a link. Each action adds a line to the schedule.
-const acts = element("acts");
+const actionMenu = element("acts");
 /** @type {HTMLElement | null} The element that opened the menu. */
 let actor = null;
 
@@ -52,30 +52,30 @@ async function openMenu(event, title, list, details = []) {
   setPlaying(false);
   actor = event.currentTarget;
   const possible = await availableActions(list);
-  acts.replaceChildren(createTextElement("p", title), ...details.map((text) => createTextElement("small", text)), ...possible.map(([words, text]) => {
+  actionMenu.replaceChildren(createTextElement("p", title), ...details.map((text) => createTextElement("small", text)), ...possible.map(([words, text]) => {
     const button = createTextElement("button", words);
     button.setAttribute("role", "menuitem");
     button.title = text;
-    button.addEventListener("click", () => act(text));
+    button.addEventListener("click", () => addLinesAndRun(text));
     return button;
   }), ...(isSaved ? [createTextElement("small", OTHER_FAULTS_ADVICE)] : []));
-  acts.hidden = false;
-  const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - acts.offsetWidth - 8));
+  actionMenu.hidden = false;
+  const box = actor.getBoundingClientRect(), left = Math.max(8, Math.min(box.right + 6, window.innerWidth - actionMenu.offsetWidth - 8));
   // If the menu does not fit on the right, open it below, so that it does not hide its target.
   const top = left < box.right ? box.bottom + 6 : box.top;
-  acts.style.left = `${left}px`;
-  acts.style.top = `${Math.max(8, Math.min(top, window.innerHeight - acts.offsetHeight - 8))}px`;
-  acts.querySelector("button")?.focus();
+  actionMenu.style.left = `${left}px`;
+  actionMenu.style.top = `${Math.max(8, Math.min(top, window.innerHeight - actionMenu.offsetHeight - 8))}px`;
+  actionMenu.querySelector("button")?.focus();
 }
 
 function closeMenu() {
-  if (acts.hidden) return;
-  acts.hidden = true;
+  if (actionMenu.hidden) return;
+  actionMenu.hidden = true;
   if (actor?.isConnected) actor.focus({ preventScroll: true });
 }
 
-acts.addEventListener("keydown", (event) => {
-  const buttons = [...acts.querySelectorAll("button")], here = buttons.indexOf(document.activeElement);
+actionMenu.addEventListener("keydown", (event) => {
+  const buttons = [...actionMenu.querySelectorAll("button")], here = buttons.indexOf(document.activeElement);
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (step) buttons[(here + step + buttons.length) % buttons.length].focus();
   if (event.key === "Escape") closeMenu();
@@ -83,12 +83,12 @@ acts.addEventListener("keydown", (event) => {
   // The diagram's shortcuts must not react to keys that are pressed in the menu.
   event.stopPropagation();
 });
-document.addEventListener("click", (event) => { if (!acts.contains(event.target)) acts.hidden = true; });
+document.addEventListener("click", (event) => { if (!actionMenu.contains(event.target)) actionMenu.hidden = true; });
 
 element("ask").addEventListener("submit", (event) => {
   event.preventDefault();
   const asked = element("call").value.trim();
-  if (asked) act(`client at ${momentText()}: calls ${asked}`);
+  if (asked) addLinesAndRun(`client at ${momentText()}: calls ${asked}`);
 });
 
 // --- The end of an arrow in the diagram can be dragged to a later moment ---

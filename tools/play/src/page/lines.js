@@ -8,21 +8,21 @@
 const played = JSON.parse(element("played").textContent);
 // The seed and the schedule of the current run.
 /** @type {{ seed: string, lines: Line[] }} */
-const order = { seed: played.seed, lines: linesOf(played.schedule) };
+const order = { seed: played.seed, lines: parseScheduleLines(played.schedule) };
 let answer = played.answer;
 
 /** @type {(text: string) => Line[]} */
-function linesOf(text) {
+function parseScheduleLines(text) {
   return text.split("\n").map((one) => one.trim()).filter(Boolean)
     // A comment that looks like a schedule line is a line that was switched off.
     .map((one) => (/^#.*: /.test(one) ? { text: one.replace(/^#\s*/, ""), isOn: false } : { text: one, isOn: true }));
 }
 
-const textOf = (lines) => lines.map(({ text, isOn }) => `${isOn ? "" : "# "}${text}\n`).join("");
+const formatScheduleLines = (lines) => lines.map(({ text, isOn }) => `${isOn ? "" : "# "}${text}\n`).join("");
 
 // Returns the JSON body of a request to the server. The seed is inserted as text, because it may be
 // too large for a JavaScript number.
-const requestBodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: textOf(lines), ...more }).slice(1)}`;
+const requestBodyOf = (lines, more = {}) => `{"seed":${order.seed},${JSON.stringify({ schedule: formatScheduleLines(lines), ...more }).slice(1)}`;
 
 // Changes are queued, so that each starts from the schedule that the previous one produced.
 let turn = Promise.resolve();
@@ -47,7 +47,7 @@ async function run(lines, about, at = () => stage.now) {
 }
 
 // Returns the data of the current run that is needed to compare it with another.
-const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, leaders: leadersOf() });
+const currentRunData = () => ({ ev, strings, COUNT, plain, lanes: data.lanes, leaders: describeLeaders() });
 
 // Replaces the current run with a new one.
 function showRun(page, about, at) {
@@ -79,7 +79,7 @@ function firstDifference(before) {
 }
 
 // Returns a description of each leader of the run and its term.
-const leadersOf = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortName(span.lane)} in term ${span.term}`);
+const describeLeaders = () => spans.filter((span) => span.kind === "leader").map((span) => `${shortName(span.lane)} in term ${span.term}`);
 
 // Applies `edit` to a copy of the schedule's lines, and runs the result. See `run` for `about` and
 // `at`.
@@ -92,7 +92,7 @@ const editScheduleAndRun = (about, edit, at) => enqueue(() => {
 const prefersReducedMotion = window.matchMedia("(prefers-reduced-motion: reduce)");
 // Adds lines to the schedule and resumes playback to show their effect, unless the user prefers
 // reduced motion.
-async function act(about, added = linesOf(about)) {
+async function addLinesAndRun(about, added = parseScheduleLines(about)) {
   closeMenu();
   // A saved page may apply the action at another time, and a step may start later. In both cases,
   // jump to the time at which the new run diverges from the previous one.
@@ -141,7 +141,7 @@ function lineItem({ text, isOn }, place) {
   away.addEventListener("click", () => editScheduleAndRun(`without ${text}`, (lines) => lines.splice(place, 1)));
   // On a saved page, added lines can be removed, but no line can be edited.
   words.disabled = isSaved;
-  box.disabled = away.disabled = isSaved && linesOf(played.schedule).some((one) => one.text === text);
+  box.disabled = away.disabled = isSaved && parseScheduleLines(played.schedule).some((one) => one.text === text);
   item.append(box, words, away);
   const isNever = isOn && answer.never.includes(text), isWrong = answer.error?.[0] === place + 1;
   item.className = [!isOn && "off", isNever && "never", isWrong && "wrong"].filter(Boolean).join(" ");

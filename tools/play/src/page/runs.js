@@ -1,9 +1,9 @@
 // Gets runs from `lab play`, or, on a saved page, from the data that `pages.rs` has embedded.
 /** @typedef {{ answer: Answer, data: Run | null, number?: number }} Outcome On a saved page, `number` identifies the run. */
 /** @type {Promise<string[]>} The compressed children of each run, followed by the strings that all runs share. */
-const kept = new Promise((done) => document.addEventListener("DOMContentLoaded", () => done(element("runs").textContent.trimStart().split("\n").slice(0, -1))));
-/** @type {any[]} The lines of `kept` that have been decompressed. */
-const opened = [];
+const embeddedLines = new Promise((done) => document.addEventListener("DOMContentLoaded", () => done(element("runs").textContent.trimStart().split("\n").slice(0, -1))));
+/** @type {any[]} The lines of `embeddedLines` that have been decompressed. */
+const decompressedLines = [];
 const isSaved = played.isSaved;
 document.body.classList.toggle("saved", isSaved);
 /** @type {Outcome} */
@@ -25,10 +25,10 @@ async function fetchRunFromServer(lines) {
 
 // Looks up the run with this schedule among the runs that are embedded in a saved page.
 async function findRunInSavedPage(lines) {
-  const texts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [texts(lines), texts(linesOf(played.schedule))];
+  const texts = (some) => some.filter(({ isOn }) => isOn).map(({ text }) => text), [wanted, first] = [texts(lines), texts(parseScheduleLines(played.schedule))];
   const found = first.every((text) => wanted.includes(text)) && await findRunWithAddedLines(0, firstRun, wanted.filter((text) => !first.includes(text)));
   if (!found) throw new Error(`this saved page does not contain a run with that schedule. ${OTHER_FAULTS_ADVICE}`);
-  const said = found.number ? await decompressEmbeddedLine((await kept).length - 1) : {};
+  const said = found.number ? await decompressEmbeddedLine((await embeddedLines).length - 1) : {};
   return { answer: found.news.answer, data: { ...found.news.data, ...said }, number: found.number };
 }
 
@@ -49,12 +49,12 @@ async function findRunWithAddedLines(number, news, wanted) {
 // Returns the children of an embedded run, which are the runs that add a fault or a step to its
 // schedule.
 /** @type {(number: number) => Promise<{ first: number, lines: string[], runs: any }>} */
-const childRunsOf = async (number) => (number < (await kept).length - 1 && (await kept)[number] ? decompressEmbeddedLine(number) : { first: 0, lines: [], runs: null });
+const childRunsOf = async (number) => (number < (await embeddedLines).length - 1 && (await embeddedLines)[number] ? decompressEmbeddedLine(number) : { first: 0, lines: [], runs: null });
 
 // Decompresses and parses one line of the embedded data, and caches the result.
 async function decompressEmbeddedLine(place) {
-  const read = async () => (await fetch(`data:;base64,${(await kept)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
-  return opened[place] ??= await new Response(await read()).json();
+  const read = async () => (await fetch(`data:;base64,${(await embeddedLines)[place]}`)).body.pipeThrough(new DecompressionStream("deflate-raw"));
+  return decompressedLines[place] ??= await new Response(await read()).json();
 }
 // Decompress the children of the first run now, so that the first click is fast.
 childRunsOf(0);

@@ -38,12 +38,12 @@ const fieldsOf = (at) => Object.fromEntries(strings[ev.detail[at]].split("\n").f
   return [text.slice(0, cut), text.slice(cut + 2)];
 }));
 
-const latest = (list) => list[list.length - 1];
+const lastItem = (list) => list[list.length - 1];
 
 // Records the server's log as of the event `at`. An event contains only the end of the log, from
 // the index `first` on. Earlier entries are looked up in earlier events.
 function recordLogTail(lane, at) {
-  const tail = strings[data.states[ev.state[at]][4]], before = latest(logsAt[lane]);
+  const tail = strings[data.states[ev.state[at]][4]], before = lastItem(logsAt[lane]);
   if (tail === undefined || before?.tail === tail) return;
   const entries = tail.split(" ").filter(Boolean).map((text) => text.split(":").map(Number)), first = entries[0]?.[0] ?? 1;
   logsAt[lane].push({ at, tail, first, terms: entries.map(([, term]) => term), length: first - 1 + entries.length, snapshot: before?.snapshot ?? 0 });
@@ -51,7 +51,7 @@ function recordLogTail(lane, at) {
 
 // Records that the server's log has a new snapshot as of the event `at`.
 function recordSnapshot(lane, at) {
-  const before = latest(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
+  const before = lastItem(logsAt[lane]) ?? { tail: "", first: 1, terms: [], length: 0 }, index = Number(fieldsOf(at).index);
   logsAt[lane].push({ ...before, at, length: Math.max(before.length, index), snapshot: index });
 }
 
@@ -82,7 +82,7 @@ function serverAt(lane, moment) {
 // Records that the event `at` cuts or restores the link from one server to another.
 function noteLink(at, from, to, isCut) {
   const known = cutLinks.get(`${from} ${to}`) ?? [];
-  if ((latest(known)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...known, { at, isCut }]);
+  if ((lastItem(known)?.isCut ?? false) !== isCut) cutLinks.set(`${from} ${to}`, [...known, { at, isCut }]);
 }
 const noteLinks = (at, one, other, isCut) => { noteLink(at, one, other, isCut); noteLink(at, other, one, isCut); };
 

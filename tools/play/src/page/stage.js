@@ -104,12 +104,12 @@ function showServer(lane, known) {
   node.setAttribute("aria-label", `${name}, ${role}, ${term}`);
   const colour = termColour(known.term ?? 1);
   node.firstChild.style.fill = known.role === "leader" ? colour : known.role === "candidate" ? `color-mix(in srgb, ${colour} 30%, var(--panel))` : "";
-  waiting.setAttribute("d", known.isDown || known.role === "leader" ? "" : arc(radius + 5, Math.min(0.999, known.silence / 1e6)));
+  waiting.setAttribute("d", known.isDown || known.role === "leader" ? "" : arcPath(radius + 5, Math.min(0.999, known.silence / 1e6)));
 }
 
 // Returns the SVG path of an arc that starts at the top and covers the fraction `share` of a
 // circle.
-function arc(radius, share) {
+function arcPath(radius, share) {
   if (share < 0.01) return "";
   const angle = share * 2 * Math.PI;
   return `M 0 ${-radius} A ${radius} ${radius} 0 ${share > 0.5 ? 1 : 0} 1 ${radius * Math.sin(angle)} ${-radius * Math.cos(angle)}`;
@@ -208,7 +208,7 @@ function moveDotOffServers(left, top, ends) {
 // --- Drawing the servers, messages and tables for the current time ---
 
 function showStage() {
-  const moment = stage.now, now = nextAfter(moment);
+  const moment = stage.now, now = firstEventAfter(moment);
   element("now").textContent = formatSeconds(moment);
   showMessages(moment);
   const known = data.lanes.map((lane, at) => (lane.kind === "server" ? serverAt(at, moment) : null));

@@ -2,23 +2,23 @@
 /** @typedef {{ text: string, schedule: string, next: Step[] }} Step One step of a schedule, as parsed by `steps.rs`. */
 
 /** Splits a description into sentences, of which the first is its title. @type {(text: string) => string[]} */
-const sentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
+const splitIntoSentences = (text) => text.split(/(?<=[.?!]) (?=\S)/);
 
 // Returns the last step whose lines are all in the schedule.
 /** @type {(step?: Step) => Step} */
 function currentStep(step = played.outline) {
-  const isDone = (next) => linesOf(next.schedule).every(({ text }) => order.lines.some((one) => one.isOn && one.text === text));
+  const isDone = (next) => parseScheduleLines(next.schedule).every(({ text }) => order.lines.some((one) => one.isOn && one.text === text));
   const next = step.next.find(isDone);
   return next ? currentStep(next) : step;
 }
 
 function showSteps() {
-  const step = currentStep(), [title, ...text] = sentences(step.text);
+  const step = currentStep(), [title, ...text] = splitIntoSentences(step.text);
   element("steps").hidden = !played.outline.next.length;
   element("step").replaceChildren(createTextElement("b", step === played.outline ? "" : title), ` ${step === played.outline ? "" : text.join(" ")}`);
   element("choices").replaceChildren(...step.next.map((next) => {
-    const button = createTextElement("button", sentences(next.text)[0]);
-    button.addEventListener("click", () => act(button.textContent, linesOf(next.schedule)));
+    const button = createTextElement("button", splitIntoSentences(next.text)[0]);
+    button.addEventListener("click", () => addLinesAndRun(button.textContent, parseScheduleLines(next.schedule)));
     return button;
   }));
 }
@@ -26,7 +26,7 @@ function showSteps() {
 // Uses the description's first sentence as the title. Without a description, the title stays the
 // test's name.
 function showTitleAndDescription() {
-  const [title, ...text] = sentences(played.outline.text);
+  const [title, ...text] = splitIntoSentences(played.outline.text);
   if (title) element("title").textContent = document.title = title.replace(/\.$/, "");
   element("about").textContent = text.join(" ");
 }

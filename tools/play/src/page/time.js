@@ -11,7 +11,7 @@ const REPETITION_SPEEDUP = 5;
 const speed = () => 2 ** Number(element("speed").value);
 
 // Returns the first event after a time.
-const nextAfter = (moment) => firstIndexWhereFalse(COUNT, (at) => plain[at] <= moment);
+const firstEventAfter = (moment) => firstIndexWhereFalse(COUNT, (at) => plain[at] <= moment);
 
 // Returns how many milliseconds of animation the gap before the event `at` takes.
 function screenMilliseconds(at) {
@@ -23,7 +23,7 @@ function screenMilliseconds(at) {
 // animation.
 function timeAfterPlayback(moment, milliseconds) {
   let left = milliseconds;
-  for (let at = nextAfter(moment); at < COUNT; at++) {
+  for (let at = firstEventAfter(moment); at < COUNT; at++) {
     const before = plain[at - 1] ?? 0, gap = plain[at] - before || 1, whole = screenMilliseconds(at);
     const rest = (whole * (plain[at] - moment)) / gap;
     if (rest > left) return moment + (left / whole) * gap;

@@ -7,12 +7,12 @@ let current = -1;
 // Adds the current schedule and its outcome to `tries` if it is new, and selects it. `about`
 // describes the change, and `before` is the previous run.
 function recordTriedSchedule(about, page, before) {
-  const led = leadersOf(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === led.join();
-  const leads = led.length > 3 ? `${led.length} leaders, finally ${latest(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
+  const led = describeLeaders(), and = groupsOfServers().length > 1 ? ", " : ", then ", isKnown = data.states.length > 0, isSame = isKnown && before && before.leaders.join() === led.join();
+  const leads = led.length > 3 ? `${led.length} leaders, finally ${lastItem(led)}` : led.length ? `leads: ${led.join(and)}` : isKnown ? "nobody leads" : "the leader is unknown";
   const failure = answer.failure?.split("\n")[0], outcome = failure ?? (isSame ? "the same servers lead" : leads);
-  const known = tries.findIndex((one) => one.text === textOf(order.lines) && one.edition === edition);
+  const known = tries.findIndex((one) => one.text === formatScheduleLines(order.lines) && one.edition === edition);
   if (known >= 0) current = known;
-  else current = tries.push({ about, outcome, whole: failure ?? leads, isWrong: answer.failure !== null, text: textOf(order.lines), edition, parent: current }) - 1;
+  else current = tries.push({ about, outcome, whole: failure ?? leads, isWrong: answer.failure !== null, text: formatScheduleLines(order.lines), edition, parent: current }) - 1;
   showTries();
 }
 
@@ -23,7 +23,7 @@ const hasRedo = () => childOf(current) >= 0;
 // Runs a tried schedule again. The function `which` returns its index in `tries`.
 const rerunTriedSchedule = (which) => enqueue(() => {
   const at = which();
-  return tries[at] && run(linesOf(tries[at].text), tries[at].about);
+  return tries[at] && run(parseScheduleLines(tries[at].text), tries[at].about);
 });
 
 function showTries() {
@@ -39,7 +39,7 @@ function showTries() {
     const other = createTextElement("button", "≠");
     Object.assign(other, { title: "Show when this run diverges from the current one", hidden: at === current });
     other.setAttribute("aria-label", `Compare with ${one.about}`);
-    other.addEventListener("click", () => compare(one));
+    other.addEventListener("click", () => compareWithTriedRun(one));
     item.append(button, other);
     return item;
   }));
@@ -51,8 +51,8 @@ function showTries() {
 
 // Shows the time at which the current run diverges from `other`, and the outcomes of both. The
 // other run is repeated for the comparison, but not shown.
-const compare = (other) => enqueue(async () => {
-  const news = await runSchedule(linesOf(other.text)), here = data;
+const compareWithTriedRun = (other) => enqueue(async () => {
+  const news = await runSchedule(parseScheduleLines(other.text)), here = data;
   loadRunData(news.data);
   const before = currentRunData();
   loadRunData(here);
@@ -79,11 +79,11 @@ function download(name, text, kind) {
 }
 
 const scheduleName = () => `${played.test}.schedule`;
-const command = () => `make test-${played.part} TEST=${played.test} SEED=${order.seed} ARGS='--schedule ${scheduleName()}'`;
-const scheduleFile = () => `# ${command()}\n${textOf(order.lines)}`;
+const replayCommand = () => `make test-${played.part} TEST=${played.test} SEED=${order.seed} ARGS='--schedule ${scheduleName()}'`;
+const scheduleFile = () => `# ${replayCommand()}\n${formatScheduleLines(order.lines)}`;
 
 element("copy").addEventListener("click", async () => {
-  const text = `cat > ${scheduleName()} <<'END'\n${textOf(order.lines)}END\n${command()}\n`;
+  const text = `cat > ${scheduleName()} <<'END'\n${formatScheduleLines(order.lines)}END\n${replayCommand()}\n`;
   await navigator.clipboard.writeText(text);
   element("copy").textContent = "copied";
   setTimeout(() => { element("copy").textContent = "copy as command"; }, 1500);
@@ -92,12 +92,12 @@ element("save").addEventListener("click", () => download(scheduleName(), schedul
 element("save-page").addEventListener("click", () => download(`${played.test}.html`, savedPage(), "text/html"));
 element("save-all").addEventListener("click", async () => {
   element("kept").textContent = "Running every fault …";
-  const reply = await allRuns().then((runs) => { download(`${played.test}.html`, savedPage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
+  const reply = await fetchAllRuns().then((runs) => { download(`${played.test}.html`, savedPage(runs), "text/html"); return ""; }, (error) => `Not saved: ${error.message}`);
   element("kept").textContent = reply;
 });
 
 // Fetches one run for each fault that can be added, so that a saved page can offer those faults.
-async function allRuns() {
+async function fetchAllRuns() {
   const response = await fetch("all-runs", { method: "POST", body: requestBodyOf(order.lines, { faults: 1 }) }), runs = await response.text();
   if (!response.ok) throw new Error(runs);
   return runs;
@@ -107,7 +107,7 @@ async function allRuns() {
 const naming = element("naming"), testName = element("test-name");
 element("save-test").addEventListener("click", () => {
   naming.hidden = !naming.hidden;
-  testName.value ||= latest(order.lines)?.text.split(": ").pop() ?? "no faults";
+  testName.value ||= lastItem(order.lines)?.text.split(": ").pop() ?? "no faults";
   testName.select();
 });
 naming.addEventListener("submit", async (event) => {
@@ -122,7 +122,7 @@ naming.addEventListener("submit", async (event) => {
 function savedPage(runs = "") {
   const copy = /** @type {HTMLElement} */ (document.documentElement.cloneNode(true)), safe = (value) => JSON.stringify(value).replaceAll("<", "\\u003c");
   copy.querySelector("#data").textContent = safe(data);
-  copy.querySelector("#played").textContent = safe({ ...played, schedule: textOf(order.lines), outline: { ...currentStep(), next: [] }, answer, moment: stage.now, isSaved: true });
+  copy.querySelector("#played").textContent = safe({ ...played, schedule: formatScheduleLines(order.lines), outline: { ...currentStep(), next: [] }, answer, moment: stage.now, isSaved: true });
   copy.querySelector("#runs").textContent = runs;
   for (const id of ["errors", "lines", "tries", "scene", "topics", "servers", "clients", "what", "searched"]) copy.querySelector(`#${id}`).replaceChildren();
   return `<!DOCTYPE html>\n${copy.outerHTML}`;

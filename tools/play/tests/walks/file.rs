@@ -44,7 +44,7 @@ fn a_saved_page_combines_two_faults_without_a_server() {
     stage.clicks_until("#next", "document.querySelector('.server.leader')");
     stage.server(&leader, ": crash");
     let both = stage.visit.ask(ALL_EVENTS_EXPRESSION);
-    let schedule = stage.visit.ask("textOf(order.lines)");
+    let schedule = stage.visit.ask("formatScheduleLines(order.lines)");
     assert_eq!(schedule.as_str().map(|text| text.lines().count()), Some(2), "{schedule}");
     stage.visit.click("#undo");
     stage.visit.wait_for("current === 2 && order.lines.length === 1");
@@ -65,7 +65,7 @@ fn a_saved_page_opens_from_disk() {
     let served = Served::new(&["2B"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     let leader = stage.leader();
-    let pages = ["savedPage()", "allRuns().then(savedPage)"].map(|page| stage.visit.ask(page));
+    let pages = ["savedPage()", "fetchAllRuns().then(savedPage)"].map(|page| stage.visit.ask(page));
     drop(served);
     let folder = tempfile::tempdir().expect("a temporary folder can be made");
     for (page, offers) in pages.iter().zip([0, 3]) {

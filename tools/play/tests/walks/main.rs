@@ -122,7 +122,7 @@ fn inject_and_undo_faults(stage: &mut Stage, part: &str) {
 fn clients_are_answered() {
     on_each(&["2B", "3A"], |stage, part| {
         let is_seen = match part {
-            "2B" => "logsAt.some((list) => latest(list)?.length > 0)",
+            "2B" => "logsAt.some((list) => lastItem(list)?.length > 0)",
             _ => "clients.textContent.includes('✓')",
         };
         stage.visit.ask("goToMoment(end.plain)");
@@ -138,7 +138,7 @@ fn a_failed_run_shows_its_cause() {
     let served = Served::new(&["TestFixtureNoMajority3A", "--seed=1"]);
     let Some(mut stage) = Stage::open(&served) else { return };
     assert_eq!(stage.text("#outcome"), "✕ test took longer than 120 seconds");
-    assert!(stage.holds("strings[ev.name[nextAfter(stage.now) - 1]] === 'failure'"));
+    assert!(stage.holds("strings[ev.name[firstEventAfter(stage.now) - 1]] === 'failure'"));
     stage.visit.press("/");
     stage.visit.write("partition");
     stage.visit.press("Enter");
@@ -171,7 +171,7 @@ fn a_client_request_can_be_typed() {
     stage.visit.write("append x 12");
     stage.visit.press("Enter");
     stage.visit.wait_for("tries.length === 2");
-    assert!(stage.holds("latest(order.lines).text.endsWith(': calls append x 12')"));
+    assert!(stage.holds("lastItem(order.lines).text.endsWith(': calls append x 12')"));
     stage.visit.ask("goToMoment(end.plain)");
     assert!(stage.holds("operations.length === 4 && operations.every((one) => one.to !== null)"));
 }
@@ -188,7 +188,7 @@ fn a_search_starts_at_the_shown_time() {
     stage.visit.click("#find");
     stage.visit.wait_for("tries.length === 2 && !finding");
     assert!(
-        stage.holds("latest(order.lines).text === 'reply to add 2 from client to counter: lost'")
+        stage.holds("lastItem(order.lines).text === 'reply to add 2 from client to counter: lost'")
     );
     assert_eq!(stage.text("#outcome"), "✕ the counter was asked to add 2 times, but it counts 3");
     assert!(

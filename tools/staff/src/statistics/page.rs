@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Write};
 
-use runner::output::grouped;
+use runner::output::format_with_commas;
 
 use super::{
     cli::Statistics,
@@ -121,7 +121,11 @@ fn figure_heading(figure: Figure) -> &'static str {
 }
 
 fn format_figure(figure: Figure, value: f64) -> String {
-    if figure == Figure::Seconds { format!("{value:.1}") } else { grouped(value.round() as u64) }
+    if figure == Figure::Seconds {
+        format!("{value:.1}")
+    } else {
+        format_with_commas(value.round() as u64)
+    }
 }
 
 /// Returns the letter that labels a reason on the page.

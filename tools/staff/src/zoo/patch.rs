@@ -8,7 +8,7 @@ use std::{
     rc::Rc,
 };
 
-use runner::{build, select::most_alike, suites};
+use runner::{build, select::most_similar_name, suites};
 use serde::{Deserialize, de::DeserializeOwned};
 
 use super::{
@@ -184,7 +184,7 @@ pub(super) fn select_mutants<'a>(
     if let Some(unknown) =
         names.iter().find(|name| !all.iter().any(|patch| matches_name(patch, name)))
     {
-        let closest = most_alike(all.iter().map(|patch| patch.name.as_str()), unknown);
+        let closest = most_similar_name(all.iter().map(|patch| patch.name.as_str()), unknown);
         let closest = closest.map(str::to_owned);
         return Err(Error::UnknownMutant { name: unknown.clone(), closest });
     }
@@ -248,7 +248,7 @@ impl Patch {
 
     /// Returns the programs that must be built for the mutant's tests.
     pub(super) fn programs(&self) -> Vec<&'static str> {
-        build::programs(self.tests.iter().flat_map(|pattern| suites::of_pattern(pattern)))
+        build::programs(self.tests.iter().flat_map(|pattern| suites::crates_for_pattern(pattern)))
     }
 
     /// Returns a hash of the parts of the mutant that determine its result.

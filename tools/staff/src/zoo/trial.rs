@@ -252,7 +252,7 @@ pub(super) fn lab_command(suites: &Path, folder: &Path) -> io::Result<Command> {
         return Err(io::Error::other(missing));
     }
     let mut command = Command::new(program);
-    suites::elsewhere(&mut command, suites).current_dir(folder).stdin(Stdio::null());
+    suites::set_suites_folder(&mut command, suites).current_dir(folder).stdin(Stdio::null());
     Ok(command)
 }
 

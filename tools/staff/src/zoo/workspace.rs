@@ -51,7 +51,7 @@ impl<'a> MutantWorkspace<'a> {
     pub(super) async fn build(&self) -> Result<PathBuf, Error> {
         self.apply_patch()?;
         self.require_built(
-            build::of_copy(
+            build::build_workspace_copy(
                 &self.copy,
                 &self.patch.programs(),
                 &self.shared_build_dir()?,
@@ -70,7 +70,7 @@ impl<'a> MutantWorkspace<'a> {
             return self.require_built(is_built.then_some(self.shell(&format!("{run} 2>&1"))?));
         }
         let program =
-            build::unit_tests(&self.copy, krate, &self.shared_build_dir()?, &self.target_dir)
+            build::build_unit_tests(&self.copy, krate, &self.shared_build_dir()?, &self.target_dir)
                 .await?;
         let mut command = Command::new(self.require_built(program)?);
         command.current_dir(self.copy.join(krate));
@@ -83,7 +83,7 @@ impl<'a> MutantWorkspace<'a> {
 
     /// Returns the reference's build directory, which already has the third-party crates.
     fn shared_build_dir(&self) -> io::Result<PathBuf> {
-        Ok(build::directories(self.reference)?.build_dir)
+        Ok(build::query_cargo_directories(self.reference)?.build_dir)
     }
 
     /// Returns a command that runs the shell command `line` in the workspace copy.

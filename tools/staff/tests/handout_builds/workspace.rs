@@ -29,7 +29,8 @@ pub(super) struct Workspace {
 impl Workspace {
     pub(super) fn new() -> Self {
         let reference = find().expect("the tests run in the workspace");
-        let directories = build::directories(&reference).expect("cargo knows the workspace");
+        let directories =
+            build::query_cargo_directories(&reference).expect("cargo knows the workspace");
         // Use spaces, a quote and a non-ASCII letter, as students' folder names may do.
         let own = directories.target_dir.join("hand outs it's ü");
         fs::create_dir_all(&own).expect("the folder is writable");

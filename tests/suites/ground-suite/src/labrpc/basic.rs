@@ -7,7 +7,7 @@ use simulator::{Case, Sim, cases};
 use tarpc::context;
 use tokio::time::Instant;
 
-use super::junk::{Client, JunkArgs, Setup, handler2};
+use super::junk::{Client, JunkArgs, Setup, call_and_check_handler2};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestBasic" basic "";
@@ -35,7 +35,7 @@ async fn call_handler1_and_check_reply(sim: &Sim, client: &Client, text: &str, e
 async fn basic(sim: Sim) {
     let setup = Setup::make(&sim, "server99");
     let client = setup.client("end1-99");
-    handler2(&sim, &client, 111).await;
+    call_and_check_handler2(&sim, &client, 111).await;
     call_handler1_and_check_reply(&sim, &client, "9099", 9099).await;
     setup.net.cleanup();
 }
@@ -80,9 +80,9 @@ async fn counts(sim: Sim) {
     let setup = Setup::make(&sim, 99);
     let client = setup.client("end1-99");
     for number in 0..CALLS_PER_TEST {
-        handler2(&sim, &client, number).await;
+        call_and_check_handler2(&sim, &client, number).await;
     }
-    let count = setup.count();
+    let count = setup.handled_request_count();
     sim.check(count == 17, format!("the server counted {count} requests, expected 17"));
     setup.net.cleanup();
 }

@@ -10,7 +10,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::junk::{Client, Setup, check_handler2_reply, handler2};
+use super::junk::{Client, Setup, call_and_check_handler2, check_handler2_reply};
 
 pub(super) const CASES: &[Case] = cases! {
     "labrpc" Official "TestConcurrentMany" concurrent_many "";
@@ -47,14 +47,14 @@ async fn concurrent_many(sim: Sim) {
         let (task_sim, client) = (sim.clone(), setup.client(i));
         spawn_after_random_yields(&sim, async move {
             for j in 0..10 {
-                handler2(&task_sim, &client, i * 100 + j).await;
+                call_and_check_handler2(&task_sim, &client, i * 100 + j).await;
             }
             10
         })
     });
     let total = sum_task_results(tasks.collect()).await;
     sim.check(total == 200, format!("wrong number of RPCs completed, got {total}, expected 200"));
-    let count = setup.count();
+    let count = setup.handled_request_count();
     sim.check(count == 200, format!("the server counted {count} requests, expected 200"));
     setup.net.cleanup();
 }
@@ -104,7 +104,7 @@ async fn concurrent_one(sim: Sim) {
     sim.check(total == 20, format!("wrong number of RPCs completed, got {total}, expected 20"));
     let numbers = setup.junk.handler2_calls().await;
     sim.check(numbers == 20, format!("wrong number of RPCs delivered, got {numbers}, expected 20"));
-    let count = setup.count();
+    let count = setup.handled_request_count();
     sim.check(count == 20, format!("the server counted {count} requests, expected 20"));
     setup.net.cleanup();
 }
@@ -122,7 +122,7 @@ async fn regression1(sim: Sim) {
     // before enabling it.
     let start = Instant::now();
     setup.net.enable("c", true);
-    handler2(&sim, &client, 99).await;
+    call_and_check_handler2(&sim, &client, 99).await;
     let took = start.elapsed();
     sim.check(
         took <= Duration::from_millis(30),
@@ -137,7 +137,7 @@ async fn regression1(sim: Sim) {
     }
     let numbers = setup.junk.handler2_calls().await;
     sim.check(numbers == 1, format!("wrong number of RPCs delivered, got {numbers}, expected 1"));
-    let count = setup.count();
+    let count = setup.handled_request_count();
     sim.check(count == 1, format!("the server counted {count} requests, expected 1"));
     setup.net.cleanup();
 }

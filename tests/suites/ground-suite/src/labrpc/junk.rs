@@ -121,13 +121,13 @@ impl Setup {
     }
 
     /// Returns the number of requests that the server has handled.
-    pub(super) fn count(&self) -> u64 {
+    pub(super) fn handled_request_count(&self) -> u64 {
         self.net.count(&self.server)
     }
 }
 
 /// Calls handler 2 and checks its reply.
-pub(super) async fn handler2(sim: &Sim, client: &Client, number: i64) {
+pub(super) async fn call_and_check_handler2(sim: &Sim, client: &Client, number: i64) {
     let _step = sim.step(format!("handler2({number})"));
     let reply = client.handler2(context::current(), number).await.ok();
     check_handler2_reply(sim, number, reply.as_deref());

@@ -28,7 +28,7 @@ async fn preempted_start_2b(sim: Sim) {
     for nth in 1..=UNLOCKS_MAX {
         cfg.one(cfg.big(), 3, true).await;
         let (leader, _) = cfg.require_leader(&ALL_SERVERS).await;
-        let preemption = preemption(&cfg, leader);
+        let preemption = preemption_for_server(&cfg, leader);
         if !check_start_preempted_by_second_start(&cfg, &preemption, leader, nth).await {
             break;
         }
@@ -102,7 +102,7 @@ async fn preempted_get_state_2b(sim: Sim) {
         cfg.one(cfg.big(), 3, true).await;
         let before = cfg.require_leader(&ALL_SERVERS).await;
         let server = (before.0 + 1) % 3;
-        let preemption = preemption(&cfg, server);
+        let preemption = preemption_for_server(&cfg, server);
         let elected =
             preemption.run(nth, get_state(&cfg, server), make_server_leader(&cfg, server)).await;
         if elected.meanwhile.is_none() {
@@ -132,7 +132,7 @@ fn check_no_false_leadership_claim(
 }
 
 /// Returns the tool that pauses a thread when it unlocks the mutex of `server`.
-fn preemption(cfg: &Config, server: usize) -> Preemption {
+fn preemption_for_server(cfg: &Config, server: usize) -> Preemption {
     let raft = cfg.alive(server);
     cfg.sim().preemption(move || _ = raft.get_state())
 }

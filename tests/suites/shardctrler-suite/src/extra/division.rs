@@ -110,7 +110,7 @@ async fn fewest_moves_4a(sim: Sim) {
     let mut rng = sim.rng("changes");
     let mut before = ck.newest().await;
     for _ in 0..100 {
-        let after = random_change(&mut ck, &mut rng, &before).await;
+        let after = make_random_change(&mut ck, &mut rng, &before).await;
         if after.groups == before.groups {
             let moved = moved_shards(&before, &after);
             sim.check(
@@ -129,7 +129,7 @@ async fn fewest_moves_4a(sim: Sim) {
 }
 
 /// Adds or removes one to three groups, or moves a shard.
-pub(crate) async fn random_change(
+pub(crate) async fn make_random_change(
     ck: &mut Client,
     rng: &mut SmallRng,
     before: &ShardConfig,

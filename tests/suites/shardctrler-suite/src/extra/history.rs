@@ -4,7 +4,7 @@
 use rand::RngExt;
 use simulator::{Case, Sim, cases};
 
-use super::division::random_change;
+use super::division::make_random_change;
 use crate::config::Config;
 
 pub(super) const CASES: &[Case] = cases! {
@@ -24,7 +24,7 @@ async fn same_configs_4a(sim: Sim) {
         let away = (round % 2 == 1).then(|| rng.random_range(0..3));
         away.into_iter().for_each(|i| cfg.shutdown_server(i));
         for _ in 0..10 {
-            newest = random_change(&mut ck, &mut rng, &newest).await;
+            newest = make_random_change(&mut ck, &mut rng, &newest).await;
         }
         away.into_iter().for_each(|i| cfg.start_server(i));
         cfg.connect_all();

@@ -14,7 +14,7 @@ use shardctrler::{Config as ShardConfig, Gid, N_SHARDS};
 use simulator::{Case, Sim, cases};
 
 #[cfg(feature = "inside")]
-pub(super) use self::division::random_change;
+pub(super) use self::division::make_random_change;
 
 #[cfg(feature = "inside")]
 use super::inside::{lagging_server_4a, refusals_4a};

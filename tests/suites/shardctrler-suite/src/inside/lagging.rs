@@ -3,7 +3,7 @@
 use shardctrler::N_SHARDS;
 use simulator::Sim;
 
-use crate::{client::numbered, config::Config, extra::random_change};
+use crate::{client::numbered, config::Config, extra::make_random_change};
 
 /// The log must have been trimmed after this many changes, about twice as many as the reference
 /// needs.
@@ -17,13 +17,13 @@ pub(crate) async fn lagging_server_4a(sim: Sim) {
     let cfg = Config::make(&sim, 3, false).begun();
     let mut ck = cfg.make_client(&cfg.all());
     let mut rng = sim.rng("changes");
-    let mut newest = random_change(&mut ck, &mut rng, &Default::default()).await;
+    let mut newest = make_random_change(&mut ck, &mut rng, &Default::default()).await;
     cfg.same_history(newest.num).await;
     cfg.cluster().partition(&[0, 1], &[2]);
     let behind = cfg.raft_status(2).last_index;
     let mut majority = cfg.make_client(&[0, 1]);
     for _ in 0..20 {
-        newest = random_change(&mut majority, &mut rng, &newest).await;
+        newest = make_random_change(&mut majority, &mut rng, &newest).await;
     }
     let gid = 21;
     newest = majority.join(numbered(gid, &["a"])).await;

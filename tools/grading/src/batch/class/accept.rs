@@ -7,7 +7,7 @@ use anyhow::{Result, anyhow, bail};
 use clap::Args;
 use itertools::Itertools;
 use plain_text::Encoding;
-use runner::{exit::PASSED, output::line, select::most_alike};
+use runner::{exit::PASSED, output::line, select::most_similar_name};
 
 use super::{
     Student, join,
@@ -101,7 +101,7 @@ fn find_unique_student(text: &str, list: &ClassList, called: &str) -> Result<usi
     match join::students_identified_by(students, called).as_slice() {
         [only] => Ok(*only),
         [] => {
-            let nearest = most_alike(students.iter().map(Student::display_name), called);
+            let nearest = most_similar_name(students.iter().map(Student::display_name), called);
             let hint = nearest.map_or_else(String::new, |name| format!("; did you mean {name}?"));
             Err(anyhow!("no student is called {called}{hint}"))
         }
